@@ -575,3 +575,32 @@ def test_write_to_a_deleted_topic_keeps_its_name_and_overtakes_nothing():
     assert {one.topic for one in rejections if one.error == "UNKNOWN_TOPIC_ID"} == {"orders"}
     assert [one.topic for one in run.result.records] == ["orders"]
     assert "nonmonotonic-send" not in [one.name for one in run.result.anomalies]
+
+
+TWO_READERS = [
+    *(("b1", clients.ClientConnected("app", number, "127.0.0.1")) for number in (1, 2)),
+    *join(0),
+    *stored(0, 10),
+    *(fetch(first, first + 2, connection) for first in (0, 2) for connection in (1, 2)),
+]
+
+
+@pytest.mark.parametrize(
+    ("steps", "outcome", "causes"),
+    [
+        ([fetch(4, 10, 2), committed(10)], "unknown", []),
+        ([*processed(0, 1, 2, 3), fetch(8, 10, 2)], "unknown", []),
+        ([fetch(4, 10), *processed(*range(10)), committed(10)], "holds", []),
+        ([fetch(4, 10, 2), *processed(0, 1, 2, 3), committed(10)], "violated", ["unknown"]),
+    ],
+    ids=["one fetches the rest", "one seeks", "all processed", "committed without processing"],
+)
+def test_fetches_of_two_readers_that_look_alike_are_no_evidence(steps, outcome, causes):
+    result = evaluate("worked-at-least-once", [*TWO_READERS, *steps])
+    assert (result.checks[0].outcome, [one.cause for one in result.anomalies]) == (outcome, causes)
+
+
+def test_reset_to_the_end_of_a_former_members_fetches_skips_what_it_had_not_processed():
+    steps = [*STARTED, fetch(4, 10), EXPIRED, *join(-1, "m2"), lookup(-1, 10, 2)]
+    result = evaluate("worked-at-least-once", steps)
+    assert (result.groups[0].skipped, [one.cause for one in result.anomalies]) == (6, ["offset-expired"])

@@ -47,6 +47,8 @@ class ConsumerCauses:
     def skipped(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that a group did not process. The next one that it did is at `again_at`, if there is one."""
         cursor, offset = self._cursor(finding), finding.offset
+        if cursor.is_shared:
+            return contract.SHARED_CLIENT_ID
         event = passing_event(cursor, self._reads.moves(cursor), offset, finding.appended_us)
         batches = [one for one in self._writes.at(cursor.key, offset) if one.appended_us == finding.appended_us]
         was_fetched = any(offset in cursor.delivered.get(one.leader, ()) for one in batches)
@@ -70,6 +72,8 @@ class ConsumerCauses:
     def repeated(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that a group processed again."""
         cursor = self._cursor(finding)
+        if cursor.is_shared:
+            return contract.SHARED_CLIENT_ID
         runs = [one for one in cursor.redeliveries if finding.offset in one.offsets and one.time_us <= finding.time_us]
         moves = [
             one for one in cursor.moves if one.offset <= finding.offset and runs and one.time_us <= runs[-1].time_us

@@ -129,6 +129,9 @@ PROCESSED_TWICE = PermittedAnomaly(
     "unknown", "the application reported a record twice that it had fetched once; the cause is unknown", _SEMANTICS
 )
 UNPROCESSED = PermittedAnomaly("unknown", "the brokers saw nothing that explains it; the cause is unknown", _SEMANTICS)
+SHARED_CLIENT_ID = PermittedAnomaly(
+    "unknown", "another reader has the group's client ID, so the cause is unknown: give each its own", _SEMANTICS
+)
 OPEN_TRANSACTION = PermittedAnomaly(
     "open-transaction", "read_committed consumers wait for the end of an earlier transaction", "KIP-98"
 )

@@ -183,7 +183,8 @@ class _Account:
             )
         if found.ambiguous:
             client = shown(next(iter(cursor.clients)))
-            self._doubt(f"shares the client ID {client} with another reader of {cursor.key}: give each its own")
+            reason = f"shares the client ID {client} with another reader of {cursor.key}: give each its own"
+            self._doubt(reason, is_pending=self._progress.is_reported)
         unfetched = self._unfetched(origin)
         if unfetched:
             self._doubt_report(unfetched.first, "no client had fetched it")

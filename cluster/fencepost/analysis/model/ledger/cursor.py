@@ -152,6 +152,8 @@ class ReadCursor:
     """A reused offset whose second report was attributed to another record, and may be for the same one."""
     possible_skips: dict[int, int] = field(default_factory=dict)
     """The reused offsets whose only report may be for the lost record, with the time of that report."""
+    is_shared: bool = False
+    """Whether it has the fetches of two readers that cannot be told apart, of which only one is the group's."""
     moves: list[Move] = field(default_factory=list)
     commits: list[LedgerCommit] = field(default_factory=list)
     is_active: bool = False
@@ -183,7 +185,7 @@ class ReadCursor:
         self.is_active = self.has_plain_commit = self.has_transactional_commit = False
         self.first_commit_us = self.replaced_us = self.vanished_us = None
         self.unwritten_report, self.possible_repeat, self.possible_skips = None, None, {}
-        self.first_reports = []
+        self.first_reports, self.is_shared = [], False
 
     def move(self, move: Move, log: PartitionLog) -> None:
         """Set the position."""

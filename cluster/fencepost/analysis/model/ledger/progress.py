@@ -108,7 +108,8 @@ class GroupProgress:
         committed = self._committed(log, origin)
         unfetched = (rest - delivered).below(passed(origin, self._position(log)))
         behind_seek = unfetched.within(self._abandoned_seek())
-        skipped = rest.below(committed) | (unfetched - behind_seek) | rest.below(self._reset_offset(origin))
+        moved_past = (unfetched - behind_seek) | rest.below(self._reset_offset(origin))
+        skipped = rest.below(committed) | moved_past
         removed = (rest - delivered if self.is_running else rest).below(self._removed_below(log, origin))
         behind_lost = (rest - removed) & self._unsettled_offsets(log, origin)
         skipped = (skipped - behind_lost) | removed
@@ -117,7 +118,11 @@ class GroupProgress:
             skipped, overtaken = skipped | overtaken, Ranges()
         elif not self.is_running and cursor.commit is not None:  # the next member fetches them again
             overtaken = Ranges()
-        ambiguous = Ranges() if self.is_reported else self._ambiguous(origin, skipped, done.below(committed))
+        if cursor.is_shared:  # only reports, commits and deletions are sure to concern the group
+            fetched = Ranges() if self.is_reported else done
+            ambiguous = ((rest & delivered) | moved_past) - rest.below(committed) - removed | fetched
+        else:
+            ambiguous = Ranges() if self.is_reported else self._ambiguous(origin, skipped, done.below(committed))
         unknown, skipped, done = unknown | overtaken | ambiguous, skipped - ambiguous, done - ambiguous
 
         behind_commit = (rest - skipped).below(self._outdated_commit(log))

@@ -4,6 +4,9 @@ A Fetch request names no group, and many consumers may share a client ID. So the
 group only if they continue its position: at the offset that the client had just looked up for the group, or where the
 group's previous connection ended, and if they come from a member's host. All others go to a cursor without a group,
 and are no evidence for any.
+
+That can still take another reader on the same host for a member. It shows when both connections fetch in turns.
+The cursor then `is_shared`, and whatever depends on its fetches is unknown.
 """
 
 from __future__ import annotations
@@ -60,8 +63,11 @@ class _Stream:
     cursor: ReadCursor
     position: int
     fetched_us: int
+    began_us: int
     bypassed: Offer | None = None
     """The lookup that the latest fetch did not follow. That fetch may have been in flight during a rebalance."""
+    resumed_after: ObservedConnection | None = None
+    """The connection that last fetched for the same cursor between two fetches of this one."""
 
 
 class LedgerReads:
@@ -152,7 +158,10 @@ class LedgerReads:
         if offer.resets:
             reset = min(offer.resets, key=lambda one: one.offset)
             time_us, offset, lookup = reset.time_us, reset.offset, reset.timestamp
-        if offset in (-1, cursor.position) or any(one.time_us >= time_us for one in cursor.moves[-1:]):
+        abandons_fetches = lookup is not None and cursor.has_new_owner  # even if it resumes where they ended
+        if offset == -1 or (offset == cursor.position and not abandons_fetches):
+            return None
+        if any(one.time_us >= time_us for one in cursor.moves[-1:]):
             return None
         return Move(offer.cause, time_us, client, cursor.position, offset, lookup, offer.cause_us, cursor.has_new_owner)
 
@@ -181,13 +190,29 @@ class LedgerReads:
             cursor, offer = self._reposition(connection, log, first, time_us)
             own = cursor.client_fetches.get(client)
             is_bypassed = offer is not None and not offer.leads_to(first) and own is not None and first <= own.stop
-            self._streams[connection, key] = _Stream(cursor, end, time_us, offer if is_bypassed else None)
+            if stream is None or stream.cursor is not cursor:
+                stream = self._streams[connection, key] = _Stream(cursor, end, time_us, time_us)
+            stream.position, stream.fetched_us, stream.bypassed = end, time_us, offer if is_bypassed else None
+        if cursor.connection is not connection and cursor.group and stream.began_us < time_us:
+            self._on_turn(stream, connection)
         self._listings.pop((connection, key), None)
         for origin, offsets in log.origins(event.leader_epoch, first, end):
             cursor.deliver(origin, offsets.start, offsets.stop, time_us, client, committed_only=event.committed_only)
         cursor.connection, cursor.last_fetch, cursor.position = connection, range(first, end), end
         cursor.positions[log], cursor.client_fetches[client] = TimedOffset(end, time_us), cursor.last_fetch
         cursor.is_active, cursor.fetched_us, cursor.vanished_us = True, time_us, None
+
+    def _on_turn(self, stream: _Stream, connection: ObservedConnection) -> None:
+        """Note that a stream continues after another's fetch. Once is a late request, but not on both connections."""
+        cursor = stream.cursor
+        other = stream.resumed_after = cursor.connection
+        rival = None if other is None else self._streams.get((other, cursor.key))
+        if other is None or rival is None or rival.resumed_after is not connection:
+            return
+        is_alike = (other.client, other.machine) == (connection.client, connection.machine)
+        has_former_owner = (cursor.replaced_us or -1) >= min(stream.began_us, rival.began_us)
+        if is_alike and other.is_other_instance(connection) and not has_former_owner:
+            cursor.is_shared = not self.is_built_in(cursor)
 
     def _may_have_moved(self, stream: _Stream, client: str) -> bool:
         """Whether a fetch that continues its stream may also be the first after an assignment."""
