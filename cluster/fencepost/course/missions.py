@@ -11,8 +11,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from fencepost.analysis.model.frames import Frame, Frames
+from fencepost.analysis.model.frames import Frame, Frames, model_for_frames
 from fencepost.analysis.model.wording import listed
+from fencepost.analysis.report.player import workloads_of
 from fencepost.base.trace.events import StepFired, Traced
 from fencepost.course.mission_values import MissionValues
 from fencepost.scenario.errors import ScenarioError
@@ -36,7 +37,7 @@ class MissionProgress:
     def __init__(self, plan: Plan, mission: Mission) -> None:
         self.changes = {step.id: step.action for step in plan.steps if isinstance(step.action, Reconfiguration)}
         self._mission = mission
-        self._frames = Frames(plan.scenario.client_names)
+        self._frames = Frames(model_for_frames(workloads_of(plan.document)))
         self._values = MissionValues(plan, self._frames)
         self._scope = Scope(self._frames.cluster, {})
         self._expressions = _parsed(plan, mission, self._values)

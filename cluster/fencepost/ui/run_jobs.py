@@ -8,7 +8,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from fencepost.analysis.model import Frames, merged, read_trace
+from fencepost.analysis.model import Frames, merged, model_for_frames, read_trace
 from fencepost.analysis.report.player import frame_messages, head_of, run_messages
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
@@ -79,7 +79,7 @@ def _simulate(source: Source, emit: Emit) -> Mapping[str, Any]:
     plan = planned(source)
     head = _head(source, plan)
     emit({"head": head})
-    frames = Frames(head["clients"])
+    frames = Frames(model_for_frames(head["clients"]))
     pending: list[Traced] = []
     locator = MomentLocator(plan, [] if source.steps or source.changes else None)
     emitted_moments = 0

@@ -5,7 +5,7 @@ import yaml
 from tests.oracle import experiment
 from tests.oracle.designs import draw
 
-from fencepost.analysis.model import Frames
+from fencepost.analysis.model import Frames, model_for_frames
 from fencepost.base.trace.events import RecordConsumed
 from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
@@ -33,7 +33,7 @@ def simulate(text):
     """Return a run, its fold, and an iterator over each frame with the state after it."""
     document = yaml.safe_load(text)
     run = run_in_simulation(make_plan(document), 1, "", is_hashing=False)
-    frames = Frames(document["clients"])
+    frames = Frames(model_for_frames(document["clients"]))
     return run, frames, ((frame, frames.state) for frame in frames.steps(run.trace))
 
 

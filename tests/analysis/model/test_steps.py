@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from fencepost.analysis.model import Frames, read_trace
+from fencepost.analysis.model import Frames, model_for_frames, read_trace
 from fencepost.analysis.model.client_values import assigned
 from fencepost.base.trace.clients import (
     ClientConnected,
@@ -48,7 +48,7 @@ class Story:
     """Feeds events for `orders-0` on b1, b2 and b3, a millisecond apart, and collects the frames."""
 
     def __init__(self):
-        self.steps, self.frames, self.now_us = Frames({"w1"}), [], 0
+        self.steps, self.frames, self.now_us = Frames(model_for_frames({"w1": {"group": "g"}})), [], 0
         for number in (1, 2, 3):
             self.emit(f"b{number}", NodeStarted(number, ("broker",)))
 

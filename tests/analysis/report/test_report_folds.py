@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from unittest.mock import patch
 
-from fencepost.analysis.model import ClusterState, Frames
+from fencepost.analysis.model import ClusterState, model_for_frames
 from fencepost.analysis.report.html.chart_page import client_panel, metric_charts
 from fencepost.analysis.report.html.client_points import ClientPoints, client_points
 from fencepost.analysis.report.html.fault_bands import fault_bands
 from fencepost.analysis.report.html.lamport import DiagramFocus, draw_second
 from fencepost.analysis.report.html.lamport_page import place_diagram
 from fencepost.analysis.report.html.page import Leaderless, leaderless
-from fencepost.analysis.report.html.replay import replay_of
-from fencepost.analysis.report.html.snapshots import PartitionSnapshot, Snapshots
+from fencepost.analysis.report.html.replay import ReplayFold
+from fencepost.analysis.report.html.snapshots import PartitionSnapshot
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
@@ -122,13 +122,18 @@ def test_latency_is_from_sending_to_acknowledgement() -> None:
 
 def snapshots_of(history: list[Traced]) -> dict[str, PartitionSnapshot]:
     """Return the snapshots by caption. A trace that is too long to replay must give the same ones."""
-    frames = Frames()
-    snapshots = Snapshots(frames.ledger, CLOCK.start_us, [ORDERS])
-    frames.take(snapshots.observe(history))
-    snapshots.finish(CLOCK.end_us)
+
+    def taken():
+        model = model_for_frames({})
+        fold = ReplayFold(model, {}, [ORDERS])
+        for traced in history:
+            model.apply(traced)
+        return fold.finish({}, [ORDERS], CLOCK.end_us).snapshots[ORDERS]
+
+    snapshots = taken()
     with patch("fencepost.analysis.report.html.replay.PLAYED_EVENTS_MAX", 0):
-        assert replay_of({"clients": {}}, {}, history, (), [ORDERS]).snapshots == snapshots.taken
-    return {caption: one for one in snapshots.taken[ORDERS] for caption in one.captions}
+        assert taken() == snapshots
+    return {caption: one for one in snapshots for caption in one.captions}
 
 
 def test_snapshots_show_what_a_returning_leader_truncated() -> None:

@@ -10,6 +10,7 @@ from unittest.mock import Mock
 import pytest
 import typer
 
+from fencepost.analysis.model import TraceModel
 from fencepost.analysis.report import render_page, summarize_run
 from fencepost.analysis.report.html import replay
 from fencepost.base.trace_lines import decode_lines
@@ -56,6 +57,27 @@ def test_saving_a_run_does_not_change_it(finished, tmp_path):
     expected = summarize_run(run.result, plan.document, run.trace, messages)
     played = base64.b64encode((tmp_path / run_folder.PLAYED_FILE).read_bytes())
     assert unpacked(replace(expected, packed=played))[2] == unpacked(expected)[2]
+
+
+EVENTFUL = [
+    "cluster/topics/t/records=5",
+    "clients/r2={consume: t}",
+    "cluster/topics/gone={partitions: 1}",
+    "clients/p2={produce: gone, rate: 20/s, config: {delivery.timeout.ms: 1000, request.timeout.ms: 500}}",
+    "steps=[{id: one, at: 1s, produce: {topic: t, count: 2}}, {id: delete, at: 2s, delete-topic: gone}]",
+]
+
+
+@pytest.mark.parametrize("changes", [[], pytest.param(EVENTFUL, marks=pytest.mark.thorough)], ids=["plain", "eventful"])
+def test_report_from_the_model_of_the_checks_equals_that_of_the_saved_trace(changes, monkeypatch):
+    plan, saved, applied, apply = make_plan(read_document(SCENARIO), None, changes), Mock(), [], TraceModel.apply
+    monkeypatch.setattr(TraceModel, "apply", lambda model, traced: (applied.append(traced), apply(model, traced)))
+    run = run_and_save("sim", plan, 1, "", saved)
+    (_, _, messages), shared = saved.add.call_args.args, saved.add.call_args.kwargs["replay"]
+    report = summarize_run(run.result, plan.document, run.trace, replay=shared)
+    assert applied == run.trace, "each event is applied once"
+    assert report == summarize_run(run.result, plan.document, run.trace, messages)
+    assert replace(run_in_simulation(plan, 1, "").result, wall_s=run.result.wall_s) == run.result
 
 
 def test_verdict_is_shown_before_the_report_is_built_and_a_closed_pipe_loses_no_run(finished, tmp_path, monkeypatch):

@@ -6,11 +6,13 @@ A value of None removes a key. The modules in `folds` define the keys.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from heapq import merge
 from itertools import groupby
 from operator import attrgetter
+from typing import Any
 
+from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.event_text import Phrase, concerns, phrase, sentence
 from fencepost.analysis.model.folds.clients import ClientFold
 from fencepost.analysis.model.folds.frame import Frame, FrameBuilder, Mark
@@ -23,11 +25,16 @@ from fencepost.analysis.model.folds.shares import ShareFold
 from fencepost.analysis.model.folds.transactions import TransactionFold
 from fencepost.analysis.model.handlers import Handler
 from fencepost.analysis.model.messages import ImpliedMessages, ObservedMessage, traced_message
-from fencepost.base.trace.events import Traced
+from fencepost.analysis.model.setting import ClientSetting, Setting
+from fencepost.analysis.model.trace_model import TraceModel
+from fencepost.base.trace.event import Traced, TraceEvent, event_classes
 from fencepost.base.trace.messages import MessageArrived, MessageLost
 from fencepost.base.trace_lines import decode_line
 
-__all__ = ["Frame", "Frames", "Mark", "merged", "read_trace"]
+__all__ = ["Frame", "Frames", "Mark", "merged", "model_for_frames", "read_trace"]
+
+Workloads = Mapping[str, Mapping[str, Any]]
+"""The built-in clients as a scenario has them. The brokers' reports on their records are not counted again."""
 
 
 def merged(trace: Iterable[Traced], messages: Iterable[Traced]) -> Iterator[Traced]:
@@ -44,20 +51,28 @@ def read_trace(lines: Iterable[str]) -> Iterator[Traced]:
             continue
 
 
-class Frames:
-    """Folds events incrementally. `state` is the result of all changes so far.
+def model_for_frames(workloads: Workloads) -> TraceModel:
+    """Return a model for a trace that no checks follow. It keeps only what frames need."""
+    clients = {name: ClientSetting(group=client.get("group") or "") for name, client in workloads.items()}
+    return TraceModel(ClusterState(clients=tuple(workloads), setting=Setting(clients=clients)), keeps_history=False)
 
-    `workloads` names the built-in clients, so that their first fetch is not counted at the broker too.
+
+class Frames:
+    """Follows a model. `state` is the result of all changes so far.
+
+    `steps` applies events to the model. If others do that, call `begin` and `end` around the events of each frame.
     """
 
-    def __init__(self, workloads: Collection[str] = ()) -> None:
-        out = self._out = FrameBuilder(workloads)
+    def __init__(self, model: TraceModel | None = None) -> None:
+        self._model = model = model or model_for_frames({})
+        out = self._out = FrameBuilder(model)
         self.cluster, self.ledger, self.state = out.cluster, out.ledger, out.state
         self.metrics = MetricFold(out)
         self._partitions = PartitionFold(out)
         self._implied: ImpliedMessages | None = ImpliedMessages(self.cluster)
         self._messages: list[ObservedMessage] = []
-        self._handlers: defaultdict[str, list[Handler]] = defaultdict(list)
+        self._phrases: list[Phrase] = []
+        self._folds: defaultdict[str, list[Handler]] = defaultdict(list)
         transactions = TransactionFold(out)
         folds = (
             NodeFold(out),
@@ -70,48 +85,70 @@ class Frames:
         )
         for fold in folds:
             for kind, handler in fold.handlers.items():
-                self._handlers[kind].append(handler)
+                self._folds[kind].append(handler)
+        self._handlers = {one.kind: self._on_event for one in event_classes()}
+        model.subscribe(self._handlers)
 
     def take(self, events: Iterable[Traced]) -> list[Frame]:
-        """Fold events and return their frames."""
+        """Apply events and return their frames."""
         return list(self.steps(events))
 
     def steps(self, events: Iterable[Traced]) -> Iterator[Frame]:
-        """Fold events lazily, yielding one frame for each node and instant."""
-        cluster, handlers, metrics, apply = self.cluster, self._handlers, self.metrics, self._out.model.apply
+        """Apply events lazily, yielding one frame for each node and instant."""
+        metrics, apply = self.metrics, self._model.apply
         for (time_us, node), group in groupby(self._without_messages(events), key=attrgetter("time_us", "node")):
             if time_us > metrics.due_us:
                 yield from metrics.advance(time_us)
-            frame = self._out.frame = Frame(time_us, node)
-            phrases: list[Phrase] = []
+            self.begin(time_us, node)
             for traced in group:
-                event = traced.event
                 apply(traced)
-                if cluster.stale and cluster.is_ignored(node, getattr(event, "topic", "")):
-                    continue
-                for handler in handlers[event.kind]:
-                    handler(traced, event)
-                if self._implied is not None:
-                    self._messages += self._implied.on_event(traced)
-                if (described := phrase(event, cluster.name)) is not None:
-                    phrases.append(described)
-                    if described.weight:
-                        frame.about[concerns(traced)] = None
-            self._partitions.settle()
-            if phrases:
-                frame.text, frame.weight, frame.tone = sentence(node, phrases)
-            if phrases or frame.changes or frame.records:
-                frame.messages, self._messages = self._messages, []
+            if (frame := self.end()) is not None:
                 yield frame
 
+    def begin(self, time_us: int, node: str) -> None:
+        """Begin the frame of a node and instant."""
+        self._out.frame = Frame(time_us, node)
+
+    def end(self) -> Frame | None:
+        """Return the current frame, or None if it shows nothing."""
+        self._partitions.settle()
+        frame = self._out.frame
+        if self._phrases:
+            frame.text, frame.weight, frame.tone = sentence(frame.node, self._phrases)
+            self._phrases = []
+        elif not (frame.changes or frame.records):
+            return None
+        frame.messages, self._messages = self._messages, []
+        return frame
+
+    def on_message(self, traced: Traced) -> None:
+        """Set a message event aside for the next frame that ends, so that frames are the same without messages."""
+        if traced.event.kind == MessageArrived.kind:
+            self._implied = None  # this trace records its messages
+        if (message := traced_message(traced)) is not None:
+            self._messages.append(message)
+
+    def stop(self) -> None:
+        """Stop following the model. Only `metrics` goes on."""
+        self._model.unsubscribe(self._handlers)
+
+    def _on_event(self, traced: Traced, event: TraceEvent) -> None:
+        cluster = self.cluster
+        if cluster.stale and cluster.is_ignored(traced.node, getattr(event, "topic", "")):
+            return
+        for handler in self._folds[event.kind]:
+            handler(traced, event)
+        if self._implied is not None:
+            self._messages += self._implied.on_event(traced)
+        if (described := phrase(event, cluster.name)) is not None:
+            self._phrases.append(described)
+            if described.weight:
+                self._out.frame.about[concerns(traced)] = None
+
     def _without_messages(self, events: Iterable[Traced]) -> Iterator[Traced]:
-        """Set message events aside for the next frame, so that frames are the same with and without them."""
         kinds = MessageArrived.kind, MessageLost.kind
         for traced in events:
-            if traced.event.kind not in kinds:
+            if traced.event.kind in kinds:
+                self.on_message(traced)
+            else:
                 yield traced
-                continue
-            if traced.event.kind == MessageArrived.kind:
-                self._implied = None  # this trace records its messages
-            if (message := traced_message(traced)) is not None:
-                self._messages.append(message)

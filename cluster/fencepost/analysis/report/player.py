@@ -21,13 +21,13 @@ from typing import Any
 
 import msgspec
 
-from fencepost.analysis.model import Frame, Frames
+from fencepost.analysis.model import Frame, Frames, model_for_frames
 from fencepost.base.scenario_defaults import default_library, is_program
 from fencepost.base.trace.events import Traced
 
 ASSETS = Path(str(files("fencepost") / "ui" / "frontend"))
 
-_FRAMES_PER_MESSAGE = 400
+FRAMES_PER_MESSAGE = 400
 _CLIENT_KEYS = (
     "produce",
     "consume",
@@ -100,7 +100,7 @@ def head_of(scenario: Mapping[str, Any], *, variant: str | None, seed: int, targ
 def frame_messages(frames: Iterable[Frame]) -> Iterator[dict[str, Any]]:
     """Yield frames in batches."""
     remaining = iter(frames)
-    while batch := [frame.to_json() for frame in islice(remaining, _FRAMES_PER_MESSAGE)]:
+    while batch := [frame.to_json() for frame in islice(remaining, FRAMES_PER_MESSAGE)]:
         yield {"steps": batch}
 
 
@@ -109,15 +109,32 @@ def run_messages(
 ) -> Iterator[dict[str, Any]]:
     """Yield all messages of a finished run."""
     yield {"head": head_of(scenario, variant=result.get("variant"), seed=result["seed"], target=result["target"])}
-    yield from frame_messages(Frames(workloads_of(scenario)).steps(events))
+    yield from frame_messages(Frames(model_for_frames(workloads_of(scenario))).steps(events))
     yield {"end": result}
 
 
+class Packer:
+    """Packs encoded messages as the UI unpacks them: gzip in base64."""
+
+    def __init__(self, level: int = 5) -> None:
+        self._compressor = zlib.compressobj(level, wbits=zlib.MAX_WBITS | 16)
+        self._chunks: list[bytes] = []
+
+    def add(self, line: str) -> None:
+        """Append a message."""
+        self._chunks.append(self._compressor.compress(f"{line}\n".encode()))
+
+    def finish(self) -> str:
+        """Return all messages."""
+        return base64.b64encode(b"".join(self._chunks) + self._compressor.flush()).decode()
+
+
 def pack(lines: Iterable[str], level: int = 5) -> str:
-    """Return encoded messages as the UI unpacks them: gzip in base64."""
-    compressor = zlib.compressobj(level, wbits=zlib.MAX_WBITS | 16)
-    chunks = [compressor.compress(f"{line}\n".encode()) for line in lines]
-    return base64.b64encode(b"".join(chunks) + compressor.flush()).decode()
+    """Return encoded messages in the form of `Packer`."""
+    packer = Packer(level)
+    for line in lines:
+        packer.add(line)
+    return packer.finish()
 
 
 def saved_messages(path: Path) -> list[str]:

@@ -14,6 +14,7 @@ import typer
 from fencepost.runtime.python_process import compiled_code_directory
 
 if TYPE_CHECKING:
+    from fencepost.analysis.report.html.replay import Replay
     from fencepost.base.trace.events import Traced
     from fencepost.scenario import Plan, Run, RunFolder
 
@@ -58,9 +59,9 @@ class SavedRuns:
         """The folder of the most recently saved run."""
         return None if self._is_broken else self._folder.newest
 
-    def add(self, plan: Plan, done: Run, messages: Sequence[Traced]) -> None:
+    def add(self, plan: Plan, done: Run, messages: Sequence[Traced], replay: Replay | None = None) -> None:
         """Save one run. Raises OSError if a folder that the user chose cannot be written."""
-        self._try(lambda: self._folder.add(plan, done, messages))
+        self._try(lambda: self._folder.add(plan, done, messages, replay))
 
     def write(self) -> Path | None:
         """Write the report of what was added so far, and return where it is. Raises OSError as `add` does."""

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.analysis.report import EXIT_CODES, RunResult
-from fencepost.base.trace.selection import Trace
 from fencepost.cli.scenarios.saved_runs import SavedRuns
 from fencepost.cli.scenarios.screen import ProgressLine
 from fencepost.scenario import Plan, Run, World, run_in
@@ -27,18 +26,23 @@ def run_and_save(
 ) -> Run:
     """Return the run. `command` repeats it, and `options` go to `run_in`."""
     progress = ProgressLine(plan.scenario.duration)
-    messages = Trace(is_read_once=True)
+    recorder = None
+    if kept is not None:
+        from fencepost.scenario.run.run_folder import ReportRecorder
+
+        recorder = ReportRecorder(plan, seed)
+        options |= {"on_model": recorder.on_model, "on_message": recorder.on_message}
     try:
-        on_message = None if kept is None else messages.append
-        done = run_in(backend, plan, seed, command, progress.listener, on_message=on_message, **options)
+        done = run_in(backend, plan, seed, command, progress.listener, **options)
     finally:
         progress.clear()
     try:
         show(done.result)
     finally:  # save the run even if the output pipe is closed
-        if kept is not None:
+        if kept is not None and recorder is not None:
+            replay = recorder.finish(done)
             gc.collect()  # the report can reuse the memory of the cluster and the checks, which have cycles
-            kept.add(plan, done, messages)
+            kept.add(plan, done, recorder.messages, replay=replay)
     return done
 
 

@@ -30,7 +30,7 @@ from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.target_support import unsupported_features, with_few_controllers
 from fencepost.scenario.run.external_programs import launcher_of
 from fencepost.scenario.run.lab import Lab
-from fencepost.scenario.run.runner import Run, Tap, run_plan
+from fencepost.scenario.run.runner import ModelListener, Run, Tap, run_plan
 from fencepost.scenario.workloads.libraries import library_of
 
 World = Literal["sim", "local", "docker", "kafka"]
@@ -51,6 +51,7 @@ def run_in(
     on_event: Listener | None = None,
     *,
     on_message: Listener | None = None,
+    on_model: ModelListener | None = None,
     tap: Tap | None = None,
     kafka: Path | None = None,
     image: str = IMAGE,
@@ -58,6 +59,9 @@ def run_in(
     properties: dict[str, str] | None = None,
 ) -> Run:
     """Run a plan on a backend. `on_event` receives each trace event, and `on_message` each simulated message.
+
+    `on_model` receives the model of the checks before the first event, but only in a simulation: on a real cluster, its
+    subscribers would slow down the workloads.
 
     `kafka` is Apache Kafka's installation directory, by default KAFKA_HOME. `bootstrap` selects a running Kafka cluster
     instead, and `properties` has its TLS and SASL properties. `image` is the container image for Docker. Raises
@@ -72,7 +76,7 @@ def run_in(
     if problems:
         raise ScenarioError(problems)
     if world == "sim":
-        return run_in_simulation(plan, seed, replay, on_event, on_message=on_message, tap=tap)
+        return run_in_simulation(plan, seed, replay, on_event, on_message=on_message, on_model=on_model, tap=tap)
     if world == "kafka" and bootstrap:
         from fencepost.scenario.run.external import run_on_external  # noqa: PLC0415
 
@@ -113,10 +117,13 @@ def run_in_simulation(
     on_event: Listener | None = None,
     *,
     on_message: Listener | None = None,
+    on_model: ModelListener | None = None,
     tap: Tap | None = None,
     is_hashing: bool = True,
 ) -> Run:
     """Run in virtual time. `on_event` receives each trace event, and `on_message` each network message.
+
+    `on_model` receives the model of the checks before the first event.
 
     The trace hash, which is used to compare runs, costs about 5 % of the time; `is_hashing=False` skips it. Raises the
     simulation's errors: a node crashed by a bug, a deadlock or a livelock.
@@ -128,7 +135,7 @@ def run_in_simulation(
             simulation.subscribe(on_event)
         if on_message is not None:
             simulation.watch_messages(on_message)
-        return await run_plan(plan, SimTarget(simulation, plan.cluster), seed, replay, tap)
+        return await run_plan(plan, SimTarget(simulation, plan.cluster), seed, replay, tap, on_model=on_model)
 
     import_module("fencepost.server.node.node")  # import time is not part of the run
     for client in plan.clients.values():

@@ -49,6 +49,7 @@ class Observer:
     """Processes every event in order. `trace` keeps them all, for record histories and the report."""
 
     def __init__(self, panel: InvariantSet, watches: Iterable[Watch], scope: Scope) -> None:
+        self.model = panel.model
         self.view = panel.model.state
         self.scope = scope
         self.moments = Moments()

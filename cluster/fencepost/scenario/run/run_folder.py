@@ -21,9 +21,14 @@ import yaml
 
 from fencepost.analysis.checks import setting_to_json
 from fencepost.analysis.checks.history import history_of, to_lines
+from fencepost.analysis.model import TraceModel
 from fencepost.analysis.model.metrics.series import metrics_csv
 from fencepost.analysis.report import RunPage, RunResult, junit_xml, render_page, summarize_run
+from fencepost.analysis.report.html.replay import PARTITIONS_MAX, Replay, ReplayFold, partitions_of, ranked_partitions
+from fencepost.analysis.report.player import head_of
+from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.events import Traced
+from fencepost.base.trace.selection import Trace
 from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.plan import Plan
@@ -39,6 +44,37 @@ PLAIN_EVENTS_MAX = 200_000
 """A run with more events, including those of its messages, may be compressed. Its plain files exceed 30 MB."""
 
 _JSON_LINES_FILES = ("events.jsonl", "operations.jsonl", MESSAGES_FILE)
+
+
+class ReportRecorder:
+    """Collects what a report needs while a run is simulated. Pass `on_model` and `on_message` to `run_in`.
+
+    The frames then come from the model of the checks, so that the trace is folded only once.
+    """
+
+    def __init__(self, plan: Plan, seed: int) -> None:
+        self.messages = Trace(is_read_once=True)
+        self._scenario = resolved_document(plan, seed)
+        self._head = head_of(self._scenario, variant=plan.variant, seed=seed, target="sim")
+        self._fold: ReplayFold | None = None
+
+    def on_model(self, model: TraceModel) -> None:
+        """Follow the run's model."""
+        self._fold = ReplayFold(model, self._head, partitions_of(self._scenario))
+
+    def on_message(self, traced: Traced) -> None:
+        """Record a network message."""
+        assert self._fold is not None
+        self.messages.append(traced)
+        self._fold.messages.append(traced)
+
+    def finish(self, done: Run) -> Replay | None:
+        """Release the model, and return the replay. A run on real processes has none."""
+        fold, self._fold = self._fold, None
+        if fold is None:
+            return None
+        shown = ranked_partitions(self._scenario, done.result)[:PARTITIONS_MAX]
+        return fold.finish(done.result.to_json(), shown, RunClock.of(done.trace).end_us)
 
 
 class RunFolder:
@@ -69,8 +105,8 @@ class RunFolder:
         """The path of the HTML report, which `finish` writes."""
         return self.place / REPORT
 
-    def add(self, plan: Plan, done: Run, messages: Sequence[Traced] = ()) -> None:
-        """Save one run and its network messages."""
+    def add(self, plan: Plan, done: Run, messages: Sequence[Traced] = (), replay: Replay | None = None) -> None:
+        """Save one run and its network messages. `replay` is from a `ReportRecorder`."""
         result = done.result
         place = self.place / (result.variant or result.scenario) if self._has_variants else self.place
         if self._has_targets:
@@ -90,7 +126,7 @@ class RunFolder:
         chunks = ("\n".join([*batch, ""]).encode() for batch in in_batches(lines))
         write_chunks(place / "operations.jsonl", chunks, compress=compress)
         self._results.append(result)
-        page = summarize_run(result, resolved, done.trace, messages)
+        page = summarize_run(result, resolved, done.trace, messages, replay)
         (place / "metrics.csv").write_text(metrics_csv(page.metric_rows), encoding="utf-8")
         if page.packed:
             (place / PLAYED_FILE).write_bytes(base64.b64decode(page.packed))

@@ -16,7 +16,7 @@ from typing import Any
 
 from fencepost.analysis.checks import Evidence
 from fencepost.analysis.checks.history import HistoryOperation
-from fencepost.analysis.model import ClusterState
+from fencepost.analysis.model import ClusterState, TraceModel
 from fencepost.analysis.report import RunResult
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.units import US_PER_SECOND
@@ -42,6 +42,8 @@ FINISH_S = 60.0
 Tap = Callable[[ClusterState, list[Traced]], Iterable[Traced]]
 """Passes events on to the checks, which apply each one to the state at once. Only users' programs still use it."""
 
+ModelListener = Callable[[TraceModel], None]
+
 
 @dataclass(frozen=True, slots=True)
 class Run:
@@ -53,7 +55,9 @@ class Run:
     history: Sequence[HistoryOperation] = field(default=(), repr=False)
 
 
-async def run_plan(plan: Plan, target: Target, seed: int, replay: str, tap: Tap | None = None) -> Run:
+async def run_plan(
+    plan: Plan, target: Target, seed: int, replay: str, tap: Tap | None = None, *, on_model: ModelListener | None = None
+) -> Run:
     """Run a plan on a target that has not been started, and always close the target.
 
     Raises LabError if the cluster cannot be started or a fault cannot be injected.
@@ -62,6 +66,8 @@ async def run_plan(plan: Plan, target: Target, seed: int, replay: str, tap: Tap 
         stack.push_async_callback(target.close)
         runner = _Runner(plan, target, seed, replay, tap)
         stack.push_async_callback(runner.close)
+        if on_model is not None:
+            on_model(runner.model)
         return await runner.run()
 
 
@@ -81,6 +87,7 @@ class _Runner:
             sees_disks=target.sees_disks,
         )
         self._observer, self._bindings = self._evaluation.observer, self._evaluation.bindings
+        self.model = self._observer.model
         self._on_event = self._observer.on_event if tap is None else partial(self._pass_through, tap)
         self._faults = FaultInjector(target, tuple(plan.clients), Random(f"{seed}/damage"))
         self._workloads = Workloads(target, dict(plan.clients), seed)

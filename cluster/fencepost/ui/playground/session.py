@@ -23,7 +23,7 @@ from typing import Any
 
 from pydantic import Field, ValidationError
 
-from fencepost.analysis.model.frames import Frame, Frames
+from fencepost.analysis.model.frames import Frame, Frames, model_for_frames
 from fencepost.analysis.report.player import frame_messages, head_of
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
@@ -158,7 +158,7 @@ class Playground:
         head = head_of(document, variant=None, seed=experiment.setup.seed, target="sim")
         for name, client in head["clients"].items():  # only the playground has a control for keys
             client["keys"] = document["clients"][name].get("keys") or 0
-        self._frames = Frames(head["clients"])
+        self._frames = Frames(model_for_frames(head["clients"]))
         self._progress, self._answer = self._mission.progress() if self._mission else None, None
         self._run = SteppedRun(experiment, self._events.append)
         emit({"head": head})

@@ -19,6 +19,7 @@ from fencepost.analysis.model.folds.transactions import TransactionFold
 from fencepost.analysis.model.handlers import Handlers
 from fencepost.analysis.model.ledger import LedgerBatch
 from fencepost.analysis.model.ledger.attempts import original_of
+from fencepost.base.ids import partition_key
 from fencepost.base.own_clients import OWN_CLIENTS, PROBE
 from fencepost.base.trace import clients, events, groups
 from fencepost.base.trace.events import Traced
@@ -79,9 +80,11 @@ class ClientFold:
     def _add_row(self, event: Any, action: str, offset: int = -1) -> None:
         place = -1, -1, -1
         if offset >= 0:
-            partition = self._cluster.partition(event.topic, event.partition)
-            epoch = partition.committed.epoch_at(offset) if action == "read" else -1
-            place = offset, offset + 1, epoch if epoch >= 0 else partition.led.epoch_at(offset)
+            epoch = -1
+            if (partition := self._cluster.partitions.get(partition_key(event.topic, event.partition))) is not None:
+                epoch = partition.committed.epoch_at(offset) if action == "read" else -1
+                epoch = epoch if epoch >= 0 else partition.led.epoch_at(offset)
+            place = offset, offset + 1, epoch
         self._out.frame.records.append((f"{event.topic}-{event.partition}", *place, event.value, action))
 
     def _on_acknowledged(self, traced: Traced, event: events.RecordAcknowledged) -> None:
@@ -132,7 +135,8 @@ class ClientFold:
             self._put_connections(client)
 
     def _put_connections(self, client: str) -> None:
-        brokers = sorted({broker for broker, _ in self._cluster.observed_client(client).connections})
+        seen = self._cluster.observed.get(client)
+        brokers = [] if seen is None else sorted({broker for broker, _ in seen.connections})
         self._put(client, brokers=brokers, external=self._out.is_external(client) or None)
 
     def _on_appended(self, traced: Traced, event: clients.ProduceAppended) -> None:
@@ -168,7 +172,7 @@ class ClientFold:
     def _on_completed(self, traced: Traced, event: clients.ProduceCompleted) -> None:
         self._out.put(f"client/{event.client}/acks", "all" if event.acks < 0 else event.acks)
         if self._out.is_external(event.client):
-            seen = self._cluster.observed_client(event.client)
+            seen = self._cluster.observed[event.client]
             self._put(event.client, sent=seen.sent, acked=seen.acked, failed=seen.failed, unknown=seen.unknown)
             self._out.include(f"client/{event.client}/writes", event.topic)
 
@@ -176,7 +180,7 @@ class ClientFold:
         self._put(event.client, isolation="read_committed" if event.committed_only else "read_uncommitted")
         self._out.put(f"route/{event.topic}-{event.partition}/{event.client}", traced.node)
         if self._out.is_external(event.client) and not self._out.is_hidden(event.client):
-            self._put(event.client, read=self._cluster.observed_client(event.client).consumed)
+            self._put(event.client, read=self._cluster.observed[event.client].consumed)
             self._put_position(event.client, event, event.last_offset + 1)
         elif self._out.is_workload(event.client):
             partition = f"{event.topic}-{event.partition}"
@@ -189,7 +193,7 @@ class ClientFold:
                 self._put_position(event.client, event, event.last_offset + 1)
 
     def _on_share_fetched(self, traced: Traced, event: clients.ShareRecordsFetched) -> None:
-        self._put(event.client, read=self._cluster.observed_client(event.client).consumed)
+        self._put(event.client, read=self._cluster.observed[event.client].consumed)
         self._out.include(f"client/{event.client}/reads", event.topic)
 
     def _on_request_failed(self, traced: Traced, event: clients.RequestFailed) -> None:

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from typing import Any
 
 from msgspec import Struct, field
 
 from fencepost.analysis.model.built_in import is_workload
-from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.messages import ObservedMessage
-from fencepost.analysis.model.setting import ClientSetting, Setting
 from fencepost.analysis.model.trace_model import TraceModel
 from fencepost.base.own_clients import UI_CLIENT
 
@@ -72,15 +69,10 @@ class Frame(Struct):
 
 
 class FrameBuilder:
-    """State shared by the folds. `workloads` are the built-in clients, which report their own records."""
+    """State shared by the folds. They only read the model, which may also be that of a run's checks."""
 
-    def __init__(self, workloads: Collection[str], *, follows_reads: bool = True) -> None:
-        self.cluster = ClusterState(passing=tuple(workloads))
-        self.members: dict[str, ClientSetting] = {}
-        """The workloads that have joined a group."""
-        setting = Setting(clients=self.members)
-        self.model = TraceModel(self.cluster, setting, keeps_history=False, follows_reads=follows_reads)
-        self.ledger = self.model.ledger
+    def __init__(self, model: TraceModel) -> None:
+        self.model, self.cluster, self.ledger = model, model.state, model.ledger
         self.state: dict[str, Any] = {}
         self.frame = Frame(0, "")
 
@@ -114,7 +106,7 @@ class FrameBuilder:
 
     def is_hidden(self, client: str) -> bool:
         """Whether a client is internal and only inspects the cluster."""
-        if client in self.cluster.declared:
+        if client in self.cluster.clients:
             return False
         observed = self.cluster.observed.get(client)
         if observed is not None:

@@ -100,7 +100,8 @@ class GroupFold:
 
     def _on_offset(self, traced: Traced, event: Any) -> None:
         out, key = self._out, TopicPartition(event.topic, event.partition)
-        offset = out.cluster.group(event.group).committed.get(key)
+        group = out.cluster.groups.get(event.group)
+        offset = None if group is None else group.committed.get(key)
         out.put(f"committed/{key}/{event.group}", offset)
         if offset is not None:
             out.include("groups", event.group)

@@ -91,7 +91,7 @@ class MetricFold:
     def _sample_latency(self, client: str, now_us: int) -> None:
         out, is_external = self._out, self._out.is_external(client)
         name = f"Broker time for {client}'s writes" if is_external else f"Produce latency of {client}"
-        timer = out.cluster.observed_client(client).latency if is_external else out.cluster.client(client).latency
+        timer = out.cluster.observed[client].latency if is_external else out.cluster.client(client).latency
         if name not in self._described:
             span = _BROKER_SPAN if is_external else "send() to its outcome"
             self._describe(name, "ms", f"The 99th percentile over the last second or two, from {span}.")

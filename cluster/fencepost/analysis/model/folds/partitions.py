@@ -197,7 +197,7 @@ class PartitionFold:
             self._out.mark("cleanup", f"deleted below {event.log_start_offset}", tracked.name)
 
     def _on_rolled(self, traced: Traced, event: events.SegmentRolled) -> None:
-        self._put(f"replica/{self._track(event).name}/{traced.node}/segments", list(event.base_offsets))
+        self._put(f"replica/{event.topic}-{event.partition}/{traced.node}/segments", list(event.base_offsets))
 
     def _on_placed(self, traced: Traced, event: log_dirs.ReplicaPlaced) -> None:
         replica = f"replica/{event.topic}-{event.partition}/{traced.node}"
@@ -263,12 +263,12 @@ class PartitionFold:
     # --- acknowledgements ---------------------------------------------------------------------------
 
     def _on_sent(self, traced: Traced, event: events.RecordSent) -> None:
-        tracked = self._track(event)
-        if tracked.status is not None and tracked.status.stalled_by != self._stalled_by(tracked):
+        tracked = self._tracked.get((event.topic, event.partition))
+        if tracked and tracked.status is not None and tracked.status.stalled_by != self._stalled_by(tracked):
             self._changed[tracked] = None
 
     def _on_acknowledged(self, traced: Traced, event: events.RecordAcknowledged) -> None:
-        if event.offset >= 0 and (tracked := self._track(event)).only:
+        if event.offset >= 0 and (tracked := self._tracked.get((event.topic, event.partition))) and tracked.only:
             self._grown[tracked] = None
 
     def _count_lost(self, tracked: _Tracked, leader: ObservedReplica) -> None:

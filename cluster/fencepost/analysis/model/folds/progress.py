@@ -23,7 +23,6 @@ from fencepost.analysis.model.ledger.cursor import ReadCursor, offsets_of
 from fencepost.analysis.model.ledger.progress import WHOLE_LOG, GroupProgress
 from fencepost.analysis.model.ledger.timeline import Leadership
 from fencepost.analysis.model.ranges import END_OF_LOG, Ranges
-from fencepost.analysis.model.setting import ClientSetting
 from fencepost.base.ids import partition_key
 from fencepost.base.trace import groups
 from fencepost.base.trace.clients import OffsetListed, RecordProcessed, RecordsFetched
@@ -50,7 +49,7 @@ class ProgressFold:
 
     def __init__(self, out: FrameBuilder) -> None:
         self._out = out
-        self._workloads = out.members
+        self._setting = out.cluster.setting
         self._ledger = out.ledger
         self._reads = out.ledger.reads
         self._shown: dict[ReadCursor, _Shown] = {}
@@ -59,7 +58,6 @@ class ProgressFold:
     @property
     def handlers(self) -> Handlers:
         return {
-            **dict.fromkeys((groups.GroupAssigned.kind, groups.ConsumerAssigned.kind), self._on_assigned),
             **dict.fromkeys((groups.OffsetCommitted.kind, groups.TxnOffsetResolved.kind), self._on_committed),
             OffsetListed.kind: self._on_listed,
             RecordsFetched.kind: self._on_fetched,
@@ -68,13 +66,8 @@ class ProgressFold:
             PhaseBegan.kind: self._on_phase,
         }
 
-    def _on_assigned(self, traced: Traced, event: groups.GroupAssigned | groups.ConsumerAssigned) -> None:
-        for member in self._out.state.get(f"group/{event.group}/roster", ()):
-            if self._out.is_workload(member["client"]):
-                self._workloads[member["client"]] = ClientSetting(group=event.group)
-
     def _cursors(self, event: Any) -> Iterable[ReadCursor]:
-        return self._reads.cursors[partition_key(event.topic, event.partition)].values()
+        return self._reads.cursors.get(partition_key(event.topic, event.partition), {}).values()
 
     def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
         """A member whose position is reset continues at the offset that it looks up."""
@@ -91,8 +84,8 @@ class ProgressFold:
                 self._read(cursor, event.first_offset, cursor.last_fetch.stop, is_reported=False)
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
-        if not event.final and (workload := self._workloads.get(traced.node)):
-            cursor = self._reads.cursor(workload.group, event.topic, event.partition)
+        if not event.final and (group := self._setting.client(traced.node).group):
+            cursor = self._reads.cursor(group, event.topic, event.partition)
             self._read(cursor, event.offset, event.offset + 1, is_reported=True)
 
     def _on_processed(self, traced: Traced, event: RecordProcessed) -> None:
@@ -101,10 +94,10 @@ class ProgressFold:
                 self._read(cursor, event.offset, event.offset + 1, is_reported=True)
 
     def _on_committed(self, traced: Traced, event: groups.OffsetCommitted | groups.TxnOffsetResolved) -> None:
-        cursor = self._reads.cursor(event.group, event.topic, event.partition)
-        shown = self._shown.get(cursor)
-        if shown is not None and shown.undecided < event.offset:
-            self._update(cursor, shown, range(shown.undecided, shown.highest))
+        for cursor in self._cursors(event):
+            shown = self._shown.get(cursor)
+            if cursor.group == event.group and shown is not None and shown.undecided < event.offset:
+                self._update(cursor, shown, range(shown.undecided, shown.highest))
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         if event.phase in ("faults", "test"):
@@ -116,7 +109,7 @@ class ProgressFold:
                     self._update(cursor, shown, WHOLE_LOG if event.phase == "read-back" else range(0))
 
     def _is_reported(self, cursor: ReadCursor) -> bool:
-        return cursor.group in self._reads.reporting or not self._workloads.keys().isdisjoint(cursor.clients)
+        return cursor.group in self._reads.reporting or self._reads.has_reporting_workload(cursor)
 
     def _read(self, cursor: ReadCursor, first: int, end: int, is_reported: bool) -> None:
         logs = self._ledger.timeline.logs.get(cursor.key)

@@ -16,6 +16,7 @@ from msgspec import Struct, field
 from fencepost.analysis.model.folds.frame import FrameBuilder
 from fencepost.analysis.model.handlers import Handlers
 from fencepost.analysis.model.ranges import Ranges
+from fencepost.base.ids import TopicPartition
 from fencepost.base.trace import shares
 from fencepost.base.trace.event import Traced
 
@@ -70,7 +71,8 @@ class ShareFold:
 
     def _on_reset(self, traced: Traced, event: shares.ShareStateReset) -> None:
         self._partition(event).finished = Ranges()
-        end = self._out.cluster.partition(event.topic, event.partition).led.end
+        partition = self._out.cluster.partitions.get(TopicPartition(event.topic, event.partition))
+        end = 0 if partition is None else partition.led.end
         self._add_row(event, range(end), "new", _Lock("", 0, is_last=False))
 
     def _on_acquired(self, traced: Traced, event: shares.ShareRecordsAcquired) -> None:

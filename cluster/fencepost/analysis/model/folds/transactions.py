@@ -18,6 +18,7 @@ from msgspec import Struct
 
 from fencepost.analysis.model.folds.frame import FrameBuilder
 from fencepost.analysis.model.handlers import Handlers
+from fencepost.base.ids import NO_EPOCH, TopicPartition
 from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import HighWatermarkAdvanced, PartitionRoleChanged, TopicDeleted, Traced
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
@@ -88,9 +89,8 @@ class TransactionFold:
             self._span(traced, event, event.base_offset, event.transactional_id, event.client)
 
     def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
-        if not self._is_current(
-            event, self._out.cluster.replica_of(event.topic, event.partition, traced.node).leader_epoch
-        ):
+        replica = self._out.cluster.replica(traced.node, TopicPartition(event.topic, event.partition))
+        if not self._is_current(event, NO_EPOCH if replica is None else replica.leader_epoch):
             return
         name, span = f"{event.topic}-{event.partition}", self._span(traced, event, event.offset)
         del self._open[event.topic, event.partition][event.producer_id]

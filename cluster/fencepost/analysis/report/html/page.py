@@ -26,11 +26,10 @@ from fencepost.analysis.report.html.client_points import client_points
 from fencepost.analysis.report.html.fault_bands import FaultBand, fault_bands
 from fencepost.analysis.report.html.lamport import DiagramFocus, draw_second
 from fencepost.analysis.report.html.lamport_page import PlacedDiagram, place_diagram
-from fencepost.analysis.report.html.replay import PARTITIONS_MAX, partitions_of, replay_of
+from fencepost.analysis.report.html.replay import PARTITIONS_MAX, Replay, ranked_partitions, replay_of
 from fencepost.analysis.report.html.snapshots import PartitionSnapshot
 from fencepost.analysis.report.player import (
     asset,
-    head_of,
     import_map,
     page_shell,
     script_json,
@@ -92,19 +91,20 @@ class RunPage:
 
 
 def summarize_run(
-    result: RunResult, scenario: Mapping[str, Any], trace: Sequence[Traced], messages: Iterable[Traced] = ()
+    result: RunResult,
+    scenario: Mapping[str, Any],
+    trace: Sequence[Traced],
+    messages: Iterable[Traced] = (),
+    replay: Replay | None = None,
 ) -> RunPage:
-    """Reduce a run to the report's data. `scenario` is the resolved document."""
+    """Reduce a run to the report's data. `scenario` is resolved. Without a `replay`, the trace is folded here."""
     clock = RunClock.of(trace)
     topics: Mapping[str, Any] = scenario.get("cluster", {}).get("topics", {})
     notes = {step["id"]: step.get("note", "") for step in scenario.get("steps", ())}
     bands = fault_bands(trace, clock, notes)
     names = {one.event.node_id: one.node for one in select(trace, NodeStarted)}
-    named = {sighting.partition for check in result.checks for sighting in check.sightings}
-    partitions = sorted(partitions_of(scenario), key=lambda partition: str(partition) not in named)
-    shown = partitions[:PARTITIONS_MAX]
-    head = head_of(scenario, variant=result.variant, seed=result.seed, target=result.target)
-    replay = replay_of(head, result.to_json(), trace, messages, shown)
+    partitions = ranked_partitions(scenario, result)
+    replay = replay or replay_of(result, scenario, trace, messages)
     clients = client_points(trace, clock)
     subjects = _subjects(result, bands)
     diagrams = [
@@ -128,7 +128,7 @@ def summarize_run(
         clients=tuple(client_panel(client, clock.end_s) for client in clients),
         metric_rows=replay.metric_rows,
         metrics=metric_charts(replay.metric_rows, clock.end_s),
-        partitions={str(partition): replay.snapshots[partition] for partition in shown if replay.snapshots[partition]},
+        partitions={str(partition): taken for partition, taken in replay.snapshots.items() if taken},
         partitions_hidden=max(0, len(partitions) - PARTITIONS_MAX),
         diagrams=tuple(diagram for diagram in diagrams if diagram.rows),
         diagrams_hidden=max(0, len(subjects) - DIAGRAMS_MAX),

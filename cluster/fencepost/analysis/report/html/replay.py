@@ -2,33 +2,27 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import chain
 from typing import Any
 
 from msgspec import Struct
 
-from fencepost.analysis.model import Frames, merged
-from fencepost.analysis.model.folds.frame import FrameBuilder
-from fencepost.analysis.model.folds.metrics import MetricFold
+from fencepost.analysis.model import Frame, Frames, TraceModel, model_for_frames
 from fencepost.analysis.model.leader_gaps import LeaderGap
 from fencepost.analysis.model.metrics.series import Sample
 from fencepost.analysis.report.html.snapshots import PartitionSnapshot, Snapshots
-from fencepost.analysis.report.player import encode_message, frame_messages, pack
+from fencepost.analysis.report.player import FRAMES_PER_MESSAGE, Packer, encode_message, frame_messages, head_of
+from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.ids import TopicPartition
 from fencepost.base.scenario_defaults import DEFAULT_PARTITIONS, with_counts
-from fencepost.base.trace.event import Traced, event_classes
-from fencepost.base.trace.events import FollowerProgressed, PhaseBegan, RecordConsumed, RecordSent
-from fencepost.base.trace.selection import select
+from fencepost.base.trace.event import Traced
 
 PARTITIONS_MAX = 4
 
 PLAYED_EVENTS_MAX = 200_000
 """The maximum trace length that is embedded in the report's player. `fencepost ui` plays longer ones."""
-
-_NEEDED_WITHOUT_FRAMES = frozenset(event_classes()) - {RecordSent, RecordConsumed, FollowerProgressed}
-"""All but the frequent events that no metric or snapshot depends on."""
 
 _NEVER = 2**63
 
@@ -49,31 +43,86 @@ def partitions_of(scenario: Mapping[str, Any]) -> list[TopicPartition]:
     return [TopicPartition(name, at) for name, count in counts.items() for at in range(count)]
 
 
-def replay_of(
-    head: Mapping[str, Any],
-    result: Mapping[str, Any],
-    trace: Sequence[Traced],
-    messages: Iterable[Traced],
-    partitions: Sequence[TopicPartition],
-) -> Replay:
-    """Fold a run, with frames unless it exceeds PLAYED_EVENTS_MAX. `head` is the result of `head_of`.
+def ranked_partitions(scenario: Mapping[str, Any], result: RunResult) -> list[TopicPartition]:
+    """Return the declared partitions, beginning with those in which a check was violated."""
+    named = {sighting.partition for check in result.checks for sighting in check.sightings}
+    return sorted(partitions_of(scenario), key=lambda partition: str(partition) not in named)
 
-    This does not use the model of the checks, which would delay the verdict until the frames are built.
+
+class ReplayFold:
+    """Builds a `Replay` while others apply a run's events to a model. `head` is the result of `head_of`.
+
+    Append the run's message events to `messages`, each before any later event is applied. Frames are packed as they
+    come, because they take a hundred times as much memory as objects.
     """
-    start_us = next((one.time_us for one in select(trace, PhaseBegan) if one.event.phase == "faults"), _NEVER)
-    if len(trace) <= PLAYED_EVENTS_MAX:
-        frames = Frames(head["clients"])
-        metrics, snapshots = frames.metrics, Snapshots(frames.ledger, start_us, partitions)
-        steps = frame_messages(frames.steps(snapshots.observe(merged(trace, messages))))
-        packed = pack(map(encode_message, chain([{"head": head}], steps, [{"end": result}])))
-        cluster = frames.cluster
-    else:
-        out = FrameBuilder(head["clients"], follows_reads=False)
-        metrics, snapshots = MetricFold(out), Snapshots(out.ledger, start_us, partitions)
-        for traced in snapshots.observe(select(trace, *_NEEDED_WITHOUT_FRAMES)):
-            if traced.time_us > metrics.due_us:
-                metrics.advance(traced.time_us)
-            out.model.apply(traced)
-        packed, cluster = "", out.cluster
-    snapshots.finish(RunClock.of(trace).end_us)
-    return Replay(packed, metrics.rows, cluster.leader_gaps.gaps, snapshots.taken)
+
+    def __init__(self, model: TraceModel, head: Mapping[str, Any], partitions: Sequence[TopicPartition]) -> None:
+        self.messages: deque[Traced] = deque()
+        self._frames = Frames(model)
+        self._snapshots = Snapshots(model, partitions)
+        self._packer: Packer | None = Packer()
+        self._packer.add(encode_message({"head": head}))
+        self._ended: list[Frame] = []
+        self._time_us, self._node = -1, ""
+        self._events = 0
+        model.subscribe_ahead(self._before)
+
+    def drop_frames(self) -> None:
+        """Discard the frames, and go on with metrics and snapshots only."""
+        self._frames.stop()
+        self._packer, self._ended, self.messages = None, [], deque(maxlen=0)
+
+    def finish(self, result: Mapping[str, Any], shown: Sequence[TopicPartition], end_us: int) -> Replay:
+        """Return the replay, with the snapshots of the `shown` partitions."""
+        packed = ""
+        if self._packer is not None:
+            self._end_frame(_NEVER)
+            self._pack(self._packer)
+            self._packer.add(encode_message({"end": result}))
+            packed = self._packer.finish()
+        snapshots = {key: self._snapshots.finish(key, end_us) for key in shown}
+        return Replay(packed, self._frames.metrics.rows, self._frames.cluster.leader_gaps.gaps, snapshots)
+
+    def _before(self, traced: Traced) -> None:
+        time_us, metrics = traced.time_us, self._frames.metrics
+        self._events += 1
+        if self._events > PLAYED_EVENTS_MAX and self._packer is not None:
+            self.drop_frames()
+        if self._packer is None:
+            if time_us > metrics.due_us:
+                metrics.advance(time_us)
+        elif time_us != self._time_us or traced.node != self._node:
+            self._end_frame(time_us)
+            if time_us > metrics.due_us:
+                self._ended += metrics.advance(time_us)
+            if len(self._ended) >= FRAMES_PER_MESSAGE:
+                self._pack(self._packer)
+            self._time_us, self._node = time_us, traced.node
+            self._frames.begin(time_us, traced.node)
+
+    def _end_frame(self, next_us: int) -> None:
+        frames, messages = self._frames, self.messages
+        while messages and messages[0].time_us < next_us:
+            frames.on_message(messages.popleft())
+        if (frame := frames.end()) is not None:
+            self._ended.append(frame)
+
+    def _pack(self, packer: Packer) -> None:
+        for message in frame_messages(self._ended):
+            packer.add(encode_message(message))
+        self._ended.clear()
+
+
+def replay_of(
+    result: RunResult, scenario: Mapping[str, Any], trace: Sequence[Traced], messages: Iterable[Traced] = ()
+) -> Replay:
+    """Fold a run that has already ended."""
+    head = head_of(scenario, variant=result.variant, seed=result.seed, target=result.target)
+    model, shown = model_for_frames(head["clients"]), ranked_partitions(scenario, result)[:PARTITIONS_MAX]
+    fold = ReplayFold(model, head, shown)
+    if len(trace) > PLAYED_EVENTS_MAX:
+        fold.drop_frames()
+    fold.messages += messages
+    for traced in trace:
+        model.apply(traced)
+    return fold.finish(result.to_json(), shown, RunClock.of(trace).end_us)

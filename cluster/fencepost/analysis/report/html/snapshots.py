@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
@@ -9,7 +10,7 @@ from msgspec import Struct
 
 from fencepost.analysis.model.copies import alone_ranges, doomed_ranges
 from fencepost.analysis.model.folds.partitions import metadata_keys, replica_keys
-from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.model.trace_model import TraceModel
 from fencepost.analysis.model.wording import span
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.events import (
@@ -17,6 +18,7 @@ from fencepost.base.trace.events import (
     NodeFaulted,
     PartitionMetadataApplied,
     PartitionRoleChanged,
+    PhaseBegan,
     Traced,
 )
 from fencepost.base.units import US_PER_SECOND
@@ -28,6 +30,12 @@ _ISR, _NODE, _LEADER, _REMOVAL, _END = range(5)
 
 _KINDS = frozenset(one.kind for one in (LogTruncated, PartitionRoleChanged, PartitionMetadataApplied, NodeFaulted))
 
+_Cut = tuple[str, list[Any]]
+"""A node, and the value of its replica's key `cut`."""
+
+_Reason = tuple[str, int, _Cut | None]
+"""A caption, a priority, and the records that a replica removes."""
+
 
 class PartitionSnapshot(Struct, frozen=True):
     """A partition at one instant. `state` has the keys of `analysis.model.folds.partitions`."""
@@ -38,45 +46,71 @@ class PartitionSnapshot(Struct, frozen=True):
     state: dict[str, Any]
 
 
+class _Taken(Struct, frozen=True):
+    """A snapshot whose values are grouped by the prefix of their keys. Most partitions are never shown."""
+
+    at_s: float
+    captions: tuple[str, ...]
+    priority: int
+    values: dict[str, dict[str, Any]]
+
+
 class Snapshots:
-    """Takes snapshots from a ledger and its cluster state, which another fold keeps up to date."""
+    """Follows a model, and takes snapshots of partitions from the fault phase on."""
 
-    def __init__(self, ledger: Ledger, start_us: int, partitions: Sequence[TopicPartition]) -> None:
-        self._cluster, self._acknowledgements = ledger.timeline.model, ledger.acknowledgements
-        self.start_us = start_us
-        self.taken: dict[TopicPartition, list[PartitionSnapshot]] = {partition: [] for partition in partitions}
+    def __init__(self, model: TraceModel, partitions: Sequence[TopicPartition]) -> None:
+        self._cluster, self._acknowledgements = model.state, model.ledger.acknowledgements
+        self._start_us, self._has_begun = 0, False
+        self._partitions = dict.fromkeys(partitions)
+        self._taken: defaultdict[TopicPartition, list[_Taken]] = defaultdict(list)
+        self._due: list[tuple[TopicPartition, _Reason]] = []
+        model.subscribe_ahead(self._before)
+        model.subscribe({**dict.fromkeys(_KINDS, self._after), PhaseBegan.kind: self._on_phase})
 
-    def observe(self, events: Iterable[Traced]) -> Iterator[Traced]:
-        """Pass events on to the fold, which must apply each one before it takes the next."""
-        for traced in events:
-            if traced.event.kind not in _KINDS:
-                yield traced
-                continue
-            reasons = [(key, reason) for key in self._affected(traced.event) for reason in self._reasons(key, traced)]
-            yield traced
-            for key, reason in reasons:
-                self._take(key, traced.time_us, *reason)
+    def finish(self, key: TopicPartition, end_us: int) -> list[PartitionSnapshot]:
+        """Take the last snapshot of a partition, and return them all."""
+        if not self._has_begun:
+            return []
+        self._take(key, end_us, "end of the run", _END, None)
+        return [
+            PartitionSnapshot(
+                one.at_s,
+                one.captions,
+                one.priority,
+                {f"{prefix}/{name}": value for prefix, values in one.values.items() for name, value in values.items()},
+            )
+            for one in self._taken[key]
+        ]
 
-    def finish(self, end_us: int) -> None:
-        """Take the last snapshot of each partition."""
-        for key in self.taken:
-            self._take(key, end_us, "end of the run", _END, {})
+    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        self._has_begun |= event.phase == "faults"
+
+    def _before(self, traced: Traced) -> None:
+        if not self._has_begun and traced.time_us != self._start_us:  # the faults may begin in this instant
+            self._start_us = traced.time_us
+            self._taken.clear()
+        if traced.event.kind in _KINDS:
+            self._due = [(key, reason) for key in self._affected(traced.event) for reason in self._reasons(key, traced)]
+
+    def _after(self, traced: Traced, event: object) -> None:
+        for key, reason in self._due:
+            self._take(key, traced.time_us, *reason)
 
     def _affected(self, event: Any) -> Iterable[TopicPartition]:
         if isinstance(event, NodeFaulted):
-            return self.taken
+            return self._partitions
         key = partition_key(event.topic, event.partition)
-        return (key,) if key in self.taken else ()
+        return (key,) if key in self._partitions else ()
 
-    def _reasons(self, key: TopicPartition, traced: Traced) -> Iterator[tuple[str, int, dict[str, Any]]]:
-        """Yield a caption, a priority and extra keys for each reason to show an event that is about to be applied."""
+    def _reasons(self, key: TopicPartition, traced: Traced) -> Iterator[_Reason]:
+        """Yield each reason to show an event that is about to be applied."""
         cluster, node, event = self._cluster, traced.node, traced.event
         if isinstance(event, NodeFaulted) and event.target in cluster.replicas(key):
-            yield f"{event.target} {event.state}", _NODE, {}
+            yield f"{event.target} {event.state}", _NODE, None
         elif isinstance(event, PartitionMetadataApplied):
             known = cluster.metadata(key)
             if known and known.metadata_offset < event.metadata_offset and sorted(known.isr) != sorted(event.isr):
-                yield f"ISR is {', '.join(cluster.named(event.isr)) or 'empty'}", _ISR, {}
+                yield f"ISR is {', '.join(cluster.named(event.isr)) or 'empty'}", _ISR, None
         elif isinstance(event, LogTruncated | PartitionRoleChanged):
             end = event.to_offset if isinstance(event, LogTruncated) else event.log_end_offset
             replica = cluster.replica(node, key)
@@ -84,32 +118,37 @@ class Snapshots:
                 verb, cause = (
                     ("truncates", "truncation") if isinstance(event, LogTruncated) else ("restarts without", "disk")
                 )
-                removed = {f"replica/{key}/{node}/cut": [end, replica.log.end, replica.log.epoch_at(end), cause]}
+                removed = node, [end, replica.log.end, replica.log.epoch_at(end), cause]
                 yield f"{node} {verb} {span(end, replica.log.end)}", _REMOVAL, removed
             if isinstance(event, PartitionRoleChanged) and event.role == "leader":
-                yield f"{node} leads epoch {event.leader_epoch} from offset {end}", _LEADER, {}
+                yield f"{node} leads epoch {event.leader_epoch} from offset {end}", _LEADER, None
 
-    def _take(self, key: TopicPartition, time_us: int, caption: str, priority: int, extra: dict[str, Any]) -> None:
-        at_s, taken, captions = (time_us - self.start_us) / US_PER_SECOND, self.taken[key], [caption]
-        if at_s < 0 or self._cluster.metadata(key) is None:
+    def _take(self, key: TopicPartition, time_us: int, caption: str, priority: int, cut: _Cut | None) -> None:
+        at_s, taken, captions = (time_us - self._start_us) / US_PER_SECOND, self._taken[key], [caption]
+        if self._cluster.metadata(key) is None:
             return
         # A removal is never merged into the next snapshot, where new records may already have reused its offsets.
         if taken and at_s - taken[-1].at_s < _MERGE_S and priority != _END and taken[-1].priority != _REMOVAL:
             last = taken.pop()
             at_s, captions, priority = last.at_s, [*last.captions, caption], max(priority, last.priority)
-        taken.append(PartitionSnapshot(at_s, tuple(dict.fromkeys(captions)), priority, self._state(key) | extra))
+        values = self._values(key)
+        if cut is not None:
+            values[f"replica/{key}/{cut[0]}"]["cut"] = cut[1]
+        taken.append(_Taken(at_s, tuple(dict.fromkeys(captions)), priority, values))
         if len(taken) > SNAPSHOTS_MAX:
             taken.remove(min(taken, key=lambda snapshot: snapshot.priority))
 
-    def _state(self, key: TopicPartition) -> dict[str, Any]:
+    def _values(self, key: TopicPartition) -> dict[str, dict[str, Any]]:
         cluster, partition = self._cluster, self._cluster.partitions[key]
-        state = {f"partition/{key}/{name}": value for name, value in metadata_keys(cluster, partition).items()}
         leader = cluster.acting_leader(key)
         missing = self._acknowledgements.lost(key) if leader else []
-        state[f"partition/{key}/lost"] = [[first, end, epoch, end - first] for epoch, first, end in missing]
+        lost = [[first, end, epoch, end - first] for epoch, first, end in missing]
+        values = {f"partition/{key}": {**metadata_keys(cluster, partition), "lost": lost}}
         only, doomed = alone_ranges(partition, self._acknowledgements), doomed_ranges(partition, leader)
         for node, replica in partition.replicas.items():
-            keys = {**replica_keys(replica), "only": only.get(node), "doomed": doomed.get(node)}
-            state |= {f"replica/{key}/{node}/{name}": value for name, value in keys.items()}
-            state[f"node/{node}/state"] = cluster.node(node).state
-        return state
+            values[f"replica/{key}/{node}"] = replica_keys(replica) | {
+                "only": only.get(node),
+                "doomed": doomed.get(node),
+            }
+            values[f"node/{node}"] = {"state": cluster.node(node).state}
+        return values
