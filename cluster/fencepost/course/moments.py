@@ -62,6 +62,7 @@ class MomentLocator:
             passing=[step.id for step in plan.steps if step.verb == "produce"],
         )
         self._model = TraceModel(self._state, keeps_history=False, follows_reads=False)
+        self._model.subscribe(self._steps.handlers)
         self._scope = Scope(self._state, self._bindings)
 
     def on_event(self, traced: Traced) -> None:
@@ -75,7 +76,6 @@ class MomentLocator:
             return
         scope.now_us = traced.time_us
         self._model.apply(traced)
-        self._steps.on_event(traced)
         if isinstance(traced.event, StepFired):
             self._bindings |= _bindings(self._plan, traced.event)
         elif isinstance(traced.event, PhaseBegan):

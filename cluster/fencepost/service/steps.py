@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from fencepost.analysis.model.handlers import dispatch
 from fencepost.analysis.model.steps import Steps
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.trace.events import PartitionMetadataApplied, Traced, base_step
@@ -24,7 +25,7 @@ class StepProgress:
         self._topics: set[str] = set()
 
     def on_event(self, traced: Traced) -> None:
-        self._record.on_event(traced)
+        dispatch(self._record.handlers, traced)
         if isinstance(traced.event, PartitionMetadataApplied):
             self._topics.add(traced.event.topic)
 

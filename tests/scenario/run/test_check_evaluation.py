@@ -8,6 +8,7 @@ import pytest
 
 from fencepost.analysis.checks import INVARIANTS, Evidence, Invariant, InvariantSet, Setting, Violation
 from fencepost.analysis.model import ClusterState
+from fencepost.analysis.model.handlers import dispatch
 from fencepost.analysis.report import (
     CheckResult,
     Outcome,
@@ -203,7 +204,7 @@ def test_rate_is_sampled_between_events() -> None:
 def of_invariant(check: str, invariant: Invariant, *, read_back: bool) -> str:
     moments = Observer(InvariantSet([], Setting()), [], Scope(ClusterState({}, [], []), {})).moments
     for traced in (FIRED, ENDED):
-        moments.on_event(traced)
+        dispatch(moments.handlers, traced)
     trace = [seconds(0, PartitionRoleChanged("orders", 0, "leader", 0, 0, 0), "b1"), *acks(0, 1)]
     return (
         CheckEvaluator(moments, 0, 10_000_000, Evidence(0, read_back, trace=trace))

@@ -23,6 +23,7 @@ from fencepost.analysis.checks.invariant import Invariant
 from fencepost.analysis.checks.judgement import Judgement, summarize
 from fencepost.analysis.checks.loss_causes import LossCauses
 from fencepost.analysis.model.cluster import ClusterState
+from fencepost.analysis.model.handlers import dispatch
 from fencepost.analysis.model.outcomes import TopicRecords
 from fencepost.analysis.model.setting import Setting
 from fencepost.analysis.model.trace_model import TraceModel
@@ -59,8 +60,7 @@ class InvariantSet:
         handlers = invariant.handlers
         for traced in self.trace:
             then.apply(traced)
-            if traced.event.kind in handlers:
-                handlers[traced.event.kind](traced, traced.event)
+            dispatch(handlers, traced)
         invariant.model = self.model.state
         self.by_name[invariant.name] = invariant
         self.model.subscribe(handlers)

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from fencepost.analysis.model.handlers import Handlers
 from fencepost.analysis.model.setting import Setting
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
@@ -17,7 +18,6 @@ from fencepost.base.trace.events import (
     RecordConsumed,
     RecordFailed,
     RecordSent,
-    RecordUnknown,
     StepFired,
     Traced,
 )
@@ -57,16 +57,7 @@ class KeyHistory:
 
 
 class KeyedRecords:
-    """An index of keyed records. Pass it every event of `kinds`, in order."""
-
-    kinds = (
-        RecordSent.kind,
-        RecordAcknowledged.kind,
-        RecordUnknown.kind,
-        RecordFailed.kind,
-        RecordConsumed.kind,
-        StepFired.kind,
-    )
+    """An index of keyed records."""
 
     def __init__(self, setting: Setting) -> None:
         self._setting = setting
@@ -128,29 +119,41 @@ class KeyedRecords:
 
     # --- events ------------------------------------------------------------------------------------
 
-    def on_event(self, traced: Traced) -> None:
-        event = traced.event
-        if isinstance(event, RecordSent):
-            if event.key:
-                self._on_sent(traced, event)
-        elif isinstance(event, RecordAcknowledged):
-            record = self._records.get(event.value)
-            if record is not None:
-                record.is_acknowledged = True
-                self._on_offset_known(record, event.offset)
-                self._acknowledged.setdefault(record.partition, {}).setdefault(event.offset, record)
-        elif isinstance(event, RecordConsumed):
-            record = self._records.get(event.value) if event.key else None
-            if record is not None:
-                self._on_offset_known(record, event.offset)
-        elif isinstance(event, RecordFailed):
-            record = self._records.get(event.value)
-            if record is not None:
-                self._keys[(record.partition, record.key)].unplaced.pop(record.value, None)
-        elif isinstance(event, StepFired) and event.action == "clock":
-            self._clocks_lie = True
+    @property
+    def handlers(self) -> Handlers:
+        """They fill the index."""
+        return {
+            RecordSent.kind: self._on_sent,
+            RecordAcknowledged.kind: self._on_acknowledged,
+            RecordFailed.kind: self._on_failed,
+            RecordConsumed.kind: self.on_consumed,
+            StepFired.kind: self._on_step,
+        }
+
+    def on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        """Note an offset at which a record was read."""
+        record = self._records.get(event.value) if event.key else None
+        if record is not None:
+            self._on_offset_known(record, event.offset)
+
+    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        record = self._records.get(event.value)
+        if record is not None:
+            record.is_acknowledged = True
+            self._on_offset_known(record, event.offset)
+            self._acknowledged.setdefault(record.partition, {}).setdefault(event.offset, record)
+
+    def _on_failed(self, traced: Traced, event: RecordFailed) -> None:
+        record = self._records.get(event.value)
+        if record is not None:
+            self._keys[(record.partition, record.key)].unplaced.pop(record.value, None)
+
+    def _on_step(self, traced: Traced, event: StepFired) -> None:
+        self._clocks_lie |= event.action == "clock"
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
+        if not event.key:
+            return
         partition = TopicPartition(event.topic, event.partition)
         record = KeyedRecord(
             partition, event.key, event.value, event.tombstone, traced.node, len(self._records), traced.time_us

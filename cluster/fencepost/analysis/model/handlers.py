@@ -12,3 +12,9 @@ Handler = Callable[[Traced, Any], None]
 
 Handlers = Mapping[str, Handler]
 """The handler for each kind of event."""
+
+
+def dispatch(handlers: Handlers, traced: Traced) -> None:
+    """Pass an event to a reader that follows a trace without a model."""
+    if (handler := handlers.get(traced.event.kind)) is not None:
+        handler(traced, traced.event)

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 
 from msgspec import Struct
 
+from fencepost.analysis.model.handlers import Handlers, dispatch
 from fencepost.base.trace.events import REFUSED, TIMED_OUT, StepEnded, StepFired, Traced, base_step
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.trace.selection import select
@@ -23,9 +24,7 @@ class Firing(Struct):
 
 
 class Steps:
-    """Pass it the events of `kinds`, in order."""
-
-    kinds = (StepFired, StepEnded, FaultHits)
+    """The steps so far."""
 
     def __init__(self) -> None:
         self.firings: dict[str, Firing] = {}
@@ -41,30 +40,32 @@ class Steps:
         self._by_step: dict[str, list[Firing]] = {}
         self._ended_us: dict[str, int] = {}
         self._final_hits: list[tuple[int, FaultHits]] = []
+        self.handlers: Handlers = {
+            StepFired.kind: self._on_fired,
+            StepEnded.kind: self._on_ended,
+            FaultHits.kind: self._on_hits,
+        }
 
     @classmethod
     def of(cls, trace: Iterable[Traced]) -> Steps:
         """Return the steps of a whole trace."""
         steps = cls()
-        for traced in select(trace, *cls.kinds):
-            steps.on_event(traced)
+        for traced in select(trace, StepFired, StepEnded, FaultHits):
+            dispatch(steps.handlers, traced)
         return steps
 
-    def on_event(self, traced: Traced) -> None:
-        """Record an event. Other kinds are ignored."""
-        match event := traced.event:
-            case StepFired():
-                firing = self.firings[event.step] = Firing(event, traced.time_us)
-                self._by_step.setdefault(base_step(event.step), []).append(firing)
-            case StepEnded():
-                self._on_ended(traced.time_us, event)
-            case FaultHits():
-                step = base_step(event.step)
-                self.hits[step] = max(event.hits, self.hits.get(step, 0))
-                if event.final:
-                    self._final_hits.append((traced.time_us, event))
+    def _on_fired(self, traced: Traced, event: StepFired) -> None:
+        firing = self.firings[event.step] = Firing(event, traced.time_us)
+        self._by_step.setdefault(base_step(event.step), []).append(firing)
 
-    def _on_ended(self, time_us: int, event: StepEnded) -> None:
+    def _on_hits(self, traced: Traced, event: FaultHits) -> None:
+        step = base_step(event.step)
+        self.hits[step] = max(event.hits, self.hits.get(step, 0))
+        if event.final:
+            self._final_hits.append((traced.time_us, event))
+
+    def _on_ended(self, traced: Traced, event: StepEnded) -> None:
+        time_us = traced.time_us
         self.outcomes.setdefault(event.step, event.outcome)
         if event.step in self.firings and self.firings[event.step].ended_us is None:
             self.firings[event.step].ended_us = time_us

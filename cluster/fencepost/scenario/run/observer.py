@@ -22,7 +22,6 @@ from fencepost.analysis.model.leader_gaps import LeaderGaps
 from fencepost.analysis.model.ledger import Ledger
 from fencepost.analysis.model.steps import Steps
 from fencepost.base.trace.events import PhaseBegan, StepEnded, StepFired, Traced
-from fencepost.base.trace.faults import FaultHits
 from fencepost.scenario.language.expressions import Expression, Scope
 from fencepost.scenario.language.plan import StepTime
 from fencepost.scenario.run.watches import Watch
@@ -57,8 +56,8 @@ class Observer:
         self.phase = ""
         self.phases: dict[str, int] = {}
         self._panel = panel
+        panel.model.subscribe(self.moments.handlers)
         panel.model.subscribe(dict.fromkeys(_SCHEDULE_KINDS, self._on_schedule))
-        panel.model.subscribe({FaultHits.kind: lambda traced, _: self.moments.on_event(traced)})
         self._watches: list[Watch] = []
         for watch in watches:
             self.watch(watch)
@@ -178,7 +177,6 @@ class Observer:
 
     def _on_schedule(self, traced: Traced, event: StepFired | StepEnded | PhaseBegan) -> None:
         """Handle a step or phase event. A step may open a window or bind a name, so every check is re-evaluated."""
-        self.moments.on_event(traced)
         self.scope.now_us = traced.time_us
         if isinstance(event, PhaseBegan):
             self.phase = event.phase

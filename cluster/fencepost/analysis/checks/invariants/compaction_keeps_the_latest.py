@@ -32,7 +32,6 @@ from fencepost.analysis.checks.keyed_records import KeyedRecord, KeyedRecords
 from fencepost.analysis.checks.subjects import each
 from fencepost.analysis.model.handlers import Handlers
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import ConsumerPlaced, LogCompacted, RecordConsumed, RecordSent, Traced
 
 Latest = Mapping[str, tuple[int, str | None]]
@@ -83,20 +82,17 @@ class CompactionKeepsTheLatest(Invariant):
 
     @property
     def handlers(self) -> Handlers:
-        return dict.fromkeys((*KeyedRecords.kinds, ConsumerPlaced.kind, LogCompacted.kind), self._on_event)
+        return {
+            **self._records.handlers,
+            RecordConsumed.kind: self._on_consumed,
+            ConsumerPlaced.kind: self._on_placed,
+            LogCompacted.kind: self._on_compacted,
+        }
 
-    def _on_event(self, traced: Traced, event: TraceEvent) -> None:
-        """Track clients' records, and check each consumed record and each completed compaction."""
-        if isinstance(event, LogCompacted):
-            self._on_compacted(traced, event)
-        elif isinstance(event, ConsumerPlaced):
-            for reader, final, partition in list(self._readings):
-                if reader == traced.node:
-                    del self._readings[(reader, final, partition)]
-        else:
-            self._records.on_event(traced)
-            if isinstance(event, RecordConsumed):
-                self._on_consumed(traced, event)
+    def _on_placed(self, traced: Traced, event: ConsumerPlaced) -> None:
+        for reader, final, partition in list(self._readings):
+            if reader == traced.node:
+                del self._readings[(reader, final, partition)]
 
     def at_end(self, evidence: Evidence) -> None:
         """Check the skipped records, now that all offsets are known, and the replicas' logs."""
@@ -121,6 +117,7 @@ class CompactionKeepsTheLatest(Invariant):
     # --- consumers ---------------------------------------------------------------------------------
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        self._records.on_consumed(traced, event)
         partition = TopicPartition(event.topic, event.partition)
         reading = self._readings.get((traced.node, event.final, partition))
         if reading is None:

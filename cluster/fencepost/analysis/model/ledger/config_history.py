@@ -5,6 +5,8 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Mapping
 
+from fencepost.analysis.model.entities import configs_by_name
+from fencepost.analysis.model.handlers import Handlers
 from fencepost.analysis.model.setting import Setting, TopicSetting, topic_setting
 from fencepost.base.config.configs import Configs
 from fencepost.base.trace.events import BrokerConfigApplied, NodeConfigured, TopicConfigApplied, Traced
@@ -18,8 +20,6 @@ _Resource = str | int
 class ConfigHistory:
     """Every version of the dynamic configs, and when each node applied it."""
 
-    kinds = (NodeConfigured.kind, BrokerConfigApplied.kind, TopicConfigApplied.kind)
-
     def __init__(self, setting: Setting) -> None:
         self._setting = setting
         self._node_ids = {name: number for number, name in setting.names.items()}
@@ -29,20 +29,22 @@ class ConfigHistory:
         self._offsets = [-1]
         self._learned: dict[str, list[tuple[int, int]]] = {}  # by node: time and metadata offset
         self._resolved: dict[tuple[str, str, int], TopicSetting] = {}
+        self.handlers: Handlers = {
+            NodeConfigured.kind: self._on_static,
+            BrokerConfigApplied.kind: self._on_dynamic,
+            TopicConfigApplied.kind: self._on_dynamic,
+        }
 
     @property
     def is_traced(self) -> bool:
         """Whether nodes report their configs. Apache Kafka's nodes do not."""
         return bool(self._static)
 
-    def on_event(self, traced: Traced) -> None:
-        """Record one event of `kinds`."""
-        event = traced.event
-        assert isinstance(event, NodeConfigured | BrokerConfigApplied | TopicConfigApplied)
-        values = dict(pair.split("=", 1) for pair in event.configs)
-        if isinstance(event, NodeConfigured):
-            self._static[traced.node] = values
-            return
+    def _on_static(self, traced: Traced, event: NodeConfigured) -> None:
+        self._static[traced.node] = configs_by_name(event.configs)
+
+    def _on_dynamic(self, traced: Traced, event: BrokerConfigApplied | TopicConfigApplied) -> None:
+        values = configs_by_name(event.configs)
         self._learned.setdefault(traced.node, []).append((traced.time_us, event.metadata_offset))
         resource = event.topic if isinstance(event, TopicConfigApplied) else event.broker
         if event.metadata_offset >= self._offsets[-1] and self._versions[-1].get(resource, {}) != values:

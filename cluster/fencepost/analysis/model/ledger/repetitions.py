@@ -6,8 +6,7 @@ a running cluster does not keep: the records on disk, and the steps that may hav
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Any
+from collections.abc import Sequence
 
 from fencepost.analysis.model.ledger.attempts import Repetition, StoredRecords, may_be_retry
 from fencepost.analysis.model.ledger.batch import LedgerBatch, Rejection
@@ -15,7 +14,6 @@ from fencepost.analysis.model.ledger.connections import Connections
 from fencepost.analysis.model.retries import Match, compare
 from fencepost.analysis.model.steps import Firing, Steps
 from fencepost.base.fault_catalogue import kind_of
-from fencepost.base.trace.event import Traced
 from fencepost.client.errors import RETRIABLE
 
 _NO_FAULTS = ("", "note", "when")
@@ -28,9 +26,7 @@ class Repetitions:
     def __init__(self, connections: Connections) -> None:
         self._connections = connections
         self._steps = Steps()
-        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
-            kind.kind: lambda traced, _: self._steps.on_event(traced) for kind in Steps.kinds
-        }
+        self.handlers = self._steps.handlers
 
     def of_copy(
         self, original: LedgerBatch, offset: int, copy: LedgerBatch, again_at: int, records: StoredRecords

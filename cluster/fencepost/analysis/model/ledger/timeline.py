@@ -269,7 +269,7 @@ class Timeline:
             NodeStarted.kind: self._on_node_started,
             NodeFaulted.kind: self._on_node_faulted,
             StepFired.kind: self._on_step,
-            **dict.fromkeys(ConfigHistory.kinds, lambda traced, _: self.configs.on_event(traced)),
+            **self.configs.handlers,
         }
 
     def current(self, key: TopicPartition) -> PartitionLog | None:
