@@ -63,7 +63,7 @@ EVENTFUL = [
     "cluster/topics/t/records=5",
     "clients/r2={consume: t}",
     "cluster/topics/gone={partitions: 1}",
-    "clients/p2={produce: gone, rate: 20/s, config: {delivery.timeout.ms: 1000, request.timeout.ms: 500}}",
+    "clients/p2={produce: gone, rate: 20/s, count: 45, library: java, config: {max.block.ms: 500}}",
     "steps=[{id: one, at: 1s, produce: {topic: t, count: 2}}, {id: delete, at: 2s, delete-topic: gone}]",
 ]
 
