@@ -40,6 +40,11 @@ REPEATS = {
     "lock still held": ([*deliver(2, 3), *processed(2), *AGAIN], "unknown"),
     "released after the work": ([*deliver(2, 3), *processed(2), acknowledge("release", 2, 3), *AGAIN], "released"),
     "released without work": ([*RELEASED, *AGAIN, *processed(2)], "unknown"),
+    "released without work after an expiry": (
+        [*deliver(2, 3, lock_ms=0), *deliver(2, 3, 2), acknowledge("release", 2, 3), *AGAIN, *processed(2)],
+        "lock-expired",
+    ),
+    "released or expired": ([*deliver(2, 3, lock_ms=0), *AGAIN, acknowledge("release", 2, 3), *AGAIN], "unknown"),
     "session closed": ([*deliver(2, 3), *processed(2), closed("m1"), *AGAIN], "session-closed"),
     "another session closed": ([*deliver(2, 3), *processed(2), closed("m2"), *AGAIN], "unknown"),
     "loaded while locked": ([*deliver(2, 3), *processed(2), loaded(2), *AGAIN], "share-state-loaded"),

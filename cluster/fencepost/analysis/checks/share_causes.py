@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from itertools import pairwise
 
 from fencepost.analysis.checks import contract, facts
 from fencepost.analysis.checks.contract import PermittedAnomaly
@@ -124,23 +125,35 @@ class ShareCauses:
     # --- records that were processed again ---------------------------------------------------------
 
     def _repeated(self, finding: Finding) -> PermittedAnomaly:
-        """Explain why a record was delivered again, after the delivery for which it was first processed."""
+        """Explain why a record was delivered again, after the earlier of the two deliveries that were processed.
+
+        A report names no delivery. If those that it can be for ended in different ways, the cause is unknown.
+        """
         done = self._reports(finding) or self._acknowledgements(finding, "accept")
         deliveries = [one for one in self._acquisitions(finding) if one[0].time_us <= finding.time_us]
         observed = [self._delivered(finding, *one) for one in deliveries[-2:]]
-        if len(deliveries) < 2 or not done:
+        if len(deliveries) < 2 or len(done) < 2:
             return contract.PROCESSED_TWICE.because(*observed)
-        before_work = sum(traced.time_us <= done[0].time_us for traced, _ in deliveries)
-        number = max(0, min(before_work, len(deliveries) - 1) - 1)
-        first, again = deliveries[number : number + 2]
-        found = self._unlocked(finding, *first, again[0])
-        # A member that has acknowledged a record has finished with it, so a later report is for another delivery.
-        decisions = self._acknowledgements(finding, "release", "accept")
-        has_finished_first = any(first[0].time_us <= one.time_us < done[0].time_us for one in decisions)
-        is_first_without_work = before_work == len(deliveries) and has_finished_first
-        if found is None or (is_first_without_work and len(deliveries) == 2):
-            return contract.FETCHED_TWICE.because(*observed)
-        return found.because(self._delivered(finding, *again))
+        periods = self._work_periods(finding, [traced for traced, _ in deliveries])
+        first, second = ([at for at, period in enumerate(periods) if one.time_us in period] for one in done[:2])
+        causes = []
+        for number in sorted({min(one, other) for one in first for other in second if one != other}):
+            earlier, again = deliveries[number : number + 2]
+            found = self._unlocked(finding, *earlier, again[0])
+            causes.append(found and found.because(self._delivered(finding, *again)))
+        is_certain = len({one and one.code for one in causes}) == 1
+        return (causes[-1] if is_certain else None) or contract.FETCHED_TWICE.because(*observed)
+
+    def _work_periods(self, finding: Finding, deliveries: list[Traced]) -> list[range]:
+        """Return when a member may have worked on each delivery. Only its acknowledgement ends that period."""
+        events, periods = list(self._of_record(finding)), []
+        releases, accepts = (self._acknowledgements(finding, kind) for kind in ("release", "accept"))
+        for traced, again in pairwise(deliveries):
+            between = events[events.index(traced) : events.index(again)]
+            ends_us = [one.time_us for one in releases if one in between]
+            ends_us += [again.time_us for one in accepts if one in between]  # some accept a record before the work
+            periods.append(range(traced.time_us, min(ends_us, default=finding.time_us) + 1))
+        return [*periods, range(deliveries[-1].time_us, finding.time_us + 1)]
 
     def _unlocked(
         self, finding: Finding, traced: Traced, lock: ShareRecordsAcquired, again: Traced
