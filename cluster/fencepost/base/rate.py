@@ -8,11 +8,10 @@ burst is not mistaken for a huge rate. For example, with 11 windows of 1 s, 5000
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from msgspec import Struct
 
 
-@dataclass(slots=True)
-class _RateSample:
+class _RateSample(Struct):
     start_ms: int
     last_event_ms: int
     amount: float = 0

@@ -6,9 +6,10 @@ The generated stubs and the server use these, so that a simulation does not need
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from enum import IntEnum
 from typing import Any
+
+from msgspec import Struct
 
 
 class StatusCode(IntEnum):
@@ -24,8 +25,7 @@ class StatusCode(IntEnum):
     UNAVAILABLE = 14
 
 
-@dataclass(frozen=True, slots=True)
-class MethodHandler:
+class MethodHandler(Struct, frozen=True):
     """One method of a servicer. Exactly one of the last four fields is set."""
 
     request_deserializer: Callable[[bytes], Any]

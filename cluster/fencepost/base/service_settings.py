@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Literal
+
+from msgspec import Struct
 
 FILE_NAME = "fencepost-test.yaml"
 PROGRAM_KEYS = ("run", "processes", "compose")
@@ -15,8 +16,7 @@ Kind = Literal["text", "number", "switch", "path", "paths", "names", "texts", "p
 """`names` may be separated by commas, `pairs` are NAME=VALUE or a mapping, and `data` exists only in the file."""
 
 
-@dataclass(frozen=True, slots=True)
-class ServiceSetting:
+class ServiceSetting(Struct, frozen=True):
     """`example` is YAML. `target` is the setting's path in a scenario's program, if it is copied there unchanged."""
 
     name: str

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.analysis.report import RunResult
 from fencepost.course.missions import unmet_goals
@@ -16,8 +17,7 @@ from fencepost.scenario.language.target_support import unsupported_features
 from fencepost.scenario.run.launch import run_in_simulation
 
 
-@dataclass(frozen=True, slots=True)
-class Grade:
+class Grade(Struct, frozen=True):
     """The outcome after `runs` runs. `result` is that of the run that decided it, or else of the first."""
 
     solved: bool

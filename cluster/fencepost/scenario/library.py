@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 import re
-from dataclasses import dataclass
 from pathlib import Path
+
+from msgspec import Struct
 
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
@@ -37,8 +38,7 @@ _UNLISTED = "example"
 _FILE = re.compile(r"(?:(?P<number>\d+)-)?(?P<stem>[a-z0-9-]+)\.yaml")
 
 
-@dataclass(frozen=True, slots=True)
-class KnownScenario:
+class KnownScenario(Struct, frozen=True):
     """A bundled scenario. `number` is the lesson number, or 0 if it is not a lesson."""
 
     name: str

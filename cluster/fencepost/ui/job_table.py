@@ -17,8 +17,9 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from typing import Any
+
+from msgspec import Struct
 
 Emit = Callable[[Mapping[str, Any]], None]
 
@@ -26,8 +27,7 @@ IS_IN_BROWSER = sys.platform == "emscripten"
 PROCESSES_MAX = 1 if IS_IN_BROWSER else os.cpu_count() or 1
 
 
-@dataclass(frozen=True, slots=True)
-class JobDefinition:
+class JobDefinition(Struct, frozen=True):
     """`target` is `module:name`, and is imported on first use. A cluster's server rejects an entry that `runs_code`."""
 
     target: str

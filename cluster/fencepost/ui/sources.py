@@ -12,16 +12,16 @@ cluster=default                                         a running cluster
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from urllib.parse import parse_qsl, urlencode
+
+from msgspec import Struct
 
 from fencepost.lab.errors import USAGE, LabError
 
 _SEED_DIGITS_MAX = 100
 
 
-@dataclass(frozen=True, slots=True)
-class Source:
+class Source(Struct, frozen=True):
     """A run or cluster to display. `changes` and `steps` are the user's additions to the scenario."""
 
     run: str = ""

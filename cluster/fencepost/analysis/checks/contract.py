@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
+from msgspec import Struct
+
 from fencepost.analysis.checks.facts import Fact
 from fencepost.analysis.model.ledger.timeline import DiskFault
 from fencepost.analysis.model.setting import ClientSetting, Setting, TopicSetting
@@ -61,8 +63,7 @@ class Circumstances:
     subscribed: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class Rule:
+class Rule(Struct, frozen=True):
     """A condition under which the configuration permits some anomalies."""
 
     anomalies: tuple[str, ...]

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from abc import abstractmethod
 from collections.abc import Iterable
-from dataclasses import dataclass
 
 from msgspec import Struct
 
@@ -21,8 +20,7 @@ from fencepost.base.trace.event import Traced, TraceEvent
 from fencepost.base.trace.selection import select
 
 
-@dataclass(frozen=True, slots=True)
-class Reference:
+class Reference(Struct, frozen=True):
     """Identifies trace events by their time and kind, and by the values of those `fields` that the kind has.
 
     `at_s` is the same time in seconds since the faults began. An empty `node` matches every node.

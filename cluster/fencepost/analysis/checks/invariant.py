@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import ClassVar
+
+from msgspec import Struct
 
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Doubt
@@ -14,8 +15,7 @@ from fencepost.analysis.model.setting import Setting
 from fencepost.base.ids import TopicPartition
 
 
-@dataclass(frozen=True, slots=True)
-class Violation:
+class Violation(Struct, frozen=True):
     """One violation, of `count` records. `offset` is -1 if it concerns no particular record."""
 
     time_us: int

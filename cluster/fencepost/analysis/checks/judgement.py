@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, fields
 from typing import Any
 
 from fencepost.analysis.checks.contract import PermittedAnomaly
@@ -72,8 +72,7 @@ class Judgement:
 
     def to_json(self) -> dict[str, Any]:
         """Return the object that `--json` prints."""
-        row = asdict(replace(self, proof=()))
-        del row["first_finding"], row["proof"]
+        row = {one.name: getattr(self, one.name) for one in fields(self) if one.name not in ("first_finding", "proof")}
         return {**row, "sentence": self.sentence}
 
 

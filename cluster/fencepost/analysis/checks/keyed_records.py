@@ -8,7 +8,8 @@ also be gone once `delete.retention.ms` has passed since it was sent (brokers st
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+
+from msgspec import Struct, field
 
 from fencepost.analysis.model.handlers import Handlers
 from fencepost.analysis.model.setting import Setting
@@ -25,8 +26,7 @@ from fencepost.base.trace.events import (
 _US_PER_MS = 1000
 
 
-@dataclass(slots=True)
-class KeyedRecord:
+class KeyedRecord(Struct):
     """One sent record. `number` is its index among all sends. Offsets are -1 until they are known.
 
     `offset` is where it was acknowledged or first read, and `last_offset` its highest offset if it is duplicated.
@@ -44,8 +44,7 @@ class KeyedRecord:
     is_acknowledged: bool = False
 
 
-@dataclass(slots=True)
-class KeyHistory:
+class KeyHistory(Struct):
     """All records of one key, in the order of sending. `last` is the one with the highest known offset.
 
     `unplaced` are those that were sent, did not fail, and have no known offset.

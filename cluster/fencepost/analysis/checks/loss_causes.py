@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 
+from msgspec import structs
+
 from fencepost.analysis.checks.contract import (
     ACKS_0,
     ACKS_1,
@@ -152,7 +154,7 @@ class LossCauses:
 
         counts, by_legacy = self._timeline.count(faults, time_us), permitted(DiskFault())
         by_disks = None
-        if (found := permitted(replace(counts, damaged_voters=0))) != by_legacy:
+        if (found := permitted(structs.replace(counts, damaged_voters=0))) != by_legacy:
             by_disks = found and found.because(*self._disk_facts(faults))
         elif (found := permitted(counts)) != by_legacy:
             by_disks = found and found.because(*self._disk_facts([*faults, *self._timeline.damaged_voters(time_us)]))

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass
 from functools import cached_property
 from typing import TypeVar
+
+from msgspec import Struct
 
 from fencepost.analysis.checks import facts
 from fencepost.analysis.checks.evidence import Evidence
@@ -43,8 +44,7 @@ _E = TypeVar("_E", RecordsFetched, OffsetListed, OffsetCommitAsked, OffsetCommit
 _C = TypeVar("_C", RecordsFetched, OffsetListed)
 
 
-@dataclass(frozen=True, slots=True)
-class Fetch:
+class Fetch(Struct, frozen=True):
     """A response that had a record. `host` is the client's machine, if the trace shows it."""
 
     fact: facts.Fetched

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
+
+from msgspec import Struct, field
 
 from fencepost.analysis.checks import contract, facts
 from fencepost.analysis.checks.contract import PermittedAnomaly
@@ -35,8 +37,7 @@ _PARTITION_EVENTS = SharePartitionLoaded, ShareStartOffsetStored, ShareStateRese
 _RECORD_EVENTS = ShareRecordsAcquired, ShareRecordsAcknowledged, RecordProcessed, ShareRecordProcessed
 
 
-@dataclass(slots=True)
-class _Events:
+class _Events(Struct):
     """The events of one group in one partition, in order: those about the whole partition, and those by offset."""
 
     partition: list[Traced] = field(default_factory=list)

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
 from typing import Any
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.analysis.checks import coverage
 from fencepost.analysis.checks.evidence import Evidence
@@ -29,8 +31,7 @@ Observations = Iterable[tuple[int, int]]
 """Pairs of a time and how many items were observed at it."""
 
 
-@dataclass(frozen=True, slots=True)
-class Subject:
+class Subject(Struct, frozen=True):
     """The items that an invariant checks. One that `persists`, such as a leader, also counts in later time windows."""
 
     noun: str

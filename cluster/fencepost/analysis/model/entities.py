@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+
+from msgspec import Struct, field
 
 from fencepost.analysis.model.epoch_runs import EpochRuns
 from fencepost.analysis.model.meters import Timer
@@ -19,8 +20,7 @@ RUNNING_STATES = ("started", "resumed", "paused", "running")
 """The node states in which the process exists. To other nodes, a paused leader is still the leader."""
 
 
-@dataclass(slots=True)
-class ObservedVoter:
+class ObservedVoter(Struct):
     """A controller's Raft state. `log` has the terms of the entries that are synced to its disk."""
 
     role: str = "follower"
@@ -33,8 +33,7 @@ class ObservedVoter:
     """The voter set in its log, and its own directory ID. None in a static quorum."""
 
 
-@dataclass(slots=True)
-class ObservedNode:
+class ObservedNode(Struct):
     """One node: its process state, and the metadata that it has applied."""
 
     name: str
@@ -80,8 +79,7 @@ class ObservedNode:
         return self.state in RUNNING_STATES
 
 
-@dataclass(slots=True)
-class ObservedReplica:
+class ObservedReplica(Struct):
     """One replica, as reported by its own node.
 
     - `flushed_end`: records below this offset survive a power loss.
@@ -118,8 +116,7 @@ class ObservedReplica:
         return self.isr if self.pending_isr is None else (*self.isr, *self.pending_isr)
 
 
-@dataclass(slots=True)
-class ObservedPartition:
+class ObservedPartition(Struct):
     """One partition: its replicas by node, its newest metadata, and its committed records."""
 
     key: TopicPartition
@@ -152,8 +149,7 @@ class ObservedPartition:
         return min(replica.high_watermark, max(unstable[0].first_offset, replica.log_start_offset))
 
 
-@dataclass(slots=True)
-class WorkloadReport:
+class WorkloadReport(Struct):
     """What a built-in workload reported about itself."""
 
     name: str
@@ -178,16 +174,14 @@ class WorkloadReport:
     latency: Timer = field(default_factory=Timer)
 
 
-@dataclass(slots=True)
-class ObservedEpochMember:
+class ObservedEpochMember(Struct):
     """A member of a KIP-848 or share group: what its coordinator has assigned, and what it last reported owning."""
 
     assigned: tuple[str, ...] = ()
     reported: tuple[str, ...] = ()
 
 
-@dataclass(slots=True)
-class ObservedGroup:
+class ObservedGroup(Struct):
     """A consumer group: its assignment, its offsets, and its state (empty until the coordinator reports one)."""
 
     name: str

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter, deque
-from dataclasses import dataclass, field
+
+from msgspec import Struct, field
 
 from fencepost.analysis.model.meters import Meter, Timer
 from fencepost.analysis.model.retries import RETRYABLE_BATCHES_MAX, compare
@@ -11,8 +12,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 
 
-@dataclass(slots=True)
-class _Unacknowledged:
+class _Unacknowledged(Struct):
     """Records that are counted as failed (if `batch` was rejected) or unknown until the client sends them again."""
 
     batch: ProduceAppended | ProduceCompleted
@@ -124,8 +124,7 @@ class ProduceOutcomes:
             self.unknown += records
 
 
-@dataclass(slots=True)
-class ObservedClient:
+class ObservedClient(Struct):
     """The combined activity of all connections with one client ID. The ledger counts `acks`, `aborted` and `resent`."""
 
     name: str

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from bisect import insort
 from collections import deque
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 _REOPENED_MAX = 1000
 """The ended transactions per partition that are kept in case a new leader lacks their markers."""
 
 
-@dataclass(slots=True, eq=False)
-class OpenTransaction:
+class OpenTransaction(Struct, eq=False):
     """A transaction from its first record until its marker is committed."""
 
     producer_id: int

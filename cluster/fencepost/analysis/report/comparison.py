@@ -7,7 +7,9 @@ timing, or by a node that took longer to start than the check allows.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.analysis.report.result import CheckResult, RunResult
 from fencepost.analysis.report.terminal import aligned
@@ -26,8 +28,7 @@ _SLOW_START_S = 3.0
 """A node whose startup is slower by more than this may miss a check's deadline."""
 
 
-@dataclass(frozen=True, slots=True)
-class Difference:
+class Difference(Struct, frozen=True):
     """A check or count that differs between targets. `reason` is empty if the difference is unexplained."""
 
     what: str

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from difflib import get_close_matches
+
+from msgspec import Struct
 
 from fencepost.base.config import table as config_table
 from fencepost.base.config.types import Basis, ConfigDefinition, read_table
@@ -84,8 +85,7 @@ PROFILES: Mapping[str, Mapping[str, str]] = {"kafka": {}, "fast": _FAST}
 """`kafka` has the real default timeouts; `fast` has about a tenth, for laptops and fast tests."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Configs:
+class Configs(Struct, frozen=True, eq=False):
     """Effective values: the overrides, and otherwise the defaults. Topic configs fall back to their broker synonym.
 
     Instances compare by identity, so that derived values can be cached per instance.

@@ -6,6 +6,8 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from enum import IntEnum
 
+from msgspec import Struct
+
 WILDCARD = "*"
 EVERY_USER = "User:*"
 CLUSTER_NAME = "kafka-cluster"
@@ -96,8 +98,7 @@ class Acl:
         return self.operation is Operation.ALL or self.operation in meant
 
 
-@dataclass(frozen=True, slots=True)
-class AclFilter:
+class AclFilter(Struct, frozen=True):
     """Selects ACLs. None and ANY match everything."""
 
     resource: int = Resource.ANY

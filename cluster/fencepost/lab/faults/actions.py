@@ -7,9 +7,10 @@ scenario waits, and the others report an error.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Any
+
+from msgspec import Struct, field
 
 from fencepost.base.fault_catalogue import BY_VERB, FaultKind
 from fencepost.base.fault_hits import ANY_CLIENT
@@ -39,8 +40,7 @@ from fencepost.runtime.links import RPC_OF_API
 _REST = Name("rest")
 
 
-@dataclass(frozen=True, slots=True)
-class FaultAction:
+class FaultAction(Struct, frozen=True):
     """A parsed fault. `groups` holds its targets, the two ends of a link, or the sides of a partition by name."""
 
     verb: str

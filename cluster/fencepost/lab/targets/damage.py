@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from random import Random
 from typing import Protocol
+
+from msgspec import Struct
 
 from fencepost.base.fault_catalogue import DAMAGES
 from fencepost.base.log_dirs import is_selected
@@ -47,8 +48,7 @@ QUORUM_STATE_FILES = "__cluster_metadata-*"
 """A controller's quorum state. No other node can restore its vote, so it does not start without these files."""
 
 
-@dataclass(frozen=True, slots=True)
-class Flip:
+class Flip(Struct, frozen=True):
     """A corrupted byte, with what is needed to restore it if it has not changed since."""
 
     path: str

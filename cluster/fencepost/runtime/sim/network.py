@@ -11,9 +11,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from contextvars import Context
-from dataclasses import dataclass
 from random import Random
 from typing import Any
+
+from msgspec import Struct
 
 from fencepost.base.fault_hits import HitCounter
 from fencepost.runtime.links import Effect, LinkRule, LinkVerdict, verdict_for
@@ -38,8 +39,7 @@ LOOPBACK_S = 20e-6
 """Latency from a machine to itself."""
 
 
-@dataclass(frozen=True, slots=True)
-class Latency:
+class Latency(Struct, frozen=True):
     """The latency of every link: `base_s` plus up to `jitter_s`, in seconds."""
 
     base_s: float = 250e-6
@@ -64,8 +64,7 @@ class Link:
         self.busy_until = 0.0  # when the queued bytes have been sent, under a bandwidth limit
 
 
-@dataclass(frozen=True, slots=True)
-class BufferedMessage:
+class BufferedMessage(Struct, frozen=True):
     """A buffered message: its delivery callback, and the sender's power loss count when it was sent."""
 
     deliver: Callable[..., None]
@@ -297,8 +296,7 @@ class End:
             self.network.closed(self.process, self)
 
 
-@dataclass(frozen=True, slots=True)
-class PortListener:
+class PortListener(Struct, frozen=True):
     """A process that accepts connections on a port: `accept` is called in the process with the new end."""
 
     process: Process

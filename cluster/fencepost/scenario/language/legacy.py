@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
 
 
-@dataclass(frozen=True, slots=True)
-class Switch:
+class Switch(Struct, frozen=True):
     """The value that selects a switch, the KIP that introduced the mechanism, and the config that disables it."""
 
     word: str

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
 from typing import NamedTuple
+
+from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.clients import LoginFailed, RequestFailed
@@ -31,8 +32,7 @@ class ReceivedError(NamedTuple):
     at_s: float
 
 
-@dataclass(frozen=True, slots=True)
-class Stall:
+class Stall(Struct, frozen=True):
     """What the trace shows of a stalled workload: its errors, and whether it still consumed after healing."""
 
     name: str

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+
+from msgspec import Struct, field
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
@@ -20,8 +21,7 @@ _EPOCH_MAX = 2**31 - 1
 SharedPartition = tuple[TopicId, int]
 
 
-@dataclass(slots=True)
-class ShareSession:
+class ShareSession(Struct):
     """One member's session. `partitions` are read round-robin. A request holds `in_use` while it is served."""
 
     group_id: str

@@ -7,10 +7,9 @@ after it. Values use flexible version 0.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
-from msgspec import Struct
+from msgspec import Struct, field
 from msgspec.structs import replace
 
 from fencepost.base.decisions import LogRecord
@@ -81,8 +80,7 @@ def _differs(write: Callable[[M], bytes], old: M | None, member: M) -> bool:
 # --- replay -----------------------------------------------------------------------------------------
 
 
-@dataclass(slots=True)
-class _PartialGroup:
+class _PartialGroup(Struct):
     """A partly replayed group. After compaction, its records can be in any order."""
 
     epoch: int | None = None

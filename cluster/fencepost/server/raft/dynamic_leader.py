@@ -15,8 +15,9 @@ majorities, which three rules ensure:
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from uuid import UUID
+
+from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_NODE, NodeId, id_text
@@ -31,8 +32,7 @@ _OBSERVER_SESSION_MS = 300_000
 """How long a silent observer is still listed (Kafka: `OBSERVER_SESSION_TIMEOUT_MS`)."""
 
 
-@dataclass(slots=True)
-class _Replica:
+class _Replica(Struct):
     """A replica that has responded in this term. `leader_end` is the leader's last index at its previous response."""
 
     directory_id: UUID

@@ -16,9 +16,10 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from errno import EIO
 from uuid import UUID
+
+from msgspec import Struct
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import NO_ERROR, ErrorCode, KafkaError
@@ -34,8 +35,7 @@ from fencepost.server.storage import Log
 _logger = logging.getLogger(__name__)
 
 
-@dataclass(slots=True, eq=False)
-class FutureReplica:
+class FutureReplica(Struct, eq=False):
     """The copy of a replica in the directory that it is moving to."""
 
     partition: Partition

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
 from typing import Any
+
+from msgspec import Struct
 
 from fencepost.analysis.model.wording import listed
 from fencepost.base.units import US_PER_SECOND
@@ -40,8 +41,7 @@ def beyond_limit(what: str) -> LabError:
     return LabError(f"The playground allows {what}.", "For more, write a scenario and use `fencepost run`.", USAGE)
 
 
-@dataclass(frozen=True, slots=True)
-class Action:
+class Action(Struct, frozen=True):
     """What the user did, at a time after the clients started."""
 
     at_us: int
@@ -49,8 +49,7 @@ class Action:
     arguments: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
-class ExperimentStep:
+class ExperimentStep(Struct, frozen=True):
     """A scenario step. `keys` begins with its verb."""
 
     id: str

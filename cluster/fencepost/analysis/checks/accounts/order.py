@@ -14,6 +14,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from msgspec import Struct
+
 from fencepost.analysis.checks.accounts.logs import batch_doubt, batch_finding
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.model.ledger import LedgerBatch
@@ -44,8 +46,7 @@ class Overtaken:
         )
 
 
-@dataclass(frozen=True, slots=True)
-class _BatchSlice:
+class _BatchSlice(Struct, frozen=True):
     """Consecutive records of a stored batch. `repetition` is set if an earlier attempt to write them had failed.
 
     `is_assumed`: they only follow the resend of a failed batch's first record, as the rest of that batch would.

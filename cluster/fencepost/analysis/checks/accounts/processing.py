@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator
-from dataclasses import dataclass
 from typing import NamedTuple
+
+from msgspec import Struct
 
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.model.ledger import LedgerBatch
@@ -18,8 +19,7 @@ PROCESSING_ORDER = "processing-order"
 """The key of doubts about the order of processing. It is no anomaly, because Kafka has no part in it."""
 
 
-@dataclass(frozen=True, slots=True)
-class LateReport:
+class LateReport(Struct, frozen=True):
     """A group processed `late` after `ahead`, which follows it in the log. `key` is None if a key cannot be read."""
 
     cursor: ReadCursor

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from itertools import groupby
+
+from msgspec import Struct, field
 
 from fencepost.analysis.checks.accounts.logs import compacted
 from fencepost.analysis.checks.accounts.processing import uncommitted
@@ -48,8 +50,7 @@ def account_for_share_groups(evidence: Evidence, explain: Explain) -> list[Consu
     ]
 
 
-@dataclass(slots=True)
-class _ShareAccount:
+class _ShareAccount(Struct):
     """Counts the outcomes for one share group in one log."""
 
     evidence: Evidence

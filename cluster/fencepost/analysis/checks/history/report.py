@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.analysis.checks.history.anomalies import Findings
 from fencepost.analysis.checks.history.cycles import cycles
@@ -23,8 +24,7 @@ from fencepost.analysis.checks.history.writes import (
 from fencepost.analysis.model.setting import Setting
 
 
-@dataclass(frozen=True, slots=True)
-class HistoryReport:
+class HistoryReport(Struct, frozen=True):
     """The findings and record counts of a history. `unseen` is only checked if it `has_final_reading`."""
 
     findings: Findings

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+
+from msgspec import Struct, field
 
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.invariant import Invariant, Violation
@@ -41,8 +42,7 @@ def _commits_of_members(evidence: Evidence) -> Iterator[tuple[int, int]]:
             yield traced.time_us, 1
 
 
-@dataclass(slots=True)
-class _CoordinatorEpochs:
+class _CoordinatorEpochs(Struct):
     """One coordinator's state. `epochs` has each group's member epochs, with None for a removed member."""
 
     epochs: dict[str, dict[str, int | None]] = field(default_factory=dict)

@@ -24,7 +24,8 @@ with time-based or size-based retention are not exempt, although retention also 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+
+from msgspec import Struct, field
 
 from fencepost.analysis.checks.evidence import Evidence, ReplicaLog
 from fencepost.analysis.checks.invariant import Invariant, Violation
@@ -38,8 +39,7 @@ Latest = Mapping[str, tuple[int, str | None]]
 """The offset and value of each key's last record. The value is None for a tombstone."""
 
 
-@dataclass(slots=True)
-class _Reading:
+class _Reading(Struct):
     """One consumer's progress in one partition: its last offset (None before the first), and each key's last record.
 
     `numbers` has the send number and value of the last record from each producer for each key.
@@ -50,8 +50,7 @@ class _Reading:
     latest: dict[str, tuple[int, str]] = field(default_factory=dict)
 
 
-@dataclass(frozen=True, slots=True)
-class _Missing:
+class _Missing(Struct, frozen=True):
     """A record that a consumer skipped. Whether that was allowed is decided at the end."""
 
     record: KeyedRecord

@@ -10,9 +10,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable
-from dataclasses import dataclass, field
 from itertools import islice
 from typing import Any, NamedTuple
+
+from msgspec import Struct, field
 
 from fencepost.analysis.model.epoch_runs import EpochRuns
 from fencepost.analysis.model.ledger.attempts import counted_elsewhere
@@ -42,8 +43,7 @@ class LostRange(NamedTuple):
     end: int
 
 
-@dataclass(slots=True)
-class _Account:
+class _Account(Struct):
     """One log's acknowledgements since the last mark."""
 
     acknowledged: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))

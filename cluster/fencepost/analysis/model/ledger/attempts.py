@@ -15,9 +15,10 @@ from __future__ import annotations
 
 from collections import OrderedDict, defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from dataclasses import dataclass
 from typing import Generic, Literal, NamedTuple, TypeVar
 from zlib import crc32
+
+from msgspec import Struct
 
 from fencepost.analysis.model.ledger.batch import Attempt, LedgerBatch, Rejection
 from fencepost.analysis.model.retries import RETRYABLE_BATCHES_MAX, Match, compare, includes_all
@@ -31,8 +32,7 @@ StoredRecords = Mapping[LedgerBatch, Sequence[Record]]
 A = TypeVar("A", bound=Attempt)
 
 
-@dataclass(frozen=True, slots=True)
-class Repetition:
+class Repetition(Struct, frozen=True):
     """Who sent the records of an `earlier` attempt again. It is unknown if the evidence fits both."""
 
     kind: Literal["retry", "resend", "unknown"]

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable
-from dataclasses import dataclass
 from ipaddress import ip_address
 from typing import Any
+
+from msgspec import Struct
 
 from fencepost.base.trace.clients import ClientConnected, ClientDisconnected, ClientIdentified
 from fencepost.base.trace.event import Traced
 
 
-@dataclass(slots=True, eq=False)
-class ObservedConnection:
+class ObservedConnection(Struct, eq=False):
     """One connection to a broker. In the simulator, `host` is the name of the client's machine."""
 
     node: str

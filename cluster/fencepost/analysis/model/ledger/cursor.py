@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
-from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
+
+from msgspec import Struct, field
 
 from fencepost.analysis.model.ledger.connections import ObservedConnection
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog
@@ -44,8 +45,7 @@ class Report(NamedTuple):
     time_us: int
 
 
-@dataclass(slots=True)
-class LedgerCommit:
+class LedgerCommit(Struct):
     """A committed offset. `is_by_operator`: it was not written by a consumer of the group."""
 
     offset: int
@@ -54,8 +54,7 @@ class LedgerCommit:
     is_by_operator: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class Move:
+class Move(Struct, frozen=True):
     """A jump of a consumer's position to `offset`, as opposed to advancing by reading.
 
     `previous` is -1 for a group's first position. `lookup` is the timestamp of its ListOffsets request, if it made one.
@@ -72,8 +71,7 @@ class Move:
     is_new_owner: bool = False
 
 
-@dataclass(slots=True)
-class RecordRange:
+class RecordRange(Struct):
     """Consecutive records of one leader that a client fetched, or processed again, since `move`."""
 
     origin: Leadership
@@ -91,8 +89,7 @@ class RecordRange:
         return range(self.first, self.end)
 
 
-@dataclass(frozen=True, slots=True)
-class Owner:
+class Owner(Struct, frozen=True):
     """The member that a partition is assigned to, and its connection to the coordinator."""
 
     member: str
@@ -105,8 +102,7 @@ def _by_origin() -> defaultdict[Leadership, Ranges]:
     return defaultdict(Ranges)
 
 
-@dataclass(slots=True, eq=False)
-class ReadCursor:
+class ReadCursor(Struct, eq=False):
     """A cursor without a `group` collects the fetches of a client ID that belong to no group.
 
     The fields from `delivered` on cover only the time since the last mark.

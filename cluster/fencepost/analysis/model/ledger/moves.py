@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
+
+from msgspec import Struct, field
+from msgspec.structs import replace
 
 from fencepost.analysis.model.ledger.connections import ObservedConnection
 from fencepost.analysis.model.ledger.cursor import EARLIEST, LATEST, LedgerCommit, Move, MoveCause, ReadCursor
 from fencepost.analysis.model.ledger.timeline import PartitionLog
 
 
-@dataclass(slots=True)
-class Listing:
+class Listing(Struct):
     """A ListOffsets response."""
 
     time_us: int
@@ -20,8 +21,7 @@ class Listing:
     offset: int
 
 
-@dataclass(slots=True)
-class Offer:
+class Offer(Struct):
     """An OffsetFetch response: where a client continues if it is about to resume. -1 makes it reset its position.
 
     `cause` and `cause_us` explain the response. `resets` are the lookups with which the client followed a -1.

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.analysis.model.ledger import Ledger
 from fencepost.analysis.model.ledger.cursor import Move, ReadCursor, TimedOffset, offsets_of
@@ -21,8 +22,7 @@ Compaction = Callable[[PartitionLog, Ranges], tuple[Ranges, Ranges]]
 """Given records that may have been compacted, returns those that were, and those for which it is not known."""
 
 
-@dataclass(frozen=True, slots=True)
-class Outcomes:
+class Outcomes(Struct, frozen=True):
     """One leader's records by their outcome for one group.
 
     `done` records were processed or, if the group does not report that, delivered. `repeated` is a part of them.

@@ -13,8 +13,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable
-from dataclasses import dataclass, replace
 from typing import Any
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.analysis.model.built_in import is_built_in
 from fencepost.analysis.model.ledger.connections import Connections, ObservedConnection
@@ -56,8 +58,7 @@ from fencepost.base.trace.groups import (
 from fencepost.base.trace.transactions import TransactionStateChanged
 
 
-@dataclass(slots=True)
-class _Stream:
+class _Stream(Struct):
     """The fetches of one partition on one connection."""
 
     cursor: ReadCursor

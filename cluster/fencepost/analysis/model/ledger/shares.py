@@ -14,8 +14,9 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
 from typing import Any, NamedTuple
+
+from msgspec import Struct, field
 
 from fencepost.analysis.model.ledger.cursor import TimedOffset
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog, Timeline
@@ -41,8 +42,7 @@ class _Lock(NamedTuple):
     until_us: int
 
 
-@dataclass(slots=True)
-class SharedRecords:
+class SharedRecords(Struct):
     """What has happened to one leader's records in a share group since the last mark. The sets overlap."""
 
     acquired: Ranges = field(default_factory=Ranges)
@@ -64,8 +64,7 @@ class SharedRecords:
     """By offset: when it was reported for the second time."""
 
 
-@dataclass(slots=True, eq=False)
-class ShareCursor:
+class ShareCursor(Struct, eq=False):
     """One share group in one log."""
 
     group: str

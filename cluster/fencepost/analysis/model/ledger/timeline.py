@@ -9,9 +9,10 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterable, Iterator, MutableSequence
-from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any
+
+from msgspec import Struct, field
 
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.epoch_runs import EpochRuns, holdings
@@ -39,8 +40,7 @@ from fencepost.base.trace.events import (
 )
 
 
-@dataclass(slots=True, eq=False)
-class Leadership:
+class Leadership(Struct, eq=False):
     """One broker leading one partition in one epoch: the log that it inherited, and what it appended and committed."""
 
     node: str
@@ -66,8 +66,7 @@ class Leadership:
         return self.batch_ends[count - 1] if count else self.inherited.end
 
 
-@dataclass(frozen=True, slots=True)
-class MetadataVersion:
+class MetadataVersion(Struct, frozen=True):
     """One version of a partition's metadata, with the node that applied it first."""
 
     time_us: int
@@ -75,8 +74,7 @@ class MetadataVersion:
     state: PartitionMetadataApplied
 
 
-@dataclass(frozen=True, slots=True)
-class Deletion:
+class Deletion(Struct, frozen=True):
     """A node deleted the records below an offset. `reason` is that of `LogStartMoved`, topic-deleted or keyless."""
 
     time_us: int
@@ -85,8 +83,7 @@ class Deletion:
     reason: str
 
 
-@dataclass(frozen=True, slots=True)
-class DiskEvent:
+class DiskEvent(Struct, frozen=True):
     """A fault after which a node may lack data. Unless it `is_damage`, only unsynced data is affected."""
 
     time_us: int
@@ -102,8 +99,7 @@ class DiskEvent:
         return self.is_damage and self.action != "wipe"
 
 
-@dataclass(frozen=True, slots=True)
-class DiskFault:
+class DiskFault(Struct, frozen=True):
     """The number of nodes relevant to a finding that had a disk fault.
 
     - `power_losses`: replicas that lost unsynced data.
@@ -116,8 +112,7 @@ class DiskFault:
     damaged_voters: int = 0
 
 
-@dataclass(slots=True, eq=False)
-class PartitionLog:
+class PartitionLog(Struct, eq=False):
     """One partition from the creation of its topic to the deletion. `leaders` are ordered by epoch."""
 
     key: TopicPartition

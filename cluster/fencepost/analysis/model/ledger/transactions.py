@@ -8,8 +8,9 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from typing import Any, Literal
+
+from msgspec import Struct
 
 from fencepost.analysis.model.ledger.batch import LedgerBatch
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog, Timeline
@@ -19,8 +20,7 @@ from fencepost.base.trace.events import Traced
 from fencepost.base.trace.transactions import TransactionAcknowledged, TransactionEnded, TransactionStateChanged
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Marker:
+class Marker(Struct, frozen=True, eq=False):
     """The end of a transaction in one partition.
 
     `is_replayed`: no coordinator had begun to end the producer's current transaction. One that had lost its start wrote

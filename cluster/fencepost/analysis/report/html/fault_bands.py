@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.analysis.model.event_text import step_text
 from fencepost.analysis.model.steps import Steps
@@ -12,8 +14,7 @@ from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.trace.events import Traced, base_step
 
 
-@dataclass(frozen=True, slots=True)
-class FaultBand:
+class FaultBand(Struct, frozen=True):
     """One step that fired. `end_s` equals `begin_s` for an instantaneous step, such as a `when`."""
 
     step: str
