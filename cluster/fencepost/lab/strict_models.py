@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Any
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, model_validator
+from pydantic import BaseModel, BeforeValidator, ConfigDict, GetJsonSchemaHandler, model_validator
+from pydantic_core import CoreSchema, core_schema
 
 from fencepost.lab.selectors import did_you_mean
 
@@ -47,3 +48,20 @@ class Strict(BaseModel):
                 if key not in known:
                     raise ValueError(f"unknown key {key!r}{did_you_mean(str(key), known)}")
         return given
+
+
+class BuiltOnUse:
+    """Annotates a field whose type is a large model that most documents omit: `Annotated[Lesson, BuiltOnUse(Lesson)]`.
+
+    pydantic would build the model's validator with that of its parent. This defers it until a document has the field.
+    """
+
+    def __init__(self, model: type[BaseModel]) -> None:
+        self._model = model
+
+    def __get_pydantic_core_schema__(self, _source: object, _handler: object) -> CoreSchema:
+        return core_schema.no_info_plain_validator_function(self._model.model_validate)
+
+    def __get_pydantic_json_schema__(self, _schema: CoreSchema, handler: GetJsonSchemaHandler) -> dict[str, Any]:
+        self._model.model_rebuild()
+        return handler(core_schema.chain_schema([self._model.__pydantic_core_schema__]))  # a chain keeps the `$ref`

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal
 from pydantic import Discriminator, Field, Tag, ValidationError, field_validator, model_validator
 
 from fencepost.base.scenario_defaults import default_library, is_program
+from fencepost.lab.strict_models import BuiltOnUse
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.client_schema import Client as Client  # noqa: PLC0414
 from fencepost.scenario.language.cluster_schema import ClusterSection
@@ -30,7 +31,8 @@ def _client_model(given: object) -> str:
 
 
 AnyClient = Annotated[
-    Annotated[Client, Tag("Client")] | Annotated[Program, Tag("Program")], Discriminator(_client_model)
+    Annotated[Client, Tag("Client")] | Annotated[Program, BuiltOnUse(Program), Tag("Program")],
+    Discriminator(_client_model),
 ]
 
 CHECK_KINDS = ("always", "never", "sometimes", "eventually", "finally")
@@ -107,15 +109,15 @@ class Scenario(Strict):
     """The language version. It sets the clients' default `library`: aiokafka in v1, java in v2."""
     name: Identifier
     description: str = ""
-    lesson: Lesson | None = None
-    incident: Incident | None = None
+    lesson: Annotated[Lesson, BuiltOnUse(Lesson)] | None = None
+    incident: Annotated[Incident, BuiltOnUse(Incident)] | None = None
     found: Found | None = None
     only: list[Literal["sim", "local", "docker", "kafka"]] = Field(default_factory=list)
     seed: int = 1
     duration: DurationUs = 60_000_000
     cluster: ClusterSection = Field(default_factory=ClusterSection)
     all_clients: dict[str, AnyClient] = Field(default_factory=dict, alias="clients")
-    steps: list[FullStep] = Field(default_factory=list)
+    steps: list[Annotated[FullStep, BuiltOnUse(FullStep)]] = Field(default_factory=list)
     expect: list[Check] = Field(default_factory=list)
     variants: dict[str, Variant] = Field(default_factory=dict)
 

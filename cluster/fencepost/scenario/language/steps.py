@@ -12,6 +12,7 @@ from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE, CHOICES, OPTIONS
 from fencepost.lab.faults.actions import join_selectors, name_sides
 from fencepost.lab.faults.options import check_option_names, check_settings, parse_option
 from fencepost.lab.operations.models import OPERATIONS, TAKES_NAME_ALONE
+from fencepost.lab.strict_models import BuiltOnUse
 from fencepost.scenario.language.field_types import DurationUs, Identifier, Strict, TextList
 from fencepost.scenario.language.reconfiguration import Reconfiguration
 
@@ -123,7 +124,7 @@ def _action_type(verb: str) -> Any:
     if verb in TAKES_NAME_ALONE:  # the JSON Schema must allow that too
         model = OPERATIONS[verb]
         return Annotated[model, BeforeValidator(lambda given: given, json_schema_input_type=str | model)]
-    return OPERATIONS[verb] if kind.takes == "operation" else str
+    return Annotated[OPERATIONS[verb], BuiltOnUse(OPERATIONS[verb])] if kind.takes == "operation" else str
 
 
 def _fields() -> dict[str, Any]:
