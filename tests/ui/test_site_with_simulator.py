@@ -15,7 +15,7 @@ from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, run_job, 
 
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.library import known_scenario
-from fencepost.ui.browser_loader import BUNDLE, GENERATED
+from fencepost.ui.browser_loader import BUNDLE
 
 pytestmark = [
     pytest.mark.live,
@@ -104,7 +104,6 @@ def test_archive_has_no_solutions(site):
 def test_archive_has_bytecode_and_no_module_of_the_server(site):
     with zipfile.ZipFile(next(site.glob("engine/app-*.zip"))) as archive:
         names, modules = archive.namelist(), marshal.loads(archive.read(BUNDLE))
-        assert b"def __init__(self" in archive.read(GENERATED)
     assert {"fencepost.ui.worker", "fencepost.course.assignments.grading", "pydantic.main"} <= modules.keys()
     assert "fencepost.ui.server" not in modules
     assert not {"fencepost/ui/worker.py", "fencepost/ui/server.py"} & set(names)

@@ -44,10 +44,9 @@ _logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Bytecode:
-    """The two files of `browser_loader`, the absolute paths of the sources they replace, and files for the stdlib."""
+    """The bundle of `browser_loader`, the absolute paths of the sources it replaces, and files for the stdlib."""
 
     bundle: bytes = marshal.dumps({})
-    generated: bytes = marshal.dumps({})
     sources: frozenset[str] = frozenset()
     stdlib: Mapping[str, bytes] = field(default_factory=dict)
 
@@ -69,9 +68,9 @@ def bytecode(pyodide: Mapping[str, bytes], app: bytes, libraries: bytes) -> Byte
     except (OSError, zipfile.BadZipFile) as error:
         _logger.warning("warning: the site has no bytecode, so its simulator will start slowly: %s", error)
         return Bytecode()
-    bundle, generated = files.pop("bundle"), files.pop("generated")
+    bundle = files.pop("bundle")
     sources = frozenset(json.loads(files.pop("sources.json")))
-    return Bytecode(bundle, generated, sources, {name.removeprefix("stdlib/"): data for name, data in files.items()})
+    return Bytecode(bundle, sources, {name.removeprefix("stdlib/"): data for name, data in files.items()})
 
 
 def _compile(inputs: Mapping[str, bytes], output: Path) -> None:

@@ -34,8 +34,6 @@ def compile_modules(output: str, preloaded: Collection[str]) -> None:
         bundle[name] = str(path), _compiled(path.read_bytes(), str(path))
         path.with_suffix(".pyc").write_bytes(_HEADER + bundle[name][1])
         path.unlink()
-    loader = import_module("browser_loader")
-    loader.cache_generated_code()
     _start_playground()
     specs = [getattr(module, "__spec__", None) for module in list(sys.modules.values())]
     sources = {spec.name: spec for spec in specs if spec and str(spec.origin).endswith(".py")}
@@ -47,7 +45,6 @@ def compile_modules(output: str, preloaded: Collection[str]) -> None:
             else:
                 bundle[name] = spec.origin, code
         archive.writestr("bundle", marshal.dumps(bundle))
-        archive.writestr("generated", marshal.dumps(loader.generated))
         archive.writestr("sources.json", json.dumps([path for path, _ in bundle.values()]))
 
 

@@ -85,17 +85,16 @@ def _modules() -> tuple[dict[str, bytes], dict[str, bytes], dict[str, bytes]]:
             app |= files
         else:
             libraries |= {name: data for name, data in files.items() if ".so" not in Path(name).suffixes}
-    loader = {"browser_loader.py": Path(browser_loader.__file__).read_bytes()}
     pyodide = npm_files("pyodide")
     stdlib = _unzipped(pyodide[_STDLIB])
-    compiled = bytecode(pyodide, _zipped(app | loader, zipfile.ZIP_STORED), _zipped(libraries, zipfile.ZIP_STORED))
+    compiled = bytecode(pyodide, _zipped(app, zipfile.ZIP_STORED), _zipped(libraries, zipfile.ZIP_STORED))
     replaced = {re.sub(r"^/app/|^.*\.zip/", "", path) for path in compiled.sources}
     replaced = {name for name in replaced if not name.startswith(LISTED_PACKAGES)}
     replaced |= {name.removesuffix("c") for name in compiled.stdlib}
     for files in (app, libraries, stdlib):
         for name in replaced & files.keys():
             del files[name]
-    app |= loader | {browser_loader.BUNDLE: compiled.bundle, browser_loader.GENERATED: compiled.generated}
+    app |= {"browser_loader.py": Path(browser_loader.__file__).read_bytes(), browser_loader.BUNDLE: compiled.bundle}
     return app, libraries, stdlib | dict(compiled.stdlib)
 
 
