@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from fencepost.analysis.report import render_page, summarize_run
+from fencepost.analysis.report.html.page import render_page, summarize_run
 from fencepost.scenario import Document, Run
 
 

@@ -17,7 +17,8 @@ from tests.analysis.checks.traced_partition import commit
 
 import fencepost
 from fencepost.analysis.checks import contract
-from fencepost.analysis.report import render_page, summarize_run, terminal_text
+from fencepost.analysis.report import terminal_text
+from fencepost.analysis.report.html.page import render_page, summarize_run
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.scenario import make_plan, read_document, run_in_simulation, run_story
 from fencepost.testing.sim import Sim

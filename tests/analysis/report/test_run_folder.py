@@ -12,7 +12,8 @@ import pytest
 from reported_runs import HOSTILE, reported_runs
 
 from fencepost.analysis.checks.history import HistoryReader, check_history
-from fencepost.analysis.report import CheckResult, RunResult, junit_xml, verdict_of
+from fencepost.analysis.report import CheckResult, RunResult, verdict_of
+from fencepost.analysis.report.junit import junit_xml
 from fencepost.base.trace.events import Traced
 from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
 

@@ -11,8 +11,8 @@ import pytest
 import typer
 
 from fencepost.analysis.model import TraceModel
-from fencepost.analysis.report import render_page, summarize_run
 from fencepost.analysis.report.html import replay
+from fencepost.analysis.report.html.page import render_page, summarize_run
 from fencepost.base.trace_lines import decode_lines
 from fencepost.cli.scenarios.check import check
 from fencepost.cli.scenarios.saved_runs import SavedRuns

@@ -1,8 +1,9 @@
-"""Run results and their formats: terminal, JSON, JUnit XML and HTML."""
+"""Run results and their formats: terminal, JSON, JUnit XML and HTML.
+
+Import `junit` and `html.page` directly. They are not imported here, because many runs write no files.
+"""
 
 from fencepost.analysis.report.comparison import Difference, comparison_text, differences
-from fencepost.analysis.report.html.page import RunPage, render_page, summarize_run
-from fencepost.analysis.report.junit import junit_xml
 from fencepost.analysis.report.result import (
     Anomaly,
     CheckResult,
@@ -29,7 +30,6 @@ __all__ = [
     "HistoryEntry",
     "Outcome",
     "RecordHistory",
-    "RunPage",
     "RunResult",
     "Story",
     "TopicResult",
@@ -40,9 +40,6 @@ __all__ = [
     "comparison_text",
     "differences",
     "given_up",
-    "junit_xml",
-    "render_page",
-    "summarize_run",
     "summary",
     "terminal_text",
     "variants_text",

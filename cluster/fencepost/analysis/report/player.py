@@ -14,7 +14,6 @@ import zlib
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from hashlib import blake2b
-from importlib.resources import files
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -25,7 +24,8 @@ from fencepost.analysis.model import Frame, Frames, model_for_frames
 from fencepost.base.scenario_defaults import default_library, is_program
 from fencepost.base.trace.events import Traced
 
-ASSETS = Path(str(files("fencepost") / "ui" / "frontend"))
+_PACKAGE = Path(__file__).parents[2]
+ASSETS = _PACKAGE / "ui" / "frontend"
 
 FRAMES_PER_MESSAGE = 400
 _CLIENT_KEYS = (
@@ -150,7 +150,7 @@ def saved_messages(path: Path) -> list[str]:
 def model_version() -> str:
     """Return a hash of the code that makes frames."""
     digest = blake2b(digest_size=8)
-    for path in sorted(Path(str(files("fencepost.analysis.model"))).rglob("*.py")):
+    for path in sorted((_PACKAGE / "analysis" / "model").rglob("*.py")):
         digest.update(path.read_bytes())
     return digest.hexdigest()
 

@@ -10,9 +10,9 @@ from operator import attrgetter
 from sys import intern
 from typing import Any, TypeVar, overload
 
-import cramjam
 from msgspec.structs import astuple
 
+from fencepost.base import lazy_cramjam as cramjam
 from fencepost.base.trace.event import Traced, TraceEvent
 
 _BLOCK_SIZE = 8192

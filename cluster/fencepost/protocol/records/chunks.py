@@ -9,9 +9,9 @@ from __future__ import annotations
 import zlib
 from collections.abc import Callable, Iterable, Iterator
 
-import cramjam
 from msgspec import Struct
 
+from fencepost.base import lazy_cramjam as cramjam
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.limits import RECORDS_UNPACKED_BYTES_MAX
 from fencepost.base.ports import Buffer

@@ -6,8 +6,7 @@ from collections.abc import Callable
 from enum import IntEnum
 from typing import Literal
 
-import cramjam
-
+from fencepost.base import lazy_cramjam as cramjam
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ports import Buffer
 

@@ -23,8 +23,10 @@ from fencepost.analysis.checks import setting_to_json
 from fencepost.analysis.checks.history import history_of, to_lines
 from fencepost.analysis.model import TraceModel
 from fencepost.analysis.model.metrics.series import metrics_csv
-from fencepost.analysis.report import RunPage, RunResult, junit_xml, render_page, summarize_run
+from fencepost.analysis.report import RunResult
+from fencepost.analysis.report.html.page import RunPage, render_page, summarize_run
 from fencepost.analysis.report.html.replay import PARTITIONS_MAX, Replay, ReplayFold, partitions_of, ranked_partitions
+from fencepost.analysis.report.junit import junit_xml
 from fencepost.analysis.report.player import head_of
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.events import Traced
@@ -32,7 +34,7 @@ from fencepost.base.trace.selection import Trace
 from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.solutions import without_solution
+from fencepost.scenario.language.resolved import resolved_document
 from fencepost.scenario.run.guarantees import setting_of
 from fencepost.scenario.run.run_files import in_batches, write_chunks, write_events
 from fencepost.scenario.run.runner import Run
@@ -139,16 +141,6 @@ class RunFolder:
             return
         (self.place / "junit.xml").write_text(junit_xml(self._results), encoding="utf-8")
         self.report.write_text(render_page(self._resolved, self._pages, self._cache), encoding="utf-8")
-
-
-def resolved_document(plan: Plan, seed: int) -> Document:
-    """Return the scenario with its variant and seed applied, so that `fencepost run` on it repeats the run."""
-    document = dict(without_solution(plan.document))
-    document.pop("variants", None)
-    expected = {check.id: check.expected for check in plan.checks}
-    document["expect"] = [{**check, "verdict": expected[check["id"]]} for check in document.get("expect") or ()]
-    document["seed"] = seed
-    return document
 
 
 def _yaml(document: Document) -> str:
