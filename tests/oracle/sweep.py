@@ -18,6 +18,7 @@ from tests.oracle.running_counts import running_counts
 from tests.oracle.truth import truth_of
 
 from fencepost.analysis.report import terminal_text
+from fencepost.runtime.collector import ProcessKind, keep_existing_objects, tune_collector
 
 INCONCLUSIVE_SHARE_MAX = 0.05
 
@@ -78,6 +79,8 @@ def main():
         trials = [try_design(draw(options.first))]
         print(trials[0].text)
     else:
+        tune_collector(ProcessKind.SUPERVISOR)
+        keep_existing_objects()
         with ProcessPoolExecutor(options.jobs) as pool:
             trials = list(pool.map(_try_seed, range(options.first, options.last + 1)))
     _print_summary(trials)

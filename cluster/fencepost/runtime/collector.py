@@ -18,7 +18,7 @@ class ProcessKind(Enum):
     """Reference counting frees its per-request objects. At the default, collections took a tenth of its time."""
 
     SUPERVISOR = 50_000
-    """Runs for days, and its imports create many objects."""
+    """Also a worker. It can run for days, and its imports create many objects."""
 
     COMMAND = 200_000
     """Its modules and traces live until it exits."""

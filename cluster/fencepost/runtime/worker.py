@@ -21,6 +21,7 @@ from queue import SimpleQueue
 from threading import Thread
 from typing import IO, Any, Literal, Self, TypeVar
 
+from fencepost.runtime.collector import ProcessKind, tune_collector
 from fencepost.runtime.python_process import python_command, python_environment
 
 _CLEAN_UP_S = 30.0
@@ -151,6 +152,7 @@ def serve() -> None:
         os.dup2(nothing.fileno(), 0)
     os.dup2(2, 1)
     silence_clients()
+    tune_collector(ProcessKind.SUPERVISOR)
     signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job starts with it ignored
     pending: SimpleQueue[bytes | None] = SimpleQueue()
     with suppress(KeyboardInterrupt, BrokenPipeError):
