@@ -9,11 +9,14 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo test thorough lowest check parity bench explore oracle soak lessons lessons-on-kafka format proto coverage lock docs clean
+.PHONY: demo collect test thorough lowest check parity bench explore oracle soak lessons lessons-on-kafka format proto coverage lock docs clean
 
 demo: $(READY) ## Kill a leader under load: in the simulator with acks=all and acks=1, then on real processes
 	$(BIN)/fencepost run demo --all-variants
 	$(BIN)/fencepost run demo --on local
+
+collect: $(READY) ## Compile the tests once; otherwise each worker of the first `make test` does
+	$(BIN)/python -m pytest --collect-only -q
 
 test: $(READY) ## The quick tests: first in-process tests on all cores, then those that start clusters
 	$(BIN)/python -m pytest -m "not live and not thorough" -n auto --dist worksteal

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import os
 import re
 from importlib.metadata import version
@@ -10,6 +9,10 @@ from importlib.metadata import version
 import pytest
 from hypothesis import settings
 from packaging.requirements import Requirement
+
+from fencepost.runtime.collector import ProcessKind, keep_existing_objects, tune_collector
+
+tune_collector(ProcessKind.SUPERVISOR)  # at the default, collections take a seventh of the tests' time
 
 settings.register_profile("repeatable", derandomize=True)
 settings.register_profile("soak", max_examples=2_000, deadline=None)
@@ -56,7 +59,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         quick = item.get_closest_marker("thorough_except")
         if quick and not re.search(quick.args[0], item.name.removeprefix(item.originalname)):
             item.add_marker(pytest.mark.thorough)
-    gc.freeze()  # otherwise every full garbage collection traverses all collected tests and their modules
+    keep_existing_objects()  # otherwise every full garbage collection traverses all tests and their modules
 
 
 ALLOWED_SKIPS = {

@@ -38,11 +38,18 @@ def oldest_allowed() -> list[str]:
     return oldest
 
 
+def preinstall(python: Path, requirements: list[str]) -> None:
+    """uv unpacks the dependencies ten times as fast. It ignores pip's index settings, so pip adds what is missing."""
+    command = [sys.executable, "-m", "uv", "pip", "install", "--quiet", "--python", python, "pytest", *requirements]
+    subprocess.run(command, cwd=python.parent, check=False)
+
+
 @pytest.mark.parametrize("kind", ["git", "oldest"])
 def test_fresh_install_runs_plugin_scenario_lesson_and_ui(tmp_path: Path, kind: str) -> None:
     run(tmp_path, sys.executable, "-m", "venv", "--without-pip", "venv")
     bin_ = tmp_path / "venv" / "bin"
     pip = [sys.executable, "-m", "pip", "--python", str(bin_ / "python"), "install", "--quiet", "--no-compile"]
+    preinstall(bin_ / "python", ["-r", str(ROOT / "pyproject.toml")] if kind == "git" else oldest_allowed())
     if kind == "git":
         run(tmp_path, *pip, f"git+file://{ROOT}")
     else:

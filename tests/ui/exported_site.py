@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import fcntl
+import os
 import shutil
+import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -13,7 +17,10 @@ from typing import Any
 
 from playwright.sync_api import Page, sync_playwright
 
-CHROMIUM = shutil.which("chromium") or shutil.which("google-chrome")
+_BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
+CHROMIUM = next(filter(None, map(shutil.which, _BROWSERS)), None)
+"""The headless shell is the same engine without the browser's own interface, which costs CPU time for each page."""
+
 TIMEOUT_MS = 180_000
 
 _RUN_JOB = """async ([name, parameters, timeoutMs]) => {
@@ -26,6 +33,22 @@ _RUN_JOB = """async ([name, parameters, timeoutMs]) => {
 class _QuietHandler(SimpleHTTPRequestHandler):
     def log_message(self, *_: Any) -> None:
         pass
+
+
+def shared_site(tmp_path_factory) -> Path:
+    """A site with the playground, a lesson and an exercise. It is exported once for all workers of a test run."""
+    folder = tmp_path_factory.getbasetemp()
+    site = (folder.parent if "PYTEST_XDIST_WORKER" in os.environ else folder) / "shared" / "site"
+    site.parent.mkdir(exist_ok=True)
+    with site.with_name("lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not site.exists():
+            command = [sys.executable, "-m", "fencepost", "export", "partial", "--playground"]
+            command += ["--only", "leader-crash", "--only", "each-order-once"]
+            done = subprocess.run(command, cwd=site.parent, capture_output=True, text=True, check=False)
+            assert done.returncode == 0, done.stderr
+            site.with_name("partial").rename(site)
+    return site
 
 
 @contextmanager

@@ -1,14 +1,12 @@
 """Solves an assignment in Chromium, with nothing but an exported site."""
 
 import json
-import subprocess
-import sys
 import zipfile
 
 import pytest
 from playwright.sync_api import expect
 from tests.course.assignments.assignment_answers import CORRECT, WRONG, source_of
-from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, served
+from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, served, shared_site
 
 pytestmark = [pytest.mark.live, pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH")]
 
@@ -21,12 +19,9 @@ def run(page, body):
 
 
 @pytest.mark.thorough
-def test_assignment_is_solved_in_an_exported_site(tmp_path):
+def test_assignment_is_solved_in_an_exported_site(tmp_path_factory):
     expect.set_options(timeout=TIMEOUT_MS)
-    command = [sys.executable, "-m", "fencepost", "export", "site", "--playground", "--only", "leader-crash"]
-    command += ["--only", "each-order-once"]
-    subprocess.run(command, cwd=tmp_path, check=True, capture_output=True)
-    site = tmp_path / "site"
+    site = shared_site(tmp_path_factory)
     with zipfile.ZipFile(next(site.glob("engine/app-*.zip"))) as app:
         assert not [name for name in app.namelist() if b"def high_watermark(current" in app.read(name)]
     with served(site) as url, browser_page() as page:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -20,6 +19,7 @@ from confluent_kafka import Consumer, Producer
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 from tests.oracle import experiment
 from tests.oracle.designs import draw
+from tests.ui.exported_site import CHROMIUM
 
 import fencepost
 from fencepost.analysis.report.player import encode_message, pack, run_messages, standalone_page
@@ -40,7 +40,6 @@ from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.lesson_schema import View
 from fencepost.scenario.library import known_scenarios
 
-CHROMIUM = shutil.which("chromium") or shutil.which("google-chrome")
 pytestmark = [
     pytest.mark.live,
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),

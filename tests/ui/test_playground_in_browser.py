@@ -1,12 +1,10 @@
 """The playground of an exported site, in Chromium from a plain file server."""
 
 import re
-import subprocess
-import sys
 
 import pytest
 from playwright.sync_api import expect
-from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, served
+from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, served, shared_site
 
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
@@ -20,11 +18,7 @@ expect.set_options(timeout=TIMEOUT_MS)
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("playground") / "site"
-    command = [sys.executable, "-m", "fencepost", "export", folder, "--playground", "--only", "leader-crash"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    with served(folder) as url:
+    with served(shared_site(tmp_path_factory)) as url:
         yield url
 
 

@@ -1,12 +1,10 @@
 """How the playground starts: the recorded opening, one simulator for all pages, and links of other releases."""
 
-import subprocess
-import sys
 import zlib
 
 import pytest
 from playwright.sync_api import expect
-from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, run_job, served
+from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, run_job, served, shared_site
 
 from fencepost.ui.playground.link import NEW, decode_link, encode_link, release_note
 
@@ -29,11 +27,9 @@ def test_link_of_another_release_opens_with_a_note(link):
 @pytest.mark.live
 @pytest.mark.thorough
 @pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH")
-def test_opening_plays_without_the_simulator_which_then_serves_every_page(tmp_path):
+def test_opening_plays_without_the_simulator_which_then_serves_every_page(tmp_path_factory):
     expect.set_options(timeout=TIMEOUT_MS)
-    command = [sys.executable, "-m", "fencepost", "export", "site", "--playground", "--only", "keys-and-ordering"]
-    subprocess.run(command, cwd=tmp_path, check=True, capture_output=True)
-    with served(tmp_path / "site") as url, browser_page() as page:
+    with served(shared_site(tmp_path_factory)) as url, browser_page() as page:
         held, errors = [], []
         page.on("pageerror", errors.append)
         page.route("**/engine/worker-*.js", lambda route: held.append(route))  # noqa: PLW0108 - needs a function
