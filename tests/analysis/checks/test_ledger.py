@@ -2,16 +2,17 @@
 
 import pytest
 from msgspec.structs import replace
-from tests.analysis.checks.traced_partition import BEGUN, append, check_invariant, commit, metadata, role
+from tests.analysis.checks.traced_partition import BEGUN, SETTING, append, check_invariant, commit, metadata, role
 from tests.scenario.run.test_evidence import document
 
 from fencepost.analysis.checks import Evidence
 from fencepost.analysis.checks.accounts.groups import account_for_workloads
 from fencepost.analysis.checks.history import check_trace
 from fencepost.analysis.checks.scope import CheckScope
-from fencepost.analysis.model import Frames
+from fencepost.analysis.model import ClusterState, Frames
 from fencepost.analysis.model.setting import ClientSetting, Setting
 from fencepost.analysis.report import terminal_text
+from fencepost.base.own_clients import PROBE
 from fencepost.base.trace import clients, groups, transactions
 from fencepost.base.trace.events import (
     DiskFailed,
@@ -604,3 +605,29 @@ def test_reset_to_the_end_of_a_former_members_fetches_skips_what_it_had_not_proc
     steps = [*STARTED, fetch(4, 10), EXPIRED, *join(-1, "m2"), lookup(-1, 10, 2)]
     result = evaluate("worked-at-least-once", steps)
     assert (result.groups[0].skipped, [one.cause for one in result.anomalies]) == (6, ["offset-expired"])
+
+
+@pytest.mark.parametrize(("client", "outcome"), [("shop", "violated"), (PROBE, "holds")])
+def test_probe_record_is_no_second_value_at_an_offset(client, outcome):
+    steps = [*write(0, 1), *FAILOVER, *write(0, 1, client, node="b2", epoch=1), commit("b2", 1, 1)]
+    assert evaluate("single-value-per-offset", steps).checks[0].outcome == outcome
+
+
+def test_history_of_a_copy_omits_a_lost_record_at_its_offset():
+    tea = {"value": "tea", "first_record": 9}
+    steps = [*write(0, 1, **tea), append("b2", "follower", 0, 0), *write(1, 2, "feeder", acks=0)]
+    steps += [metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 1)]
+    steps += [*write(1, 2, node="b2", epoch=1, **tea), commit("b2", 2, 1)]
+    entries = evaluate("no-duplicates", steps).history.entries
+    assert [one.text for one in entries if one.kind in ("appended", "elected", "overwritten")] == [
+        "b1 appends it at offset 0 as leader (epoch 0)",
+        "b2 appends it at offset 1 as leader (epoch 1)",
+    ]
+
+
+def test_partition_has_no_leader_once_the_log_of_its_leader_fails():
+    steps = [*stored(0, 1), role("b1", "offline", 0, 1), commit("b3", 0, what="follower"), *FAILOVER]
+    state = ClusterState(setting=SETTING)
+    for time_us, (node, event) in enumerate([*BEGUN, *steps]):
+        state.apply(Traced(time_us, node, event))
+    assert state.leader_gaps.total_us(100) == 2

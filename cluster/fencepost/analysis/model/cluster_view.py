@@ -237,6 +237,13 @@ class ClusterView:
             return None
         return name if node.is_running else None
 
+    def is_led(self, partition: TopicPartition) -> bool:
+        """Whether the partition has a running leader whose log has not failed."""
+        leader = self.leader(partition)
+        replica = None if leader is None else self.partitions[partition].replicas.get(leader)
+        has_failed = replica is not None and replica.role == "offline" and replica.leader_epoch != NO_EPOCH
+        return leader is not None and not has_failed
+
     def acting_leader(self, partition: TopicPartition) -> ObservedReplica | None:
         """The leader's replica, once it has completed its transition to leader."""
         leader = self.leader(partition)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import get_args
 
 from msgspec import Struct, field
@@ -73,12 +73,17 @@ def build_story(
     start_us: int,
     *,
     observed: ObservedAppend | None = None,
+    epochs: Mapping[int, int] | None = None,
 ) -> Story:
     """Return the history of a value that was seen at the given offsets, in seconds since `start_us`.
 
     The leader epoch of the append distinguishes the record's copies from another record that reuses its offset.
+    `epochs` has it by offset, for the copies whose epoch no acknowledgement shows.
     """
-    copies = [_StoredCopy(offset, _acknowledged_epoch(trace, partition, offset, value)) for offset in offsets]
+    copies = []
+    for offset in offsets:
+        epoch = _acknowledged_epoch(trace, partition, offset, value)
+        copies.append(_StoredCopy(offset, (epochs or {}).get(offset) if epoch is None else epoch))
     builder = _HistoryBuilder(partition, copies, value, start_us, observed)
     for traced in select(trace, *_KINDS):
         builder.on_event(traced)
@@ -116,10 +121,10 @@ def _producer_entry(event: _ProducerEvent) -> tuple[str, str]:
 
 
 class _StoredCopy(Struct):
-    """One offset at which the record was stored. `acknowledged` is the epoch of the append that was acknowledged."""
+    """One offset at which the record was stored. `expected` is the epoch of its append, if that is known."""
 
     offset: int
-    acknowledged: int | None = None
+    expected: int | None = None
     epoch: int | None = None
     holders: list[str] = field(default_factory=list)
     was_replicated: bool = False
@@ -248,7 +253,7 @@ class _HistoryBuilder:
             self._add(traced, "unknown", f"sends {client} no response")
 
     def _on_append(self, traced: Traced, event: BatchAppended, copy: _StoredCopy) -> None:
-        if copy.epoch is None and copy.acknowledged not in (None, event.leader_epoch):
+        if copy.epoch is None and copy.expected not in (None, event.leader_epoch):
             return  # an earlier attempt, or another record that had this offset
         if event.role == "leader" and copy.epoch is None:
             if self._observed is not None and not self._entries:  # a copy may come from another client

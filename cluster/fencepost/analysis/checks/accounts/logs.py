@@ -15,6 +15,7 @@ from fencepost.analysis.model.outcomes import LogOutcome
 from fencepost.analysis.model.ranges import Ranges
 from fencepost.analysis.model.wording import span
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import PROBE
 from fencepost.base.plain_text import shown
 from fencepost.protocol.records import Record
 
@@ -215,7 +216,7 @@ class LogAccounts:
         if self._transactions.absence(batch, is_final=evidence.read_back) != "gone":
             return
         others = [one for one in self._writes.at(key, offsets.start) if one is not batch and one.log is batch.log]
-        if any(one.acknowledged_us is not None for one in others):
+        if any(one.acknowledged_us is not None and one.event.client != PROBE for one in others):
             client = shown(batch.event.client)
             message = f"{key}@{offsets.start} was acknowledged to {client}, and for another record too"
             evidence.findings.add(batch_finding(evidence, "inconsistent-offsets", message, batch, offsets[:1]))

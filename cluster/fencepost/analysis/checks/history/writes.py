@@ -9,6 +9,7 @@ from operator import attrgetter
 from fencepost.analysis.checks.history.anomalies import Finding, Findings
 from fencepost.analysis.checks.history.operations import FAIL, OK, UNKNOWN, HistoryOperation
 from fencepost.analysis.checks.history.versions import KeyVersions
+from fencepost.base.own_clients import probe_value
 
 Versions = Mapping[str, KeyVersions]
 
@@ -82,6 +83,8 @@ def inconsistent_offsets(versions: Versions, findings: Findings) -> None:
     for key, known in versions.items():
         for offset, others in known.others.items():
             for value, process in others.items():
+                if value == probe_value(key):
+                    continue  # the run wrote it after its clients had stopped
                 first = known.at[offset]
                 message = f"{key}@{offset} was {first}, and {process} was shown {value}"
                 # Attribute the anomaly to the sender of the value that was overwritten.

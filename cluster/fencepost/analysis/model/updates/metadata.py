@@ -34,7 +34,7 @@ def _on_metadata(cluster: ClusterView, traced: Traced, event: PartitionMetadataA
         if known is not None:
             _count_election(cluster, traced, known, event)
         partition.metadata = event
-        cluster.leader_gaps.look(key, traced.time_us, is_led=cluster.leader(key) is not None)
+        cluster.leader_gaps.look(key, traced.time_us, is_led=cluster.is_led(key))
     replica = partition.replicas.get(node)
     if replica is None and cluster.names.get(event.leader) == node:
         replica = cluster.replica_of(topic, event.partition, node)

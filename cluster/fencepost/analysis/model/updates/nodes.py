@@ -112,7 +112,7 @@ def _close(cluster: ClusterView, node: str) -> None:
 def _update_leader_gaps(cluster: ClusterView) -> None:
     for key, partition in cluster.partitions.items():
         if partition.metadata is not None:
-            cluster.leader_gaps.look(key, cluster.now_us, is_led=cluster.leader(key) is not None)
+            cluster.leader_gaps.look(key, cluster.now_us, is_led=cluster.is_led(key))
 
 
 def _on_broker_state(cluster: ClusterView, traced: Traced, event: BrokerStateChanged) -> None:

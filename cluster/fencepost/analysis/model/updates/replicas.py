@@ -53,7 +53,7 @@ def _on_role(cluster: ClusterView, traced: Traced, event: PartitionRoleChanged) 
         del partition.markers[bisect_left(partition.markers, event.log_end_offset) :]
     known = partition.metadata
     if known is not None:
-        cluster.leader_gaps.look(partition.key, traced.time_us, is_led=cluster.leader(partition.key) is not None)
+        cluster.leader_gaps.look(partition.key, traced.time_us, is_led=cluster.is_led(partition.key))
     if known is not None and event.role == "leader" and not replica.isr:
         replica.isr = known.isr
 
