@@ -63,6 +63,7 @@ nav:
       - reference/missions.md
       - reference/incidents.md
       - reference/kafka.md
+      - reference/behavior.md
       - reference/clients.md
       - reference/parity.md
       - reference/mutants.md
