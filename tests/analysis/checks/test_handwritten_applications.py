@@ -432,3 +432,33 @@ def test_record_without_a_key_is_lost_in_a_compaction(compression, key, outcome,
     result = run_story(plan, lambda lab: story(Sim(lab, 1))).result
     assert_outcome(result, outcome, *causes)
     assert (result.records[0].lost, result.records[0].removed > 1) == (len(causes), True)
+
+
+@pytest.mark.parametrize(
+    ("subscribes", "reports", "reset", "outcome", "causes"),
+    [
+        (True, True, "latest", "violated", ("no-offset",)),
+        (True, False, "latest", "unknown", ()),
+        (False, True, "latest", "unknown", ()),
+        (False, True, "earliest", "holds", ("no-offset",)),
+    ],
+)
+def test_successor_without_an_offset_passes_what_was_fetched(subscribes, reports, reset, outcome, causes):
+    def consumer(sim, policy):
+        return consumer_of(sim, *["orders"] * subscribes, auto_offset_reset=policy)
+
+    async def story(sim):
+        await feed(sim, 0, 4)
+        async with consumer(sim, "earliest") as first:
+            if not subscribes:
+                first.assign([ORDERS])
+            record = await first.getone()
+            if reports:
+                sim.processed(record, group="billing")
+        await asyncio.sleep(1)
+        async with consumer(sim, reset) as second:
+            if not subscribes:
+                second.assign([ORDERS])
+            await drain(sim, second, reports=reports)
+
+    assert_outcome(result_of(story, "worked-at-least-once"), outcome, *causes)

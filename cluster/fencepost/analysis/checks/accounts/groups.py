@@ -19,7 +19,7 @@ from fencepost.analysis.checks.evidence import Consumption, Evidence
 from fencepost.analysis.checks.history import Doubt, Finding, HistoryReport
 from fencepost.analysis.model.built_in import is_workload
 from fencepost.analysis.model.ledger import LedgerBatch
-from fencepost.analysis.model.ledger.cursor import ReadCursor, RecordRange
+from fencepost.analysis.model.ledger.cursor import LATEST, ReadCursor, RecordRange
 from fencepost.analysis.model.ledger.moves import passing_event
 from fencepost.analysis.model.ledger.progress import GroupProgress
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog
@@ -181,6 +181,12 @@ class _Account:
                 "the record: its committed offset has expired, may have been lost, or is beyond the end of the log",
                 is_pending=True,
             )
+        if found.behind_reset:
+            self._doubt(
+                f"has no committed offset, and its next consumer looked up an offset beyond {cursor.key}@"
+                f"{found.behind_reset.first}. It skips that record, unless it only measured the lag",
+                is_pending=True,
+            )
         if found.ambiguous:
             client = shown(next(iter(cursor.clients)))
             reason = f"shares the client ID {client} with another reader of {cursor.key}: give each its own"
@@ -335,6 +341,8 @@ class _Account:
         has_committed = cursor.first_commit_us is not None and cursor.commit is not None and not is_atomic
         if has_committed and reads.members.was_interrupted(cursor, cursor.first_commit_us or 0):
             self._doubt(f"lost or replaced a member after a commit of {cursor.key}. {remedy}")
+        if self._has_reset_past_deliveries():
+            self._doubt(f"replaced a member, and the next one went to the end of {cursor.key}. {remedy}")
         if is_atomic and (lost := self._lost_delivery()) and reads.members.was_interrupted(cursor, lost.time_us):
             self._doubt(f"lost or replaced a member after {cursor.key} reused offsets that it had read. {remedy}")
         fetched_again = Ranges(*(run.offsets for run in cursor.redeliveries))
@@ -346,6 +354,12 @@ class _Account:
             self._doubt(f"started {cursor.key} after {self._counts['before_subscription']:,} earlier records. {remedy}")
         for again in self._second_fetches():
             self._doubt(f"may have fetched {cursor.key}@{again} twice. {remedy}", anomaly="group-repeat")
+
+    def _has_reset_past_deliveries(self) -> bool:
+        """Whether a new member began at the log end, so that no member finishes what its predecessor had fetched."""
+        first_us = next((run.time_us for run in self._cursor.deliveries), None)
+        resets = (one for one in self._progress.moves if one.is_new_owner and one.lookup == LATEST)
+        return first_us is not None and any(one.time_us > first_us for one in resets)
 
     def _lost_delivery(self) -> RecordRange | None:
         """Return a fetch of records that were lost. A commit for them also passes the records that replace them."""

@@ -33,6 +33,7 @@ class Outcomes(Struct, frozen=True):
         behind_commit   They reuse an offset below one that was committed before a truncation.
         behind_seek     A member sought past them, but was killed or stopped before it committed.
         behind_lost     A committed offset had passed them, but it has expired, may be lost, or is beyond the log.
+        behind_reset    A consumer that has received nothing yet may have reset its position past them.
     """
 
     done: Ranges
@@ -46,6 +47,7 @@ class Outcomes(Struct, frozen=True):
     behind_commit: Ranges
     behind_seek: Ranges
     behind_lost: Ranges
+    behind_reset: Ranges
 
 
 def passed(origin: Leadership, position: TimedOffset | None) -> int:
@@ -127,11 +129,12 @@ class GroupProgress:
 
         behind_commit = (rest - skipped).below(self._outdated_commit(log))
         behind_seek -= skipped
-        unknown |= behind_commit | behind_seek | behind_lost
+        behind_reset = (rest - skipped).below(passed(origin, self._ledger.reads.possible_reset(cursor)))
+        unknown |= behind_commit | behind_seek | behind_lost | behind_reset
 
         repeated = offsets_of(cursor.repeats, origin, offsets) & done
         pending = rest - skipped - unknown
-        undecided = overtaken, ambiguous, behind_commit, behind_seek, behind_lost
+        undecided = overtaken, ambiguous, behind_commit, behind_seek, behind_lost, behind_reset
         return Outcomes(done, repeated, skipped, pending, before, unknown, *undecided)
 
     # --- which records count -----------------------------------------------------------------------

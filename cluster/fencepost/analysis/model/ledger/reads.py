@@ -166,6 +166,18 @@ class LedgerReads:
             return None
         return Move(offer.cause, time_us, client, cursor.position, offset, lookup, offer.cause_us, cursor.has_new_owner)
 
+    def possible_reset(self, cursor: ReadCursor) -> TimedOffset | None:
+        """Return where the successor of a consumer that assigns itself a partition may have reset its position.
+
+        Until it receives a record, it looks like a client that only measures the group's lag.
+        """
+        offers = (self._offers[client, cursor.key].get(cursor) for client in cursor.clients)
+        for offer in filter(None, offers):
+            if cursor.owner is None and offer.resets and offer.time_us == cursor.replaced_us:
+                reset = min(offer.resets, key=lambda one: one.offset)
+                return TimedOffset(reset.offset, reset.time_us)
+        return None
+
     def _log(self, key: TopicPartition, node: str = "") -> PartitionLog | None:
         if leading := self._timeline.leading(node, *key):
             return leading[0]
