@@ -26,7 +26,7 @@ from fencepost.base.ids import NodeId
 from fencepost.base.request_faults import RequestFaults, RequestRule
 from fencepost.protocol.records import EndMarker, build_batch, iterate_headers
 from fencepost.server.metadata import GROUP_RESOURCE
-from fencepost.server.share import ACCEPT, REJECT, RELEASE, RENEW
+from fencepost.server.share import ACCEPT, GAP, REJECT, RELEASE, RENEW
 from fencepost.server.storage import EpochEndOffset, compact, dirty_range
 
 
@@ -123,7 +123,7 @@ def test_only_unacknowledged_records_are_redelivered_after_leader_change() -> No
     on_share_broker(run)
 
 
-def test_fetch_skips_transaction_markers_with_tiny_max_bytes() -> None:
+def test_fetch_gets_past_transaction_markers_with_tiny_max_bytes() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         clock, partition = broker.runtime.clock, broker.partition("orders")
@@ -132,7 +132,7 @@ def test_fetch_skips_transaction_markers_with_tiny_max_bytes() -> None:
             assert partition.append_marker(marker, False, clock.monotonic_ms(), clock.wall_ms()).error == 0
         write(broker, 2)
         member.max_bytes = 1
-        assert await member.acquire() == [(2, 3, 1)]
+        assert [await member.acquire() for _ in range(3)] == [[(0, 0, 1)], [(1, 1, 1)], [(2, 3, 1)]]
 
     on_share_broker(run)
 
@@ -160,26 +160,25 @@ def test_read_committed_group_skips_open_and_aborted_transactions() -> None:
         end(broker, 5, is_commit=False)
         assert await member.acquire() == [], "one transaction is still open"
         end(broker, 6, is_commit=True)
-        assert await member.acquire() == [(1, 1, 1)]
-        assert await member.acknowledge(1, 1, ACCEPT) == "NONE"
-        assert await member.acquire() == [], "aborted records and markers are skipped"
+        assert await member.acquire() == [(1, 1, 1), (3, 4, 1)], "aborted records are skipped"
+        assert await member.acquire((1, 1, ACCEPT), (3, 4, GAP)) == []
         write_transactional(broker, 5, 2)
         end(broker, 5, is_commit=True)
-        assert await member.acquire() == [(5, 5, 1)], "the abort does not affect the next transaction"
+        assert await member.acquire() == [(5, 6, 1)], "the abort does not affect the next transaction"
         assert await member.acknowledge(5, 5, ACCEPT) == "NONE"
         assert await start_offset(broker) == 6
 
     on_broker(run, {**PROPERTIES, "group.share.isolation.level": "read_committed"})
 
 
-def test_read_uncommitted_group_gets_all_records_but_no_markers() -> None:
+def test_read_uncommitted_group_acquires_all_records_and_markers() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         write_transactional(broker, 5)
         assert await member.acquire() == [(0, 0, 1)]
         end(broker, 5, is_commit=False)
         write(broker, 1)
-        assert await member.acquire() == [(2, 2, 1)]
+        assert await member.acquire() == [(1, 2, 1)]
 
     on_share_broker(run)
 
@@ -201,12 +200,12 @@ def test_by_duration_reset_fails_until_a_record_is_recent_enough() -> None:
 def test_response_starts_at_the_first_batch_with_an_acquired_record() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
-        end(broker, 5, is_commit=True)
-        write(broker, 1)
+        write_transactional(broker, 5)
+        end(broker, 5, is_commit=False)
         (part,) = (await member.fetch(wait_ms=100)).responses[0].partitions
         assert [header.base_offset for _, header in iterate_headers(part.records)] == [1]
 
-    on_share_broker(run)
+    on_broker(run, {**PROPERTIES, "group.share.isolation.level": "read_committed"})
 
 
 def test_by_duration_reset_starts_at_matching_timestamp() -> None:

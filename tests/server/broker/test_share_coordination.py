@@ -75,7 +75,6 @@ def test_fenced_leader_does_not_persist_acknowledgements() -> None:
         (member,) = await prepared(broker, "m1")
         write(broker, 2)
         assert await member.acquire() == [(0, 1, 1)]
-        await broker.context.share_partitions.find(SharePartitionKey("g", member.topic_id, 0))
         key = SharePartitionKey("g", member.topic_id, 0)
         await write_state(broker.context, key, ShareState(1, 9, 0))  # a newer leader has written its epoch
         assert await member.acknowledge(0, 1, ACCEPT) == "NOT_LEADER_OR_FOLLOWER"
@@ -187,11 +186,11 @@ def test_new_share_coordinator_is_called_after_kafkas_backoff() -> None:
         assert await member.acquire() == [(0, 3, 1)]
         broker.change_partition("__share_group_state", 0, leader=NodeId(2), leader_epoch=1)  # which is unreachable
         accepting = asyncio.ensure_future(member.acknowledge(0, 3, ACCEPT))
-        await asyncio.sleep(2.7)
         began_s = broker.loop.now
+        await asyncio.sleep(2.7)
         broker.change_partition("__share_group_state", 0, leader=NodeId(1), leader_epoch=2)
         assert await accepting == "NONE"
-        assert broker.loop.now - began_s == pytest.approx(6 - 2.7, abs=0.1), "the retries are at 2 s and 6 s"
+        assert broker.loop.now - began_s == pytest.approx(6, rel=0.2), "the retries are at about 2 s and 6 s"
 
     on_share_broker(run)
 
@@ -255,9 +254,9 @@ def test_partitions_wait_concurrently_while_share_coordinator_is_down() -> None:
         }
         began_s = broker.loop.now
         response = await broker.client().request(ACKNOWLEDGE, 2, fields)
-        unavailable = "COORDINATOR_NOT_AVAILABLE"
+        unavailable, unknown = "COORDINATOR_NOT_AVAILABLE", "UNKNOWN_TOPIC_OR_PARTITION"
         results = response.responses[0].partitions
-        assert [error_of(part) for part in results] == ["INVALID_RECORD_STATE", unavailable, unavailable], (
+        assert [error_of(part) for part in results] == ["INVALID_RECORD_STATE", unknown, unknown], (
             "only the first partition was already loaded"
         )
         request_fields = {
@@ -266,7 +265,7 @@ def test_partitions_wait_concurrently_while_share_coordinator_is_down() -> None:
         response = await broker.client().request(DESCRIBE_OFFSETS, 1, request_fields)
         results = response.groups[0].topics[0].partitions
         assert [error_of(part) for part in results] == [unavailable] * 3
-        assert broker.loop.now - began_s < 3 * sum(BACKOFFS_MS) / 1000
+        assert broker.loop.now - began_s < 2 * sum(BACKOFFS_MS) / 1000
 
     on_share_broker(run)
 

@@ -21,23 +21,27 @@ def test_failed_load_does_not_unload_newer_instance(monkeypatch: pytest.MonkeyPa
     partition = SimpleNamespace(is_leader=True, leader_epoch=0, topic_partition=SimpleNamespace(topic="orders"))
     image = SimpleNamespace(topic_by_id=lambda _: SimpleNamespace(name="orders", partitions=(None,)))
     context: Any = SimpleNamespace(image=lambda: image, replicas=SimpleNamespace(get=lambda _: partition), tracer=None)
+    tasks = []
+    context.spawn = lambda work: tasks.append(asyncio.create_task(work))
     key = SharePartitionKey("g", TOPIC, 0)
     may_fail = asyncio.Event()
 
     async def load(hosted: HostedSharePartition) -> None:
         if hosted.leader_epoch == 0:
             await may_fail.wait()
-            raise KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+            raise KafkaError(ErrorCode.FENCED_LEADER_EPOCH)
 
     async def test() -> None:
         shares = SharePartitions(context)
-        older = asyncio.create_task(shares.find(key))
+        older = shares.get_or_create(key)
+        older.load_in_background()
         await asyncio.sleep(0)
         partition.leader_epoch = 1
-        newer = await shares.find(key)
+        newer = shares.get_or_create(key)
         may_fail.set()
-        assert await older is ErrorCode.COORDINATOR_NOT_AVAILABLE
-        assert await shares.find(key) is newer
+        await asyncio.gather(*tasks)
+        assert older.failure is ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert shares.get_or_create(key) is newer
 
-    monkeypatch.setattr(share_partitions.HostedSharePartition, "load", load)
+    monkeypatch.setattr(share_partitions.HostedSharePartition, "_load", load)
     asyncio.run(test())

@@ -144,5 +144,5 @@ def test_legacy_snapshot_is_decoded_with_any_batch_count(count: int) -> None:
 def test_legacy_group_records_are_decoded() -> None:
     group = b"\0\0" + INT32.pack(3) + b"\1\0\10" + INT64.pack(-5)
     assert codec.read_share_group(group) == codec.read_share_group(codec.write_share_group(3, -5)) == (3, -5)
-    topics = codec.read_shared_topics(b"\0\0\2" + TOPIC.bytes + b"\2t\2" + INT32.pack(4) + b"\0\1\0")
-    assert topics == codec.read_shared_topics(codec.write_shared_topics(topics)) == {TOPIC: SharedTopic("t", (4,))}
+    topics, _ = codec.read_shared_topics(b"\0\0\2" + TOPIC.bytes + b"\2t\2" + INT32.pack(4) + b"\0\1\0")
+    assert topics == codec.read_shared_topics(codec.write_shared_topics(topics))[0] == {TOPIC: SharedTopic("t", (4,))}

@@ -29,8 +29,26 @@ LIMITS = ShareLimits(lock_duration_ms=1_000, delivery_count_max=2, locks_max=10)
 INVALID = ErrorCode.INVALID_RECORD_STATE
 
 
+class StoredPartition(SharePartition):
+    """A share partition whose writes succeed at once."""
+
+    @property
+    def state(self):
+        return self.begin_write().state
+
+    def acknowledge(self, *arguments):
+        return self._stored(super().acknowledge(*arguments))
+
+    def release_acquired_records(self, member):
+        return self._stored(super().release_acquired_records(member))
+
+    def _stored(self, result):
+        self.end_write(self.begin_write(), is_stored=True)
+        return result
+
+
 def share(start: int = 0, *batches: StateBatch, limits: ShareLimits = LIMITS) -> SharePartition:
-    return SharePartition(ShareState(0, 0, start, batches), limits)
+    return StoredPartition(ShareState(0, 0, start, batches), limits)
 
 
 def ack(first: int, last: int, *types: int) -> list[Acknowledgement]:
@@ -237,5 +255,5 @@ def run_random_history(seed: int) -> None:
             records.time_passed(now_ms)
             held = {offset: holder for offset, holder in held.items() if holder[1] > now_ms}
         elif rng.random() < 0.3:
-            records, held = SharePartition(records.state, LIMITS), {}
+            records, held = StoredPartition(records.state, LIMITS), {}
         assert all(offset >= records.start_offset for offset in held)

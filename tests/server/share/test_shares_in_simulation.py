@@ -205,8 +205,8 @@ def test_accepted_records_are_not_redelivered_after_failover(fault: str, seed: i
 def test_unpersisted_acknowledgements_are_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """The injected bug: an acknowledgement succeeds without being persisted, so the next leader redelivers it."""
 
-    async def skip_save(self: HostedSharePartition) -> ErrorCode:
+    async def skip_save(self: HostedSharePartition, write: object) -> ErrorCode:
         return ErrorCode.NONE
 
-    monkeypatch.setattr(HostedSharePartition, "_save", skip_save)
+    monkeypatch.setattr(HostedSharePartition, "_write", skip_save)
     assert run_with_faults("kill", 1)

@@ -36,7 +36,7 @@ from fencepost.server.broker.share_partitions import SharePartitions
 from fencepost.server.broker.share_sessions import ShareSessions
 from fencepost.server.broker.share_states import ShareCoordinator
 from fencepost.server.broker.transaction_coordinator import PeerPort, TransactionCoordinator
-from fencepost.server.metadata import MetadataImage
+from fencepost.server.metadata import SHARE_FEATURE, MetadataImage, feature_level
 from fencepost.server.replication import Partition, Replicas
 
 
@@ -164,6 +164,10 @@ class BrokerContext:
         return self.runtime.clock
 
     @property
+    def rng(self) -> Rng:
+        return self.runtime.rng
+
+    @property
     def tracer(self) -> Tracer:
         return self.runtime.tracer
 
@@ -177,7 +181,10 @@ class BrokerContext:
         self.quotas.image_changed(image)
         self.transactions.image_changed(image)
         self.shares.image_changed(image)
-        self.share_partitions.image_changed()
+        has_shares = not self.share_partitions or feature_level(image, self.configs, SHARE_FEATURE) > 0
+        if not has_shares:
+            self.share_sessions.clear()
+        self.share_partitions.image_changed(is_enabled=has_shares)
         for wait in self._image_waits:
             if not wait.done.done() and wait.predicate(image):
                 wait.done.set_result(None)

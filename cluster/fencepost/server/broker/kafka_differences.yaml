@@ -116,10 +116,6 @@
   fencepost: Both are sent
   why: The later one gets the same response
 
-- kafka: If the write of a static member's new ID times out, the coordinator restores the old ID
-  fencepost: It keeps the new ID
-  why: The new instance retries, and fences the old one in both
-
 - kafka: A classic group is `CompletingRebalance` until its assignment is replicated
   fencepost: It is described as `Stable` once the assignment is written
   why: Its members get the assignment only after that in both
@@ -142,10 +138,6 @@
     - {api: "ApiVersions", field: "api_keys[86]", fencepost: "absent"}
     - {api: "ApiVersions", field: "api_keys[87]", fencepost: "absent"}
 
-- kafka: Retries to the share coordinator have a jitter of 20 %, and end after 24 to 36 s
-  fencepost: They have no jitter, and end after 30 s
-  why: The mean is the same
-
 - kafka: Share groups report their lag (KIP-1226), and a start offset that is one acknowledgement old
   fencepost: The lag is unknown, and the start offset is current
   why: Only admin tools see the difference
@@ -153,10 +145,6 @@
 - kafka: A leader cannot read a share partition that the share coordinator has not initialized
   fencepost: The read creates its state
   why: Earlier releases stored no state before the first read
-
-- kafka: A new group coordinator waits `group.share.initialize.retry.interval.ms` before it repeats an unfinished initialization of share partitions
-  fencepost: It repeats it at the next heartbeat
-  why: Unfinished initializations are not stored
 
 - kafka: A share group's initial offset and isolation level are group configs only
   fencepost: '`group.share.auto.offset.reset` and `group.share.isolation.level` set cluster-wide defaults'
@@ -237,8 +225,8 @@
   fencepost: An older `version` has that release's API versions and feature levels, and otherwise behaves like 4.2
   why: Fencepost implements one release
 
-- kafka: Changing `eligible.leader.replicas.version` leaves each partition as it is. `share.version` 0 ends all share sessions
-  fencepost: Each ISR and ELR is converted to the new level at once. Share sessions and record locks are kept
+- kafka: Changing `eligible.leader.replicas.version` leaves each partition as it is
+  fencepost: Each ISR and ELR is converted to the new level at once
   why: A partition's state then always follows the rules of one level
 
 - kafka: A connection handles one request at a time

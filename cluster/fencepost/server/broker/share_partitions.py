@@ -7,11 +7,10 @@ records stay locked until they time out.
 
 from __future__ import annotations
 
-import asyncio
 import logging
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from functools import partial
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
@@ -20,7 +19,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import TopicPartition
 from fencepost.protocol.records import iterate_headers
 from fencepost.server.broker.deadlines import Deadline
-from fencepost.server.broker.share_states import ShareHost, read_state, with_retries, write_state
+from fencepost.server.broker.share_states import ShareHost, read_state, write_state
 from fencepost.server.broker.share_trace import ShareTrace
 from fencepost.server.replication import READ_COMMITTED, Partition, ReadOutcome
 from fencepost.server.share import (
@@ -29,7 +28,7 @@ from fencepost.server.share import (
     ShareLimits,
     SharePartition,
     SharePartitionKey,
-    ShareState,
+    StateWrite,
 )
 
 log = logging.getLogger(__name__)
@@ -73,8 +72,6 @@ class HostedSharePartition:
         self._context = context
         self._trace = ShareTrace(context, key, partition)
         self._share: SharePartition | None = None
-        self._saving = asyncio.Lock()
-        self._pending_writes = 0
         self._timer: Deadline | None = None
         self._waiters: dict[Callable[[], None], None] = {}
 
@@ -88,34 +85,21 @@ class HostedSharePartition:
         if self.partition.is_leader and self.partition.leader_epoch == self._latest_epoch + 1:
             self._latest_epoch += 1
 
-    @property
-    def is_persisting(self) -> bool:
-        """Whether a request to the share coordinator is in flight."""
-        return self._pending_writes > 0 or self._saving.locked()
-
     # --- loading ----------------------------------------------------------------------------------
 
-    async def load(self) -> None:
-        """Read the state from the share coordinator, unless it is loaded. Raises KafkaError."""
-        # Once loaded, do not wait for writes in flight: acquisition locks would expire meanwhile.
-        if self._share is None:
-            await self._load()
-
     async def _load(self) -> None:
-        async with self._saving:
-            if self._share is not None:
-                return
-            state = await read_state(self._context, self.key, self.leader_epoch)
-            if not self.is_current:
-                raise KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-            # As in Kafka, a start offset from `share.auto.offset.reset` is stored only with the first acknowledgement.
-            is_reset = state.start_offset < 0
-            start_offset = self._first_offset() if is_reset else state.start_offset
-            self._share = SharePartition(
-                replace(state, leader_epoch=self.leader_epoch, start_offset=start_offset),
-                share_limits(self._context, self.key.group_id),
-            )
-            self._trace.loaded(start_offset, self.partition.log_end_offset, is_reset=is_reset)
+        """Read the state from the share coordinator. Raises KafkaError."""
+        state = await read_state(self._context, self.key, self.leader_epoch)
+        if not self.is_current:
+            raise KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+        # As in Kafka, a start offset from `share.auto.offset.reset` is stored only with the first acknowledgement.
+        is_reset = state.start_offset < 0
+        start_offset = self._first_offset() if is_reset else state.start_offset
+        self._share = SharePartition(
+            replace(state, leader_epoch=self.leader_epoch, start_offset=start_offset),
+            share_limits(self._context, self.key.group_id),
+        )
+        self._trace.loaded(start_offset, self.partition.log_end_offset, is_reset=is_reset)
 
     @property
     def is_ready(self) -> bool:
@@ -130,7 +114,7 @@ class HostedSharePartition:
 
     async def _load_and_wake(self) -> None:
         try:
-            await self.load()
+            await self._load()
         except KafkaError as error:
             if error.code is not ErrorCode.COORDINATOR_NOT_AVAILABLE:
                 self.failure = _client_error(error.code)
@@ -172,7 +156,10 @@ class HostedSharePartition:
         share = self._share
         assert share is not None, "the share partition must be loaded"
         share.limits = share_limits(self._context, self.key.group_id)
-        share.on_log_start_offset(self.partition.log.log_start_offset)
+        log_start_offset = self.partition.log.log_start_offset
+        # Kafka notices deleted records only when a read is out of range. Until then, they keep their locks.
+        if share.start_offset < log_start_offset and share.next_fetch_offset < log_start_offset and not share.is_full:
+            share.on_log_start_offset(log_start_offset)
         return share
 
     @property
@@ -243,28 +230,28 @@ class HostedSharePartition:
     async def acknowledge(self, member: str, acknowledgements: Sequence[Acknowledgement]) -> ErrorCode:
         """Apply a member's acknowledgements, and return once they are persisted."""
         share = self._share
-        assert share is not None, "the share partition must be loaded"
+        if share is None:
+            return ErrorCode.INVALID_RECORD_STATE
         now_ms = self._context.clock.monotonic_ms()
         trace = partial(self._trace.acknowledged, member, acknowledgements, share.start_offset, share.limits, now_ms)
-        held = share.locks_of(member)
         error = share.acknowledge(member, acknowledgements, now_ms)
         if error is not ErrorCode.NONE:
             return error
         trace(is_confirmed=False)
-        error = await self._changed()
-        if error is ErrorCode.NONE:
+        write = share.begin_write()
+        self._arm()
+        error = await self._save(share, write) if write.offsets else ErrorCode.NONE
+        # After an unload, this leader may have read the state again before the write arrived.
+        if error is ErrorCode.NONE and (self.is_current or not self.partition.is_leader):
             trace(is_confirmed=True)
-        elif self.is_current:
-            offsets = [offset for offset in held if any(first <= offset <= last for first, last, _ in acknowledgements)]
-            share.roll_back({offset: held[offset] for offset in offsets})
-            self._arm()
         return error
 
-    async def release_acquired_records(self, member: str) -> None:
-        """Release the records of a member that has closed its session."""
-        if self._share is not None and self._share.release_acquired_records(member):
-            self._trace.session_closed(member)
-            await self._changed()
+    def release_acquired_records(self, member: str) -> Coroutine[Any, Any, ErrorCode] | None:
+        """Release the records of a member whose session has ended. Return the write to await, if it had any."""
+        if self._share is None or not self._share.release_acquired_records(member):
+            return None
+        self._trace.session_closed(member)
+        return self._save(self._share, self._share.begin_write())
 
     def when_released(self, wake: Callable[[], None]) -> Callable[[], None]:
         """Call `wake` when acquired records may be available again. Return a function that cancels this."""
@@ -274,35 +261,31 @@ class HostedSharePartition:
     def _remove_waiter(self, wake: Callable[[], None]) -> None:
         self._waiters.pop(wake, None)
 
-    async def _changed(self) -> ErrorCode:
-        self._arm()
-        error = await self._save()
-        self._wake()
+    async def _save(self, share: SharePartition, write: StateWrite) -> ErrorCode:
+        """Persist a change. As in Kafka, each write has its own retries, which continue after an unload.
+
+        Waiting fetches wake up only if the start offset moves. They find a released record at their deadline.
+        """
+        error = await self._write(write)
+        start_offset = share.start_offset
+        share.end_write(write, is_stored=error is ErrorCode.NONE)
+        if self.is_current:
+            self._arm()
+            if share.start_offset > start_offset:
+                self._wake()
         return error
 
-    async def _save(self) -> ErrorCode:
-        """Persist the current state. As in Kafka, each change has its own retries, which do not wait for another's."""
-        self._pending_writes += 1
+    async def _write(self, write: StateWrite) -> ErrorCode:
         try:
-            await with_retries(self._context, self._write)
+            stored = await write_state(self._context, self.key, write.state)
         except KafkaError as error:
             if self.is_current:
                 log.warning("%s: could not persist acknowledgements: %s", self.key.text, error)
                 if error.code is not ErrorCode.COORDINATOR_NOT_AVAILABLE:
                     self.drop()
             return _client_error(error.code)
-        finally:
-            self._pending_writes -= 1
+        self._trace.stored(stored.start_offset)
         return ErrorCode.NONE
-
-    async def _write(self) -> ShareState:
-        """Attempts are serialized, so that an older state cannot overwrite a newer one."""
-        async with self._saving:
-            if not self.is_current or self._share is None:
-                raise KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-            stored = await write_state(self._context, self.key, self._share.state)
-            self._trace.stored(stored.start_offset)
-            return stored
 
     def _wake(self) -> None:
         waiting, self._waiters = self._waiters, {}
@@ -326,12 +309,12 @@ class HostedSharePartition:
         if not self.is_current or self._share is None:
             return
         if self._share.time_passed(self._context.clock.monotonic_ms()):
-            self._context.spawn(self._save_released())
+            self._context.spawn(self._save_expired(self._share, self._share.begin_write()))
             self._wake()  # unlike a release, a timeout takes effect before it is persisted
         self._arm()
 
-    async def _save_released(self) -> None:
-        await self._changed()
+    async def _save_expired(self, share: SharePartition, write: StateWrite) -> None:
+        await self._save(share, write)
 
 
 def share_limits(context: ShareHost, group_id: str) -> ShareLimits:
@@ -347,8 +330,9 @@ def share_limits(context: ShareHost, group_id: str) -> ShareLimits:
 
 
 def readable_ranges(data: memoryview, aborted: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
-    """Yield the first and last offset of each batch that is neither a control batch nor aborted.
+    """Yield the first and last offset of each batch that is not aborted.
 
+    As in Kafka, that includes transaction markers, which a member acquires and acknowledges as gaps.
     `aborted` has the producer ID and first offset of each aborted transaction.
     """
     upcoming = sorted(aborted, key=lambda each: each[1], reverse=True)
@@ -358,7 +342,7 @@ def readable_ranges(data: memoryview, aborted: Sequence[tuple[int, int]]) -> Ite
             aborting[upcoming.pop()[0]] = None
         if header.is_control:
             aborting.pop(header.producer_id, None)
-        elif not header.is_transactional or header.producer_id not in aborting:
+        if not header.is_transactional or header.producer_id not in aborting:
             yield header.base_offset, header.next_offset - 1
 
 
@@ -369,21 +353,16 @@ class SharePartitions:
         self._context = context
         self._hosted: dict[SharePartitionKey, HostedSharePartition] = {}
 
-    def image_changed(self) -> None:
-        """Unload the share partitions whose leader changed, and wake their fetches."""
+    def image_changed(self, *, is_enabled: bool) -> None:
+        """Unload the share partitions whose leader changed, or all if share groups are disabled. Wake their fetches."""
         for hosted in self._hosted.values():
             hosted.follow_epoch_bump()
-        for key in [key for key, hosted in self._hosted.items() if not hosted.is_current]:
+        for key in [key for key, hosted in self._hosted.items() if not hosted.is_current or not is_enabled]:
             self._hosted.pop(key).drop()
 
     def unload_group(self, group_id: str) -> None:
-        """Unload a share group that has no sessions on this broker. A new member starts from the persisted state.
-
-        Partitions with a write in flight stay loaded: a new member would otherwise read the state from before it.
-        """
-        for key in [
-            key for key, hosted in self._hosted.items() if key.group_id == group_id and not hosted.is_persisting
-        ]:
+        """Unload a share group that has no sessions on this broker. A new member starts from the persisted state."""
+        for key in [key for key in self._hosted if key.group_id == group_id]:
             self._hosted.pop(key).drop()
 
     def __len__(self) -> int:
@@ -405,26 +384,14 @@ class SharePartitions:
                 hosted.drop()
             self._hosted[key] = hosted = HostedSharePartition(self._context, key, partition)
         if hosted.failure is not ErrorCode.NONE:
-            self._unload(hosted)
+            self._hosted.pop(key).drop()
             return hosted.failure
         return hosted
 
-    async def find(self, key: SharePartitionKey) -> HostedSharePartition | ErrorCode:
-        """Return a share partition once it is loaded, or an error."""
-        hosted = self.get_or_create(key)
-        if isinstance(hosted, ErrorCode):
-            return hosted
-        try:
-            await hosted.load()
-        except KafkaError as error:
-            self._unload(hosted)
-            return _client_error(error.code)
-        return hosted if hosted.is_current else ErrorCode.NOT_LEADER_OR_FOLLOWER
-
-    def _unload(self, hosted: HostedSharePartition) -> None:
-        if self._hosted.get(hosted.key) is hosted:  # a newer one may have replaced it
-            del self._hosted[hosted.key]
-        hosted.drop()
+    def get(self, key: SharePartitionKey) -> HostedSharePartition | None:
+        """Return a share partition that a fetch has created, and that is still led here."""
+        hosted = self._hosted.get(key)
+        return hosted if hosted is not None and hosted.is_current else None
 
 
 def _client_error(error: ErrorCode) -> ErrorCode:

@@ -57,6 +57,10 @@ class ShareSessions:
         self._sessions_max = configs.integer("group.share.max.share.sessions")
         self._sessions: dict[tuple[str, str], ShareSession] = {}
 
+    def clear(self) -> None:
+        """End all sessions, without releasing their records."""
+        self._sessions.clear()
+
     def has_group(self, group_id: str) -> bool:
         """Whether a member of the group has a session."""
         return any(group == group_id for group, _ in self._sessions)
@@ -87,9 +91,9 @@ class ShareSessions:
             return session
         if session is None:
             return ErrorCode.SHARE_SESSION_NOT_FOUND
-        if epoch == FINAL_EPOCH:
-            return session
         self._sessions[group_id, member_id] = session
+        if epoch == FINAL_EPOCH:  # it is removed after the request's acknowledgements
+            return session
         if epoch != session.epoch:
             return ErrorCode.INVALID_SHARE_SESSION_EPOCH
         session.epoch = 1 if epoch == _EPOCH_MAX else epoch + 1

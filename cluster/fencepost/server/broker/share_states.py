@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 from uuid import UUID
 
@@ -12,6 +12,7 @@ from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_OFFSET, NodeId, TopicId, id_text
 from fencepost.base.moments import Moment
+from fencepost.base.ports import Rng
 from fencepost.base.trace.shares import ShareStateReset
 from fencepost.rpc import sharing_pb2 as rpc
 from fencepost.server.broker.coordinator import SHARE_GROUP_STATE, CoordinatorHost, CoordinatorRuntime
@@ -21,7 +22,12 @@ from fencepost.server.metadata import MetadataImage
 from fencepost.server.share import RecordState, SharePartitionKey, ShareShard, ShareState, StateBatch
 
 BACKOFFS_MS = (2_000, 4_000, 8_000, 16_000)
-"""The backoffs between five attempts. No config governs them in Kafka (`PersisterStateManager`)."""
+"""The backoffs between five attempts. No config governs them in Kafka (`PersisterStateManager`).
+
+Finding the coordinator and calling it have five attempts each.
+"""
+
+BACKOFF_JITTER = 0.2
 
 LOADING_MS = 1_000
 LOADING_RETRY_MS = 20
@@ -35,7 +41,7 @@ RETRIABLE_ERRORS = (
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
 )
-"""The coordinator is down or moving. A retry is safe, because every write has the whole state."""
+"""The coordinator is down or moving. A retry is safe, because the coordinator combines writes."""
 
 Decide = Callable[[ShareShard, int, Moment], Decision]
 
@@ -57,6 +63,9 @@ class ShareHost(CoordinatorHost, TopicHost, Protocol):
     shares: ShareCoordinator
     peers: PeerPort
 
+    @property
+    def rng(self) -> Rng: ...
+
 
 # --- client side --------------------------------------------------------------------------------------
 
@@ -71,12 +80,12 @@ async def read_state(context: ShareHost, key: SharePartitionKey, leader_epoch: i
 
 
 async def write_state(context: ShareHost, key: SharePartitionKey, state: ShareState) -> ShareState:
-    """Make one attempt to persist a state, so that `with_retries` can send a newer one in the next.
+    """Persist a state, and return the stored one.
 
-    Raises KafkaError: one of `RETRIABLE_ERRORS`, or FENCED_LEADER_EPOCH or FENCED_STATE_EPOCH for a stale writer.
+    Raises KafkaError, with FENCED_LEADER_EPOCH or FENCED_STATE_EPOCH for a stale writer.
     """
     request = rpc.WriteStateRequest(partition=_name(key), state=_value(state))
-    return await _call_coordinator(context, key, "WriteState", request)
+    return await _call_with_retries(context, key, "WriteState", request)
 
 
 async def initialize_state(context: ShareHost, key: SharePartitionKey, group_epoch: int) -> None:
@@ -105,29 +114,26 @@ def _trace_reset(context: ShareHost, key: SharePartitionKey) -> None:
 
 
 async def _call_with_retries(context: ShareHost, key: SharePartitionKey, method: str, request: Any) -> ShareState:
-    return await with_retries(context, lambda: _call_coordinator(context, key, method, request))
-
-
-async def with_retries(context: ShareHost, attempt: Callable[[], Awaitable[ShareState]]) -> ShareState:
     """Repeat a call to the share coordinator while that is unavailable. Raises KafkaError."""
     loading_until_ms = context.clock.monotonic_ms() + (LOADING_MS if context.configs.flag(SAFEGUARDS) else 0)
-    backoffs_ms = iter(BACKOFFS_MS)
+    lookup_backoffs_ms, call_backoffs_ms = iter(BACKOFFS_MS), iter(BACKOFFS_MS)
     while True:
         await ensure_topic(context, SHARE_GROUP_STATE)
+        broker = _coordinator_of(key, context.image())
         try:
-            return await attempt()
+            return await _call_coordinator(context, broker, method, request)
         except KafkaError as error:
             if error.code not in RETRIABLE_ERRORS:
                 raise
             is_loading = error.code in LOADING_ERRORS and context.clock.monotonic_ms() < loading_until_ms
+            backoffs_ms = lookup_backoffs_ms if broker is None else call_backoffs_ms
             backoff_ms = LOADING_RETRY_MS if is_loading else next(backoffs_ms, None)
             if backoff_ms is None:
                 raise KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, error.message) from error
-        await asyncio.sleep(backoff_ms / 1000)
+        await asyncio.sleep(backoff_ms / 1000 * (1 + BACKOFF_JITTER * (2 * context.rng.random() - 1)))
 
 
-async def _call_coordinator(context: ShareHost, key: SharePartitionKey, method: str, request: Any) -> ShareState:
-    broker = _coordinator_of(key, context.image())
+async def _call_coordinator(context: ShareHost, broker: NodeId | None, method: str, request: Any) -> ShareState:
     if broker is None:
         raise KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     response = await context.peers.call(

@@ -85,6 +85,6 @@ class ShareTrace:
 
     def stored(self, start_offset: int) -> None:
         """Report a stored start offset, if it is new."""
-        if self._tracer.enabled and start_offset != self._start_offset:
+        if self._tracer.enabled and start_offset > self._start_offset:
             self._tracer.emit(ShareStartOffsetStored(*self._identity, self._epoch, start_offset))
-        self._start_offset = start_offset
+        self._start_offset = max(self._start_offset, start_offset)

@@ -26,9 +26,9 @@ from fencepost.base.trace.groups import (
     OffsetRemoved,
     TxnOffsetResolved,
 )
-from fencepost.server.groups.classic.group import ClassicGroup
+from fencepost.server.groups.classic.group import ClassicGroup, ClassicMember
 from fencepost.server.groups.classic.heartbeat import heartbeat
-from fencepost.server.groups.classic.joining import join
+from fencepost.server.groups.classic.joining import join, restore_static
 from fencepost.server.groups.classic.leaving import leave, time_passed
 from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.record_codec import read_group
@@ -185,7 +185,7 @@ class GroupShard(Shard):
                 continue
             match group:
                 case ClassicGroup():
-                    return time_passed(self._classic_operation(group, now))
+                    return self._even_if_unwritten(group, time_passed(self._classic_operation(group, now)))
                 case ConsumerGroup():
                     return consumers.decide_time_passed(self._operation(group, now))
                 case ShareGroup():
@@ -240,7 +240,24 @@ class GroupShard(Shard):
             rejection = reply_now(token, JoinResponse(ErrorCode.UNKNOWN_MEMBER_ID, member_id))
             return replace(rejection, records=tuple(ended), after=((group_id, None),)) if ended else rejection
         decision = join(self._classic_operation(group or ClassicGroup(group_id), now), token, request)
+        if decision.records and group is not None and (old := group.static_member(request.member.instance_id)):
+            return replace(decision, on_failure=partial(self._restore_static, group_id, old, request.new_member_id))
         return replace(decision, records=(*ended, *decision.records)) if ended else decision
+
+    def _restore_static(self, group_id: str, old: ClassicMember, new_member_id: str, now: Moment) -> Decision:
+        group = self._groups.get(group_id)
+        if not isinstance(group, ClassicGroup):
+            return Decision()
+        return restore_static(self._classic_operation(group, now), old, new_member_id)
+
+    def _even_if_unwritten(self, before: ClassicGroup, decision: Decision) -> Decision:
+        """Remove a classic group's last members even if the append is rejected. Kafka has done so in memory by then."""
+
+        def on_failure(now: Moment) -> Decision:
+            is_applied = self._groups.get(before.group_id) is not before
+            return Decision() if is_applied else replace(decision, records=(), waits_for_commit=False)
+
+        return replace(decision, on_failure=on_failure) if decision.records else decision
 
     def sync(self, token: int, group_id: str, request: SyncRequest, now: Moment) -> Decision:
         """Handle SyncGroup. Responds with a SyncResponse once the leader's assignment is committed."""
@@ -274,7 +291,7 @@ class GroupShard(Shard):
         """Handle LeaveGroup. Responds with one ErrorCode per member."""
         match self._groups.get(group_id):
             case ClassicGroup() as group:
-                return leave(self._classic_operation(group, now), token, identities)
+                return self._even_if_unwritten(group, leave(self._classic_operation(group, now), token, identities))
             case ConsumerGroup() as group:
                 return consumers.decide_leave(self._operation(group, now), token, identities)
         return reply_now(token, tuple(ErrorCode.UNKNOWN_MEMBER_ID for _ in identities))
@@ -283,13 +300,29 @@ class GroupShard(Shard):
         """Handle ConsumerGroupHeartbeat. Responds with a HeartbeatResponse once its records are committed."""
         group = self._groups.get(group_id)
         own = group if isinstance(group, ConsumerGroup) else ConsumerGroup(group_id)
-        return consumers.decide_heartbeat(group, self._operation(own, now), token, request)
+        decision = consumers.decide_heartbeat(group, self._operation(own, now), token, request)
+        return self._renewing(decision, request.member_id) if decision.records else decision
 
     def share_heartbeat(self, token: int, group_id: str, request: ShareHeartbeat, now: Moment) -> Decision:
         """Handle ShareGroupHeartbeat. Responds with a HeartbeatResponse once its records are committed."""
         group = self._groups.get(group_id)
         own = group if isinstance(group, ShareGroup) else ShareGroup(group_id)
-        return shares.decide_heartbeat(group, self._operation(own, now), token, request)
+        decision = shares.decide_heartbeat(group, self._operation(own, now), token, request)
+        return self._renewing(decision, request.member_id) if decision.records else decision
+
+    def _renewing(self, heartbeat: Decision, member_id: str) -> Decision:
+        """Renew a member's session even if the append is rejected. Kafka does not revert its timers."""
+
+        def on_failure(now: Moment) -> Decision:
+            ((group_id, after),) = heartbeat.after
+            group = self._groups.get(group_id)
+            if not isinstance(group, ModernGroup) or member_id not in group.members.keys() & after.members.keys():
+                return Decision()
+            member = group.members[member_id]
+            renewed = replace(member, expires_ms=max(member.expires_ms, after.members[member_id].expires_ms))
+            return Decision(after=((group_id, group.with_member(renewed)),))
+
+        return replace(heartbeat, on_failure=on_failure)
 
     def share_initialization_ended(
         self, token: int, group_id: str, partitions: Partitions, now: Moment, *, has_succeeded: bool
@@ -332,7 +365,7 @@ class GroupShard(Shard):
         if error is not ErrorCode.NONE:
             return reply_now(token, dict.fromkeys(commits, error))
         records, errors = commit_records(group_id, commits, self.settings.offset_metadata_bytes_max)
-        after = before.with_renewed_session(identity.member_id, now.monotonic_ms)
+        after = before if in_transaction else before.with_renewed_session(identity.member_id, now.monotonic_ms)
         completions = (Completion(token, errors),)
         return Decision(records, completions, () if after is group else ((group_id, after),), producer=producer)
 

@@ -12,6 +12,7 @@ from fencepost.server.share.share_partition import (
     Acquired,
     ShareLimits,
     SharePartition,
+    StateWrite,
 )
 from fencepost.server.share.state import SharePartitionKey, ShareState, StateBatch
 
@@ -32,5 +33,6 @@ __all__ = [
     "ShareShard",
     "ShareState",
     "StateBatch",
+    "StateWrite",
     "next_record_state",
 ]

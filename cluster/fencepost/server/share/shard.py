@@ -67,7 +67,7 @@ class ShareShard(Shard):
         return self._write_state(token, key, replace(state, leader_epoch=leader_epoch))
 
     def write(self, token: int, key: SharePartitionKey, state: ShareState) -> Decision:
-        """Persist a leader's state.
+        """Combine a leader's state with the stored one.
 
         A stale leader gets FENCED_LEADER_EPOCH or FENCED_STATE_EPOCH, the latter also if the state has been deleted.
         """
@@ -78,7 +78,7 @@ class ShareShard(Shard):
             return reply_now(token, ErrorCode.FENCED_LEADER_EPOCH)
         if state.state_epoch < current.state_epoch:
             return reply_now(token, ErrorCode.FENCED_STATE_EPOCH)
-        return self._write_state(token, key, state)
+        return self._write_state(token, key, state.combined_with(current))
 
     def begin(self, token: int, key: SharePartitionKey, start_offset: int, state_epoch: int | None = None) -> Decision:
         """Replace the state by a start offset. Without `state_epoch`, bump the epoch, which fences the current leader.

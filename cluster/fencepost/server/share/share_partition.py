@@ -9,12 +9,15 @@ completed records only:
 
 Here the start offset is 10, and the next fetch reads from 12. Accepting 10 moves the start offset to 12.
 
+An acknowledgement takes effect once it is stored. Until then, no member can acquire a released record, and the start
+offset does not pass an accepted one. A lock timeout takes effect at once.
+
 No new batch is acquired while `locks_max` offsets are tracked. Times are monotonic milliseconds.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 from typing import NamedTuple
 
@@ -23,7 +26,7 @@ from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.server.share.record_states import TERMINAL_STATES, RecordEvent, RecordState, next_record_state
-from fencepost.server.share.state import ShareState, StateBatch
+from fencepost.server.share.state import ShareState, batches_of
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 """Kafka's `AcknowledgeType`. GAP acknowledges an offset that has no record."""
@@ -52,7 +55,10 @@ class Delivery(Struct, frozen=True):
     member: str = ""
     lock_until_ms: int = 0
     batch: range = range(0)
-    """The offsets that were first acquired together, and are redelivered together (Kafka: `InFlightBatch`)."""
+    """The offsets that were first acquired together, and are redelivered together (Kafka: `InFlightBatch`).
+
+    It is empty for an offset that was loaded without a delivery.
+    """
 
 
 class Acquired(NamedTuple):
@@ -71,8 +77,15 @@ class Acknowledgement(NamedTuple):
     types: Sequence[int]
 
 
+class StateWrite(NamedTuple):
+    """A state to persist, and the offsets whose change waits for that."""
+
+    state: ShareState
+    offsets: Sequence[int]
+
+
 class SharePartition:
-    """One partition of a share group. After a change, the caller must persist `state` before it responds."""
+    """One partition of a share group. After a change, the caller must call `begin_write`, and later `end_write`."""
 
     def __init__(self, state: ShareState, limits: ShareLimits) -> None:
         assert state.start_offset >= 0, "the start offset must be initialized"
@@ -80,9 +93,11 @@ class SharePartition:
         self._initial_state = state
         self._start = state.start_offset
         self._deliveries: dict[int, Delivery] = {}
-        for batch in state.batches:
-            offsets = range(max(batch.first_offset, self._start), batch.last_offset + 1)
-            self._deliveries |= dict.fromkeys(offsets, Delivery(batch.state, batch.delivery_count, batch=offsets))
+        self._unstored: dict[int, Delivery] = {}  # the locks that a change has ended, until its write has succeeded
+        self._unwritten: list[int] = []  # the part of them that is in no write yet
+        for first, last, kind, count in state.batches:
+            offsets = range(max(first, self._start), last + 1)
+            self._deliveries |= dict.fromkeys(offsets, Delivery(kind, count, batch=offsets if count else range(0)))
         self._end = max(self._deliveries, default=self._start - 1) + 1
         for offset in range(self._start, self._end):
             self._deliveries.setdefault(offset, Delivery())
@@ -106,38 +121,42 @@ class SharePartition:
         """Whether no record can be acquired until others are completed or released."""
         return self.next_fetch_offset == self._end and self._end - self._start >= self.limits.locks_max
 
-    @property
-    def state(self) -> ShareState:
-        """The state to persist. Acquired records are stored as available, because locks do not survive a failover."""
-        return replace(self._initial_state, start_offset=self._start, batches=tuple(self._batches()))
-
-    def _batches(self) -> Iterator[StateBatch]:
-        batch: StateBatch | None = None
-        for offset in range(self._start, self._end):
-            delivery = self._deliveries[offset]
-            is_acquired = delivery.state is RecordState.ACQUIRED
-            state = RecordState.AVAILABLE if is_acquired else delivery.state
-            # As in Kafka, an attempt is stored when it ends. Otherwise the next leader could exceed the delivery limit.
-            count = delivery.count - is_acquired
-            if batch is not None and (batch.state, batch.delivery_count) == (state, count):
-                batch = batch._replace(last_offset=offset)
-                continue
-            if batch is not None:
-                yield batch
-            batch = StateBatch(offset, offset, state, count)
-        if batch is not None:
-            yield batch
-
     def next_deadline_ms(self) -> int | None:
         """Return the earliest expiry of an acquisition lock."""
         return min((each.lock_until_ms for each in self._acquired().values()), default=None)
+
+    # --- persistence ------------------------------------------------------------------------------
+
+    def begin_write(self) -> StateWrite:
+        """Return the state with the latest change, but without those that wait for another write, which may fail.
+
+        Acquired records are stored as available, because locks do not survive a failover. As in Kafka, an attempt is
+        stored when it ends. Otherwise the next leader could exceed the delivery limit.
+        """
+        offsets, self._unwritten = self._unwritten, []
+        others = {offset: self._unstored[offset] for offset in self._unstored.keys() - set(offsets)}
+        outcomes = {
+            offset: (RecordState.AVAILABLE, each.count - 1)
+            if each.state is RecordState.ACQUIRED
+            else (each.state, each.count)
+            for offset, each in (self._deliveries | others).items()
+        }
+        return StateWrite(replace(self._initial_state, start_offset=self._start, batches=batches_of(outcomes)), offsets)
+
+    def end_write(self, write: StateWrite, *, is_stored: bool) -> None:
+        """Let a change take effect, or restore its locks if it could not be stored."""
+        for offset in write.offsets:
+            lock = self._unstored.pop(offset, None)
+            if lock is not None and not is_stored:
+                self._deliveries[offset] = lock
+        self._advance_start_offset()
 
     # --- delivery ---------------------------------------------------------------------------------
 
     def archive_gaps(self, first: int, ranges: Sequence[tuple[int, int]], end: int) -> None:
         """Archive the offsets in [`first`, `end`) that are not in `ranges`, the record batches that a fetch returned.
 
-        Compaction may have removed available records, and new offsets may be transaction markers.
+        Compaction may have removed available records, and new offsets may belong to aborted transactions.
         """
         position = first
         for low, high in (*ranges, (end, end)):
@@ -172,20 +191,31 @@ class SharePartition:
             available += self._track(ranges, records_max - len(available), 0 if is_strict else batch_size)
         acquired: list[Acquired] = []
         left = records_max
-        for _, members in groupby(available, lambda offset: self._deliveries[offset].batch):
+        for batch, members in groupby(available, lambda offset: self._deliveries[offset].batch):
             offsets: Sequence[int] = list(members)
             throttled = self._throttled(offsets)
             if left <= 0 or (throttled and acquired):
                 break
+            if not batch:
+                offsets = self._form_batch(offsets, ranges, left)
             offsets = (throttled or offsets)[: left if is_strict else None]
             acquired += self._lock(offsets, member, now_ms)
             left = 0 if throttled else left - len(offsets)
         return acquired
 
+    def _form_batch(self, offsets: Sequence[int], ranges: Sequence[tuple[int, int]], wanted: int) -> Sequence[int]:
+        """Batch records whose first delivery an earlier leader did not store, as if they were new."""
+        last_wanted = offsets[:wanted][-1]
+        last = next(high for _, high in ranges if high >= last_wanted)
+        offsets = [offset for offset in offsets if offset <= last]
+        self._deliveries |= dict.fromkeys(offsets, Delivery(batch=range(offsets[0], offsets[-1] + 1)))
+        return offsets
+
     def _track(self, ranges: Sequence[tuple[int, int]], remaining: int, batch_size: int) -> list[int]:
         """Start tracking new records, in in-flight batches of at least `batch_size`, and return their offsets."""
         batches: list[list[int]] = [[]]
         for first, last in ranges:
+            remaining -= max(first - self._end, 0) if batches[0] else 0  # Kafka also counts offsets without a record
             self._skip_to(first if remaining > 0 else self._end)
             if remaining <= 0 or self._end < first:
                 break
@@ -269,30 +299,19 @@ class SharePartition:
             if kind == RENEW:
                 until_ms = now_ms + self.limits.lock_duration_ms
                 self._deliveries[offset] = replace(delivery, lock_until_ms=until_ms)
-            elif kind == RELEASE:
+                continue
+            self._await_write({offset: delivery})
+            if kind == RELEASE:
                 self._release(offset)
             else:
                 self._deliveries[offset] = replace(delivery, state=next_record_state(delivery.state, _EVENTS[kind]))
-        self._advance_start_offset()
         return ErrorCode.NONE
-
-    def locks_of(self, member: str) -> dict[int, Delivery]:
-        """Return the records that a member has acquired."""
-        return {offset: each for offset, each in self._acquired().items() if each.member == member}
-
-    def roll_back(self, locks: Mapping[int, Delivery]) -> None:
-        """Restore the locks whose acknowledgement could not be stored, except for records that were delivered again."""
-        for offset in range(min(locks, default=self._start), self._start):
-            self._deliveries[offset] = locks.get(offset, Delivery(RecordState.ARCHIVED))
-        self._start = min((self._start, *locks))
-        for offset, before in locks.items():
-            current = self._deliveries[offset]
-            if current.count == before.count and current.state is not RecordState.ACQUIRED:
-                self._deliveries[offset] = before
 
     def release_acquired_records(self, member: str) -> bool:
         """Release all of a member's records. Returns whether it had any."""
-        return self._release_all(self.locks_of(member))
+        locks = {offset: each for offset, each in self._acquired().items() if each.member == member}
+        self._await_write(locks)
+        return self._release_all(locks)
 
     def time_passed(self, now_ms: int) -> bool:
         """Release the records whose locks have expired. Returns whether there were any."""
@@ -304,6 +323,7 @@ class SharePartition:
         if offset > self._start:
             for deleted in range(self._start, min(offset, self._end)):
                 del self._deliveries[deleted]
+                self._unstored.pop(deleted, None)
             self._start = offset
             self._end = max(self._end, offset)
             self._advance_start_offset()
@@ -314,7 +334,11 @@ class SharePartition:
         return {offset: each for offset, each in self._deliveries.items() if each.state is RecordState.ACQUIRED}
 
     def _is_available(self, offset: int) -> bool:
-        return self._deliveries[offset].state is RecordState.AVAILABLE
+        return self._deliveries[offset].state is RecordState.AVAILABLE and offset not in self._unstored
+
+    def _await_write(self, locks: Mapping[int, Delivery]) -> None:
+        self._unstored |= locks
+        self._unwritten += locks
 
     def _release_all(self, offsets: Iterable[int]) -> bool:
         found = list(offsets)
@@ -334,5 +358,7 @@ class SharePartition:
     def _advance_start_offset(self) -> None:
         """Advance the start offset past completed records."""
         while self._start < self._end and self._deliveries[self._start].state in TERMINAL_STATES:
+            if self._start in self._unstored:
+                return
             del self._deliveries[self._start]
             self._start += 1

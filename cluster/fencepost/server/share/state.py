@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.ids import NO_OFFSET, TopicId, id_text
-from fencepost.server.share.record_states import RecordState
+from fencepost.server.share.record_states import TERMINAL_STATES, RecordState
 
 
 class SharePartitionKey(NamedTuple):
@@ -47,3 +49,29 @@ class ShareState(Struct, frozen=True):
     batches: tuple[StateBatch, ...] = ()
     snapshot_epoch: int = 0
     written_ms: int = 0
+
+    def combined_with(self, stored: ShareState) -> ShareState:
+        """Return this state with the progress of a stored one (Kafka: `PersisterStateBatchCombiner`).
+
+        Writes can arrive in any order. For each offset, the higher delivery count wins, and then the later state.
+        """
+        start = max(self.start_offset, stored.start_offset)
+        outcomes: dict[int, tuple[RecordState, int]] = {}
+        by_priority = sorted((*stored.batches, *self.batches), key=lambda each: (each.delivery_count, each.state))
+        for first, last, state, count in by_priority:
+            outcomes |= dict.fromkeys(range(max(first, start), last + 1), (state, count))
+        while start in outcomes and outcomes[start][0] in TERMINAL_STATES:
+            del outcomes[start]
+            start += 1
+        return replace(self, start_offset=start, batches=batches_of(outcomes))
+
+
+def batches_of(outcomes: Mapping[int, tuple[RecordState, int]]) -> tuple[StateBatch, ...]:
+    """Return the runs of consecutive offsets that have the same state and delivery count."""
+    firsts = sorted(
+        offset for offset, each in outcomes.items() if offset - 1 not in outcomes or outcomes[offset - 1] != each
+    )
+    lasts = sorted(
+        offset for offset, each in outcomes.items() if offset + 1 not in outcomes or outcomes[offset + 1] != each
+    )
+    return tuple(StateBatch(first, last, *outcomes[first]) for first, last in zip(firsts, lasts, strict=True))

@@ -37,7 +37,7 @@ from fencepost.server.broker.share_partitions import (
     share_limits,
 )
 from fencepost.server.broker.share_sessions import FINAL_EPOCH, INITIAL_EPOCH, SharedPartition, ShareSession
-from fencepost.server.share import RELEASE, RENEW, Acknowledgement, SharePartitionKey
+from fencepost.server.share import RENEW, Acknowledgement, SharePartitionKey
 
 _RECORD_LIMIT = 1
 
@@ -65,8 +65,9 @@ def end_sessions_on_disconnect(context: BrokerContext, connection: int, slot: Re
 async def _end_sessions(context: BrokerContext, connection: int) -> None:
     for session in context.share_sessions.opened_by(connection):
         async with session.in_use:  # Kafka notices a closed connection only after the request in progress
-            if context.share_sessions.remove(session):
-                await release(context, session)
+            writes = _close(context, session)
+        _unload_if_unused(context, session.group_id)  # without waiting: a new member may read the state from before
+        await asyncio.gather(*writes)
 
 
 async def _handle(context: BrokerContext, request: Request, message: Message, *, slot: ResponseSlot) -> Fields:
@@ -99,7 +100,7 @@ async def _handle(context: BrokerContext, request: Request, message: Message, *,
         found: FetchResults = {}
         if renews:
             acknowledged = await acknowledging
-        elif _only_settles(by_partition):  # as in Kafka, new locks start to run while the acknowledgements are stored
+        elif by_partition:  # as in Kafka, new locks start to run while the acknowledgements are stored
             acknowledged, found = await asyncio.gather(acknowledging, _fetch(context, session, message, max_bytes))
         else:
             acknowledged, found = await acknowledging, await _fetch(context, session, message, max_bytes)
@@ -113,11 +114,6 @@ async def _handle(context: BrokerContext, request: Request, message: Message, *,
             return response
         slot.mute(throttle_ms)
         return {**_response(context, session, acknowledged, {}), "throttle_time": timedelta(milliseconds=throttle_ms)}
-
-
-def _only_settles(by_partition: Mapping[SharedPartition, Sequence[Acknowledgement]]) -> bool:
-    """Whether a request has acknowledgements but no release, which frees its record only once it is stored."""
-    return bool(by_partition) and not any(RELEASE in types for each in by_partition.values() for _, _, types in each)
 
 
 def _has_fetch_limits(message: Message) -> bool:
@@ -159,10 +155,12 @@ def acknowledge(
             return ErrorCode.INVALID_REQUEST
         if not _may_read(context, partition):
             return ErrorCode.TOPIC_AUTHORIZATION_FAILED
-        hosted = await context.share_partitions.find(SharePartitionKey(session.group_id, *partition))
-        return (
-            hosted if isinstance(hosted, ErrorCode) else await hosted.acknowledge(session.member_id, acknowledgements)
-        )
+        if context.image().topic_by_id(partition[0]) is None:
+            return ErrorCode.UNKNOWN_TOPIC_ID
+        hosted = context.share_partitions.get(SharePartitionKey(session.group_id, *partition))
+        if hosted is None:  # Kafka's error, also if the partition has another leader
+            return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        return await hosted.acknowledge(session.member_id, acknowledgements)
 
     errors = asyncio.gather(*(one(*each) for each in by_partition.items()))
 
@@ -173,17 +171,22 @@ def acknowledge(
 
 
 async def release(context: BrokerContext, session: ShareSession) -> None:
-    """Release the unacknowledged records of a closed session. Unload the group if that was its last session here."""
-    held = [_share_partition(context, session, partition) for partition in session.partitions]
-    await asyncio.gather(
-        *(
-            hosted.release_acquired_records(session.member_id)
-            for hosted in held
-            if isinstance(hosted, HostedSharePartition)
-        )
-    )
-    if not context.share_sessions.has_group(session.group_id):
-        context.share_partitions.unload_group(session.group_id)
+    """Close a session after its final request, and unload the group if that was its last session here."""
+    await asyncio.gather(*_close(context, session))
+    _unload_if_unused(context, session.group_id)
+
+
+def _close(context: BrokerContext, session: ShareSession) -> list[Awaitable[ErrorCode]]:
+    """Release a session's records, unless it has been closed or replaced. Return the writes to await."""
+    if not context.share_sessions.remove(session):
+        return []
+    held = (context.share_partitions.get(SharePartitionKey(session.group_id, *each)) for each in session.partitions)
+    return [write for hosted in held if hosted and (write := hosted.release_acquired_records(session.member_id))]
+
+
+def _unload_if_unused(context: BrokerContext, group_id: str) -> None:
+    if not context.share_sessions.has_group(group_id):
+        context.share_partitions.unload_group(group_id)
 
 
 def _may_read(context: BrokerContext, partition: SharedPartition) -> bool:
@@ -222,7 +225,8 @@ async def _fetch(context: BrokerContext, session: ShareSession, message: Message
                 changed.set()
             sizes = [size for hosted in ready.values() if (size := hosted.available_bytes()) is not None]
             left_ms = deadline_ms - context.clock.monotonic_ms()
-            has_enough = bool(sizes) and sum(sizes) >= min(message.min_bytes, max_bytes)
+            usable_bytes = sum(min(size, max(max_bytes // len(sizes), 1)) for size in sizes)  # each has an equal part
+            has_enough = bool(sizes) and usable_bytes >= min(message.min_bytes, max_bytes)
             if errors or left_ms <= 0 or has_enough or any(hosted.is_in_older_segment for hosted in ready.values()):
                 found = errors | _acquire(session, message, max_bytes, ready)
                 if found or left_ms <= 0 or min(message.min_bytes, message.max_records) <= 0:

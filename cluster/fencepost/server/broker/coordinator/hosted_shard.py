@@ -346,6 +346,7 @@ class HostedShard(Generic[S]):
                 break
             if self._apply(decision) is not ErrorCode.NONE:
                 self._shard.retry_at(decision, now.monotonic_ms + RETRY_MS)
+                self._on_failure(decision)
 
 
 def _fail(future: asyncio.Future[Any], error: ErrorCode) -> None:

@@ -281,6 +281,12 @@ class ClassicGroup(BaseGroup[ClassicMember], Struct, frozen=True):
             leader = next(joined, next(iter(members), None))
         return replace(self, members=members, leader=leader)
 
+    def with_replacement(self, member_id: str, member: ClassicMember) -> ClassicGroup:
+        """Return the group with `member` in the place of the member with another ID."""
+        members = (member if key == member_id else other for key, other in self.members.items())
+        leader = member.member_id if self.leader == member_id else self.leader
+        return replace(self, members={each.member_id: each for each in members}, leader=leader)
+
     def with_members(self, members: Mapping[str, ClassicMember]) -> ClassicGroup:
         """Return the group with updated members, which must have the same IDs."""
         return replace(self, members=members)

@@ -70,7 +70,6 @@ def _rejoin(operation: ClassicOperation, token: int, request: JoinRequest, membe
         group.state is GroupState.COMPLETING or (group.state is GroupState.STABLE and not is_leader)
     )
     if is_retry:
-        operation.group = group.with_member(member.with_renewed_session(operation.now_ms))
         send_join_response(operation, member, token, includes_members=is_leader)
         return
     # The client has abandoned any earlier JoinGroup that is still pending.
@@ -143,12 +142,7 @@ def _replace_static(operation: ClassicOperation, token: int, request: JoinReques
         join_token=None,
         sync_token=None,
     ).with_renewed_session(operation.now_ms)
-    members = {
-        (member.member_id if key == old_member.member_id else key): (member if key == old_member.member_id else other)
-        for key, other in before.members.items()
-    }
-    leader = member.member_id if before.leader == old_member.member_id else before.leader
-    operation.group = replace(before, members=members, leader=leader)
+    operation.group = before.with_replacement(old_member.member_id, member)
     if before.state is GroupState.STABLE and operation.group.select_protocol() == before.protocol:
         operation.must_persist = True
         _respond_to_replaced_member(operation, token, request, member, old_leader=before.leader or "")
@@ -157,6 +151,21 @@ def _replace_static(operation: ClassicOperation, token: int, request: JoinReques
     else:
         operation.group = operation.group.with_member(replace(member, join_token=token))
         complete_if_all_joined(operation)
+
+
+def restore_static(operation: ClassicOperation, old_member: ClassicMember, new_member_id: str) -> Decision:
+    """Give a static member its old ID back, after the new one could not be written."""
+    if (member := operation.group.members.get(new_member_id)) is not None:
+        restored = replace(
+            member,
+            member_id=old_member.member_id,
+            session_timeout_ms=old_member.session_timeout_ms,
+            rebalance_timeout_ms=old_member.rebalance_timeout_ms,
+        )
+        operation.group = operation.group.with_replacement(
+            new_member_id, restored.with_renewed_session(operation.now_ms)
+        )
+    return operation.decision(waits_for_earlier_writes=False)
 
 
 def _respond_to_replaced_member(

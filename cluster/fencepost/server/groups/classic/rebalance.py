@@ -94,7 +94,7 @@ def _prepare(operation: ClassicOperation) -> None:
     if was_empty:
         delay_ms = operation.settings.initial_rebalance_delay_ms
         initial_left_ms = max(timeout_ms - delay_ms, 0)
-        timeout_ms = min(delay_ms, timeout_ms)
+        timeout_ms = delay_ms
     operation.group = replace(
         operation.group,
         join_deadline_ms=operation.now_ms + timeout_ms,
@@ -156,7 +156,10 @@ def _complete_empty(operation: ClassicOperation) -> None:
 
 
 def _begin_generation(operation: ClassicOperation) -> None:
-    """Start the next generation. Until it is assigned, members may still own their previous assignments."""
+    """Start the next generation. Until it is assigned, members may still own their previous assignments.
+
+    As in Kafka, every session restarts, including that of an absent static member.
+    """
     operation.transition(GroupEvent.GENERATION)
     group = operation.group
     operation.group = group = replace(
@@ -173,7 +176,5 @@ def _begin_generation(operation: ClassicOperation) -> None:
         if member.join_token is not None:
             send_join_response(operation, member, member.join_token, includes_members=member.member_id == group.leader)
         updated = replace(member, join_token=None, is_new=False, is_pending_sync=True)
-        members[member.member_id] = (
-            updated if member.join_token is None else updated.with_renewed_session(operation.now_ms)
-        )
+        members[member.member_id] = updated.with_renewed_session(operation.now_ms)
     operation.group = group.with_members(members)

@@ -108,7 +108,7 @@ def sync(operation: GroupOperation[ConsumerGroup], token: int, request: SyncRequ
 def heartbeat(operation: GroupOperation[ConsumerGroup], token: int, identity: MemberIdentity) -> None:
     """Handle a heartbeat. The response is REBALANCE_IN_PROGRESS if reconciliation can proceed. Raises KafkaError."""
     member, classic = _validated_member(operation, identity)
-    group = operation.group.with_topics(operation.topics, has_changed=False)
+    group = operation.group  # as in Kafka, only a join or a KIP-848 heartbeat notices changed topics
     is_behind = member.epoch < group.epoch
     must_revoke = member.state is MemberState.UNREVOKED_PARTITIONS
     has_released_partitions = member.state is MemberState.UNRELEASED_PARTITIONS and not _has_unreleased_partitions(

@@ -47,7 +47,7 @@ class ShareGroup(ModernGroup[ModernMember], frozen=True):
     """A share group.
 
     `shared` has the partitions whose state the share coordinator has initialized. Only those are assigned.
-    `initializing` has the time at which the initialization of other partitions began, and is not persisted.
+    `initializing` has the time at which the initialization of other partitions began. A new coordinator restarts it.
     """
 
     group_type = "share"
@@ -103,7 +103,7 @@ class ShareGroup(ModernGroup[ModernMember], frozen=True):
         """Return the group with every session restarted, for a new coordinator."""
         expires_ms = now_ms + settings.share_session_timeout_ms
         members = {key: replace(member, expires_ms=expires_ms) for key, member in self.members.items()}
-        return replace(self, members=members, topics_seen=-1)
+        return replace(self, members=members, topics_seen=-1, initializing=dict.fromkeys(self.initializing, now_ms))
 
     # --- committed offsets, which share groups do not have ----------------------------------------
 

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from fencepost.base.decisions import LogRecord
 from fencepost.base.ids import TopicId
-from fencepost.protocol.wire import INT32, INT64, length, string
+from fencepost.protocol.wire import INT32, INT64, Cursor, length, string, tagged
 from fencepost.server.groups.modern import ModernMember
 from fencepost.server.groups.modern_records import (
     NO_TAGS,
@@ -22,11 +22,15 @@ from fencepost.server.groups.modern_records import (
     write_partitions,
     write_texts,
 )
+from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions
 from fencepost.server.groups.record_codec import RecordType, write_key
 from fencepost.server.groups.share.group import SharedTopic, ShareGroup
 
 _LEGACY_GROUP_BYTES = 17
 """Earlier releases wrote a consumer group's value, which has the same version but is two bytes longer."""
+
+_INITIALIZING_TAG = 10_000
+"""Kafka has an array for the initializing partitions, but earlier releases wrote the initialized ones into it."""
 
 _ALWAYS_STABLE = b"\0"
 """The member state Stable. Share group members never revoke partitions."""
@@ -35,8 +39,14 @@ _ALWAYS_STABLE = b"\0"
 def difference(before: ShareGroup | None, after: ShareGroup) -> list[LogRecord]:
     """Return the records that change `before` into `after`. `before` is None for a new group."""
     records = changes(LAYOUT, before, after)
-    if after.shared != ({} if before is None else before.shared):
-        records.append((write_key(RecordType.SHARE_TOPICS, after.group_id), write_shared_topics(after.shared)))
+    known = before or ShareGroup(after.group_id)
+    if after.shared != known.shared or after.initializing != known.initializing:
+        records.append(
+            (
+                write_key(RecordType.SHARE_TOPICS, after.group_id),
+                write_shared_topics(after.shared, frozenset(after.initializing)),
+            )
+        )
     return records
 
 
@@ -85,17 +95,18 @@ def read_current(data: bytes, member: ModernMember) -> ModernMember:
     return replace(member, epoch=epoch, previous_epoch=previous_epoch, assigned=read_partitions(cursor))
 
 
-def write_shared_topics(topics: Mapping[TopicId, SharedTopic]) -> bytes:
+def write_shared_topics(topics: Mapping[TopicId, SharedTopic], initializing: Partitions = NO_PARTITIONS) -> bytes:
     """Encode the group's initialized topics (`ShareGroupStatePartitionMetadataValue`)."""
-    parts = [value_version(), length(0, True), length(len(topics), True)]  # no initializing topics
+    parts = [value_version(), length(0, True), length(len(topics), True)]
     for topic_id, topic in topics.items():
         numbers = map(INT32.pack, topic.partitions)
         parts += (topic_id.bytes, string(topic.name, True), length(len(topic.partitions), True), *numbers, NO_TAGS)
-    return b"".join((*parts, length(0, True), NO_TAGS))  # no deleting topics
+    tags = tagged([(_INITIALIZING_TAG, write_partitions(initializing))]) if initializing else NO_TAGS
+    return b"".join((*parts, length(0, True), tags))  # no deleting topics
 
 
-def read_shared_topics(data: bytes) -> dict[TopicId, SharedTopic]:
-    """Decode the group's initialized topics."""
+def read_shared_topics(data: bytes) -> tuple[dict[TopicId, SharedTopic], Partitions]:
+    """Decode the group's initialized topics, and its initializing partitions."""
     cursor = open_value(data)
     found: dict[TopicId, SharedTopic] = {}
     # The first two arrays are the initializing and the initialized topics. Earlier releases used the first one.
@@ -105,13 +116,25 @@ def read_shared_topics(data: bytes) -> dict[TopicId, SharedTopic]:
             numbers = tuple(cursor.number(INT32) for _ in cursor.elements(True))
             cursor.tags()
             found[topic_id] = SharedTopic(name, numbers).merged_with(found.get(topic_id))
-    return found
+    if cursor.position == len(data) - 1:  # earlier releases wrote no third array
+        return found, NO_PARTITIONS
+    for _ in cursor.elements(True):  # the topics that are being deleted
+        cursor.topic_id()
+        cursor.text(True)
+        cursor.tags()
+    tag = dict(cursor.tags()).get(_INITIALIZING_TAG)
+    return found, NO_PARTITIONS if tag is None else read_partitions(Cursor(tag))
+
+
+def _new_group(group_id: str, own: Mapping[str, tuple[dict[TopicId, SharedTopic], Partitions]]) -> ShareGroup:
+    shared, initializing = own.get("", ({}, NO_PARTITIONS))
+    return ShareGroup(group_id, shared=shared, initializing=dict.fromkeys(sorted(initializing), 0))
 
 
 LAYOUT = RecordLayout(
     ShareGroup.keys,
     RecordType.SHARE_TOPICS,
-    lambda group_id, own: ShareGroup(group_id, shared=own.get("", {})),
+    _new_group,
     ModernMember,
     write_member,
     read_member,
