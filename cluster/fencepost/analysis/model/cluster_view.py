@@ -188,14 +188,14 @@ class ClusterView:
 
     def behind(self) -> tuple[str, ...]:
         """The running nodes that have not applied the newest metadata of every partition."""
-        newest = [(key, known.metadata.metadata_offset) for key, known in self.partitions.items() if known.metadata]
-        return tuple(
-            name
-            for name, node in self.nodes.items()
-            if node.has_started
-            and node.is_running
-            and any(key not in node.beliefs or node.beliefs[key].metadata_offset < offset for key, offset in newest)
-        )
+        return tuple(name for name in self.nodes if any(self.is_behind(name, key) for key in self.partitions))
+
+    def is_behind(self, name: str, key: TopicPartition) -> bool:
+        """Whether a node is running, and has not applied the newest metadata of a partition."""
+        node, newest = self.nodes[name], self.metadata(key)
+        if newest is None or not (node.has_started and node.is_running):
+            return False
+        return key not in node.beliefs or node.beliefs[key].metadata_offset < newest.metadata_offset
 
     def all_partitions_led(self) -> bool:
         """Whether every known partition has a running leader that has completed its transition to leader."""

@@ -115,20 +115,27 @@ class ReadBack:
         view = self._observer.view
         topics = {key.topic for key in self._checked()}
 
-        lagging: list[TopicPartition] = []
+        def partitions() -> list[TopicPartition]:
+            return [key for key in self._existing() if key.topic in topics]
 
         def problems() -> list[str]:
-            partitions = [key for key in self._existing() if key.topic in topics]
-            found = {key: problem for key in partitions if (problem := self._partition_problem(key))}
-            lagging[:] = found
-            return [*_node_problems(view, partitions, self._removed), *found.values()]
+            keys = partitions()
+            return [*_node_problems(view, keys, self._removed), *filter(None, map(self._partition_problem, keys))]
+
+        # What was unfinished at the last scan. Waiting for it first saves a scan of all partitions for each event.
+        lagging: list[TopicPartition] = []
+        unaware: list[tuple[str, TopicPartition]] = []
 
         def has_recovered() -> bool:
-            while lagging:  # saves a scan of all partitions for each event
-                if lagging[-1] in view.partitions and self._partition_problem(lagging[-1]):
-                    return False
+            while lagging and not (lagging[-1] in view.partitions and self._partition_problem(lagging[-1])):
                 lagging.pop()
-            return not problems()
+            while unaware and not view.is_behind(*unaware[-1]):
+                unaware.pop()
+            if lagging or unaware:
+                return False
+            lagging.extend(filter(self._partition_problem, partitions()))
+            unaware.extend((name, key) for name in view.nodes for key in view.partitions if view.is_behind(name, key))
+            return not (lagging or unaware or _node_problems(view, partitions(), self._removed))
 
         wait_us, is_whole = timeout_us, False
         while wait_us > 0 and not is_whole:
