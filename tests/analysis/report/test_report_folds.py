@@ -5,8 +5,9 @@ from __future__ import annotations
 from unittest.mock import patch
 
 from fencepost.analysis.model import ClusterState, model_for_frames
+from fencepost.analysis.model.handlers import dispatch
 from fencepost.analysis.report.html.chart_page import client_panel, metric_charts
-from fencepost.analysis.report.html.client_points import ClientPoints, client_points
+from fencepost.analysis.report.html.client_points import ClientPointFold, ClientPoints
 from fencepost.analysis.report.html.fault_bands import fault_bands
 from fencepost.analysis.report.html.lamport import DiagramFocus, draw_second
 from fencepost.analysis.report.html.lamport_page import place_diagram
@@ -111,6 +112,13 @@ def test_partitions_without_a_leader_at_the_same_time_count_once() -> None:
     assert gaps.total_us(7_000_000) == 4_000_000, "from the crash to the last election; __offsets still has no leader"
 
 
+def client_points(history, clock):
+    fold = ClientPointFold()
+    for traced in history:
+        dispatch(fold.handlers, traced)
+    return fold.points(clock)
+
+
 def test_latency_is_from_sending_to_acknowledgement() -> None:
     (client,) = client_points(HISTORY, CLOCK)
     assert [round(latency, 3) for _, latency in client.latencies] == [5.0, 3.0]
@@ -128,7 +136,7 @@ def snapshots_of(history: list[Traced]) -> dict[str, PartitionSnapshot]:
         fold = ReplayFold(model, {}, [ORDERS])
         for traced in history:
             model.apply(traced)
-        return fold.finish({}, [ORDERS], CLOCK.end_us).snapshots[ORDERS]
+        return fold.finish({}, [ORDERS], CLOCK).snapshots[ORDERS]
 
     snapshots = taken()
     with patch("fencepost.analysis.report.html.replay.PLAYED_EVENTS_MAX", 0):

@@ -23,19 +23,22 @@ class Meter:
         self.count = 0
         self.before_restart = 0
         self.before_test = 0
-        self._recent: deque[tuple[int, int]] = deque()
+        self._recent: deque[tuple[int, int]] = deque()  # the time of each mark, and the count before it
 
     def mark(self, now_us: int, amount: int = 1) -> None:
-        self.count += amount
         recent = self._recent
-        recent.append((now_us, amount))
+        recent.append((now_us, self.count))
+        self.count += amount
         while recent[0][0] <= now_us - RATE_WINDOW_US:
             recent.popleft()
 
     def rate(self, now_us: int) -> float:
         """Return the average per second over the rate window."""
         since_us = now_us - RATE_WINDOW_US
-        return sum(amount for time_us, amount in self._recent if time_us > since_us) * _SECOND_US / RATE_WINDOW_US
+        for time_us, before in self._recent:
+            if time_us > since_us:
+                return (self.count - before) * _SECOND_US / RATE_WINDOW_US
+        return 0.0
 
 
 class Timer:

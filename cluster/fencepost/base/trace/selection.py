@@ -5,7 +5,8 @@ from __future__ import annotations
 import io
 import pickle
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from itertools import chain, compress, starmap
+from itertools import chain, compress, dropwhile, starmap
+from math import inf
 from operator import attrgetter
 from sys import intern
 from typing import Any, TypeVar, overload
@@ -31,6 +32,7 @@ class _Block:
         types = list(map(type, map(_event_of, events)))
         self.kinds = {kind: code for code, kind in enumerate(dict.fromkeys(types))}
         self._codes = bytes(map(self.kinds.__getitem__, types))
+        self.last_us = events[-1].time_us if events else -1
         self._events = events
         self._packed: dict[int, bytes] = {}
 
@@ -99,11 +101,12 @@ class Trace(Sequence[Traced]):
                 for block in self._blocks[-self._plain_blocks_max - 1 :]:
                     block.pack()
 
-    def select(self, kinds: _Kinds) -> Iterator[Traced]:
-        """Return the events of some kinds, in order."""
+    def select(self, kinds: _Kinds, since_us: float = -inf) -> Iterator[Traced]:
+        """Return the events of some kinds, in order. Blocks that end before `since_us` are skipped."""
         if len(self._indexed_tail) != len(self._tail):
             self._indexed_tail = _Block(self._tail)
-        return chain.from_iterable(block.select(kinds) for block in (*self._blocks, self._indexed_tail))
+        blocks = dropwhile(lambda block: block.last_us < since_us, (*self._blocks, self._indexed_tail))
+        return chain.from_iterable(block.select(kinds) for block in blocks)
 
     def __len__(self) -> int:
         return len(self._blocks) * _BLOCK_SIZE + len(self._tail)
@@ -141,3 +144,9 @@ def select(trace: Iterable[Traced], *kinds: type[_Event]) -> Iterator[Traced[_Ev
     else:
         selected = (traced for traced in trace if type(traced.event) in wanted)
     return selected
+
+
+def select_since(trace: Iterable[Traced], since_us: int, kinds: _Kinds) -> Iterator[Traced]:
+    """Like `select`, from a time on. The earlier part of a long trace is not decompressed."""
+    selected = trace.select(frozenset(kinds), since_us) if isinstance(trace, Trace) else select(trace, *kinds)
+    return dropwhile(lambda traced: traced.time_us < since_us, selected)

@@ -76,7 +76,7 @@ class ReportRecorder:
         if fold is None:
             return None
         shown = ranked_partitions(self._scenario, done.result)[:PARTITIONS_MAX]
-        return fold.finish(done.result.to_json(), shown, RunClock.of(done.trace).end_us)
+        return fold.finish(done.result.to_json(), shown, RunClock.of(done.trace))
 
 
 class RunFolder:

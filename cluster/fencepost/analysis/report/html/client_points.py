@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
-from itertools import groupby, repeat
-from operator import attrgetter, countOf
 
 from msgspec import Struct, field
 
+from fencepost.analysis.model.handlers import Handlers
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.events import (
     RecordAcknowledged,
@@ -18,7 +16,6 @@ from fencepost.base.trace.events import (
     RecordUnknown,
     Traced,
 )
-from fencepost.base.trace.selection import select
 
 
 class ClientPoints(Struct):
@@ -39,34 +36,65 @@ class ClientPoints(Struct):
         return self.sent > 0
 
 
-def client_points(trace: Iterable[Traced], clock: RunClock) -> tuple[ClientPoints, ...]:
-    """Return the points of each active client, sorted by name. The final read-back is excluded."""
-    clients: dict[str, ClientPoints] = {}
-    pending: defaultdict[str, dict[str, int]] = defaultdict(dict)  # when each client sent its unacknowledged values
-    events = select(trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed)
-    for (time_us, name, kind), group in groupby(events, attrgetter("time_us", "node", "event.__class__")):
-        if kind is RecordConsumed:
-            values, count = [], countOf(map(attrgetter("event.final"), group), False)
-        else:
-            values = list(map(attrgetter("event.value"), group))
-            count = len(values)
-        if not count:
-            continue
-        client, at_s = clients.get(name) or clients.setdefault(name, ClientPoints(name)), clock.seconds(time_us)
-        if kind is RecordSent:
-            client.sent += count
-            pending[name].update(dict.fromkeys(values, time_us))
-        elif kind is RecordAcknowledged:
-            _count(client.acked_per_second, at_s, count)
-            for sent_us, same in groupby(map(pending[name].pop, values, repeat(None))):
-                if sent_us is not None:
-                    client.latencies += [(at_s, (time_us - sent_us) / 1000)] * len(list(same))
-        elif kind is RecordConsumed:
-            client.consumed += count
-            _count(client.consumed_per_second, at_s, count)
-        else:
-            (client.failed_s if kind is RecordFailed else client.unknown_s).extend([at_s] * count)
-    return tuple(clients[name] for name in sorted(clients))
+class _Seen(Struct):
+    """One client's records, with trace times. The records of a batch share their times, so they are counted."""
+
+    sent: int = 0
+    pending: dict[str, int] = field(default_factory=dict)
+    """When each unacknowledged value was sent."""
+    acked: defaultdict[tuple[int, int | None], int] = field(default_factory=lambda: defaultdict(int))
+    """By the times of acknowledging and sending."""
+    consumed: defaultdict[int, int] = field(default_factory=lambda: defaultdict(int))
+    failed_us: list[int] = field(default_factory=list)
+    unknown_us: list[int] = field(default_factory=list)
+
+
+class ClientPointFold:
+    """Follows the records of the built-in clients. The final read-back is excluded."""
+
+    def __init__(self) -> None:
+        self._seen: defaultdict[str, _Seen] = defaultdict(_Seen)
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            RecordSent.kind: self._on_sent,
+            RecordAcknowledged.kind: self._on_acknowledged,
+            RecordFailed.kind: lambda traced, _: self._seen[traced.node].failed_us.append(traced.time_us),
+            RecordUnknown.kind: lambda traced, _: self._seen[traced.node].unknown_us.append(traced.time_us),
+            RecordConsumed.kind: self._on_consumed,
+        }
+
+    def points(self, clock: RunClock) -> tuple[ClientPoints, ...]:
+        """Return the points of each active client, sorted by name."""
+        return tuple(_points(name, self._seen[name], clock) for name in sorted(self._seen))
+
+    def _on_sent(self, traced: Traced, event: RecordSent) -> None:
+        seen = self._seen[traced.node]
+        seen.sent += 1
+        seen.pending[event.value] = traced.time_us
+
+    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        seen = self._seen[traced.node]
+        seen.acked[traced.time_us, seen.pending.pop(event.value, None)] += 1
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        if not event.final:
+            self._seen[traced.node].consumed[traced.time_us] += 1
+
+
+def _points(name: str, seen: _Seen, clock: RunClock) -> ClientPoints:
+    client = ClientPoints(name, sent=seen.sent, consumed=sum(seen.consumed.values()))
+    client.failed_s += map(clock.seconds, seen.failed_us)
+    client.unknown_s += map(clock.seconds, seen.unknown_us)
+    for (time_us, sent_us), records in seen.acked.items():
+        at_s = clock.seconds(time_us)
+        _count(client.acked_per_second, at_s, records)
+        if sent_us is not None:
+            client.latencies += [(at_s, (time_us - sent_us) / 1000)] * records
+    for time_us, records in seen.consumed.items():
+        _count(client.consumed_per_second, clock.seconds(time_us), records)
+    return client
 
 
 def _count(per_second: dict[int, int], at_s: float, records: int) -> None:

@@ -7,9 +7,8 @@ Distributed System", 1978). Traffic for other records is counted, not drawn.
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from itertools import chain, dropwhile
+from itertools import chain, takewhile
 
 from msgspec import Struct
 
@@ -17,6 +16,7 @@ from fencepost.analysis.model.event_text import Phrase, phrase
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import RequestFailed
+from fencepost.base.trace.event import event_classes
 from fencepost.base.trace.events import (
     BatchAppended,
     BrokerStateChanged,
@@ -43,7 +43,7 @@ from fencepost.base.trace.events import (
     Traced,
     TraceEvent,
 )
-from fencepost.base.trace.selection import select
+from fencepost.base.trace.selection import select_since
 
 ROWS_MAX = 56
 LATER_ROWS_MAX = 14
@@ -117,10 +117,11 @@ def draw_second(
 ) -> Diagram:
     """Return the diagram of the one-second window around the subject, plus later events that affect its record."""
     chosen = _Chooser(subject, names)
-    first = bisect_left(trace, subject.time_us - HALF_US, key=lambda traced: traced.time_us)
     end_us = subject.time_us + HALF_US
-    end = bisect_right(trace, end_us, key=lambda traced: traced.time_us)
-    for traced in chain(trace[first:end], _later(trace, subject, end_us)):
+    window = takewhile(
+        lambda one: one.time_us <= end_us, select_since(trace, subject.time_us - HALF_US, event_classes())
+    )
+    for traced in chain(window, _later(trace, subject, end_us)):
         if not chosen.take(traced, is_later=traced.time_us > end_us):
             break
     events = chosen.events
@@ -135,7 +136,7 @@ def _later(trace: Sequence[Traced], subject: DiagramFocus, after_us: int) -> Ite
     value, offset = subject.value, subject.offset
     return (
         one
-        for one in dropwhile(lambda one: one.time_us <= after_us, select(trace, *_LATER))
+        for one in select_since(trace, after_us + 1, _LATER)
         if getattr(one.event, "value", value) == value or getattr(one.event, "offset", None) == offset
     )
 

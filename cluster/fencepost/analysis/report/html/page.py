@@ -22,7 +22,6 @@ from fencepost.analysis.report.html.chart_page import (
     metric_charts,
     time_ticks,
 )
-from fencepost.analysis.report.html.client_points import client_points
 from fencepost.analysis.report.html.fault_bands import FaultBand, fault_bands
 from fencepost.analysis.report.html.lamport import DiagramFocus, draw_second
 from fencepost.analysis.report.html.lamport_page import PlacedDiagram, place_diagram
@@ -105,7 +104,6 @@ def summarize_run(
     names = {one.event.node_id: one.node for one in select(trace, NodeStarted)}
     partitions = ranked_partitions(scenario, result)
     replay = replay or replay_of(result, scenario, trace, messages)
-    clients = client_points(trace, clock)
     subjects = _subjects(result, bands)
     diagrams = [
         place_diagram(
@@ -125,7 +123,7 @@ def summarize_run(
         bands=bands,
         gaps=leaderless(replay.leader_gaps, clock, tuple(topics)),
         ticks=time_ticks(clock.end_s),
-        clients=tuple(client_panel(client, clock.end_s) for client in clients),
+        clients=tuple(client_panel(client, clock.end_s) for client in replay.clients),
         metric_rows=replay.metric_rows,
         metrics=metric_charts(replay.metric_rows, clock.end_s),
         partitions={str(partition): taken for partition, taken in replay.snapshots.items() if taken},

@@ -1,4 +1,4 @@
-"""The part of a report that needs the cluster's state at every event: frames, metrics and snapshots."""
+"""The part of a report that follows every event: frames, metrics, snapshots and the clients' points."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from msgspec import Struct
 from fencepost.analysis.model import Frame, Frames, TraceModel, model_for_frames
 from fencepost.analysis.model.leader_gaps import LeaderGap
 from fencepost.analysis.model.metrics.series import Sample
+from fencepost.analysis.report.html.client_points import ClientPointFold, ClientPoints
 from fencepost.analysis.report.html.snapshots import PartitionSnapshot, Snapshots
 from fencepost.analysis.report.player import FRAMES_PER_MESSAGE, Packer, encode_message, frame_messages, head_of
 from fencepost.analysis.report.result import RunResult
@@ -34,6 +35,7 @@ class Replay(Struct, frozen=True):
     metric_rows: Sequence[tuple[float, Sample]]
     leader_gaps: Sequence[LeaderGap]
     snapshots: Mapping[TopicPartition, Sequence[PartitionSnapshot]]
+    clients: Sequence[ClientPoints]
 
 
 def partitions_of(scenario: Mapping[str, Any]) -> list[TopicPartition]:
@@ -60,6 +62,8 @@ class ReplayFold:
         self.messages: deque[Traced] = deque()
         self._frames = Frames(model)
         self._snapshots = Snapshots(model, partitions)
+        self._clients = ClientPointFold()
+        model.subscribe(self._clients.handlers)
         self._packer: Packer | None = Packer()
         self._packer.add(encode_message({"head": head}))
         self._ended: list[Frame] = []
@@ -68,11 +72,11 @@ class ReplayFold:
         model.subscribe_ahead(self._before)
 
     def drop_frames(self) -> None:
-        """Discard the frames, and go on with metrics and snapshots only."""
+        """Discard the frames, and go on with the rest."""
         self._frames.stop()
         self._packer, self._ended, self.messages = None, [], deque(maxlen=0)
 
-    def finish(self, result: Mapping[str, Any], shown: Sequence[TopicPartition], end_us: int) -> Replay:
+    def finish(self, result: Mapping[str, Any], shown: Sequence[TopicPartition], clock: RunClock) -> Replay:
         """Return the replay, with the snapshots of the `shown` partitions."""
         packed = ""
         if self._packer is not None:
@@ -80,8 +84,9 @@ class ReplayFold:
             self._pack(self._packer)
             self._packer.add(encode_message({"end": result}))
             packed = self._packer.finish()
-        snapshots = {key: self._snapshots.finish(key, end_us) for key in shown}
-        return Replay(packed, self._frames.metrics.rows, self._frames.cluster.leader_gaps.gaps, snapshots)
+        snapshots = {key: self._snapshots.finish(key, clock.end_us) for key in shown}
+        gaps = self._frames.cluster.leader_gaps.gaps
+        return Replay(packed, self._frames.metrics.rows, gaps, snapshots, self._clients.points(clock))
 
     def _before(self, traced: Traced) -> None:
         time_us, metrics = traced.time_us, self._frames.metrics
@@ -125,4 +130,4 @@ def replay_of(
     fold.messages += messages
     for traced in trace:
         model.apply(traced)
-    return fold.finish(result.to_json(), shown, RunClock.of(trace).end_us)
+    return fold.finish(result.to_json(), shown, RunClock.of(trace))
