@@ -631,3 +631,19 @@ def test_partition_has_no_leader_once_the_log_of_its_leader_fails():
     for time_us, (node, event) in enumerate([*BEGUN, *steps]):
         state.apply(Traced(time_us, node, event))
     assert state.leader_gaps.total_us(100) == 2
+
+
+@pytest.mark.parametrize(
+    ("steps", "summary"),
+    [
+        (processed(2, 3), "2 records that a group processed again"),
+        (processed(2, 3, 3), "3 repeats of 2 records that a group processed again"),
+        (
+            [step for first in (10, 11, 12) for step in write(first, first + 1, value="tea", first_record=9)],
+            "2 copies of 1 record stored again",
+        ),
+    ],
+)
+def test_record_that_is_repeated_several_times_is_one_record(steps, summary):
+    (anomaly,) = evaluate("no-duplicates", [*STARTED, *steps]).anomalies
+    assert anomaly.sentence.startswith(f"{summary}: permitted")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, fields
 from typing import Any
@@ -45,6 +46,8 @@ _NOUNS: Mapping[str, tuple[str, str]] = {
         "aborted records that a share group processed",
     ),
 }
+_REPETITIONS = {"duplicate": "copies", "group-repeat": "repeats"}
+"""The anomalies that can happen to one record several times, and what they count."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,29 +65,38 @@ class Judgement:
     cause: str = "unknown"
     proof: tuple[Fact, ...] = ()
     """The facts that `event` states."""
+    records: int | None = None
+    """The number of different records, if the anomaly can recur for one."""
 
     @property
     def sentence(self) -> str:
         """Return a summary such as `3 acknowledged records lost: permitted, acks=1: …`."""
         one, many = _NOUNS.get(self.anomaly, (self.anomaly, self.anomaly))
         verdict = "permitted" if self.permitted else "NOT PERMITTED"
-        return f"{self.count:,} {one if self.count == 1 else many}: {verdict}, {self.reason}"
+        records = self.records or self.count
+        times = f"{self.count:,} {_REPETITIONS[self.anomaly]} of " if records < self.count else ""
+        return f"{times}{records:,} {one if records == 1 else many}: {verdict}, {self.reason}"
 
     def to_json(self) -> dict[str, Any]:
         """Return the object that `--json` prints."""
-        row = {one.name: getattr(self, one.name) for one in fields(self) if one.name not in ("first_finding", "proof")}
+        omitted = "first_finding", "proof", "records"
+        row = {one.name: getattr(self, one.name) for one in fields(self) if one.name not in omitted}
         return {**row, "sentence": self.sentence}
 
 
 def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> tuple[Judgement, ...]:
     """Return one judgement per anomaly and reason, those that are not permitted first."""
     groups: dict[tuple[str, str], tuple[int, Finding, PermittedAnomaly | None]] = {}
+    records: defaultdict[tuple[str, str], set[tuple[object, ...]]] = defaultdict(set)
     for finding, cause in explained:
         key = finding.anomaly, "" if cause is None else cause.reason
         count, first, first_cause = groups.get(key, (0, finding, cause))
         groups[key] = (count + finding.count, first, first_cause)
+        if finding.anomaly in _REPETITIONS:
+            origin = finding.key, finding.consumer_group, finding.origin or finding.batch or finding.value
+            records[key].update((*origin, offset) for offset in range(finding.offset, finding.offset + finding.count))
     judgements = []
-    for count, finding, cause in groups.values():
+    for key, (count, finding, cause) in groups.items():
         why = cause or PermittedAnomaly("unknown", NOT_PERMITTED, "")
         judgements.append(
             Judgement(
@@ -98,6 +110,7 @@ def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> t
                 why.event,
                 why.code,
                 why.proof,
+                len(records[key]) or None,
             )
         )
     return tuple(sorted(judgements, key=lambda one: one.permitted))

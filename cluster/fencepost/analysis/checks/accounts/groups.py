@@ -296,6 +296,7 @@ class _Account:
             run.time_us,
             consumer_group=cursor.group,
             count=len(run.offsets),
+            origin=run.origin,
             owners=self._clients,
         )
         self._evidence.findings.add(finding)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from fencepost.analysis.checks.history.operations import Value
 from fencepost.analysis.model.ledger.attempts import Repetition
 from fencepost.analysis.model.ledger.batch import LedgerBatch
+from fencepost.analysis.model.ledger.timeline import Leadership
 from fencepost.base.ids import TopicPartition
 
 ANOMALIES: Mapping[str, str] = {
@@ -77,6 +78,9 @@ class Finding:
 
     batch: LedgerBatch | None = field(default=None, compare=False)
     """The batch that held the record, if the finding comes from the ledger. A history knows only values."""
+
+    origin: Leadership | None = field(default=None, compare=False)
+    """The leader that appended the records that a group processed again, which tells apart those at a reused offset."""
 
     appended_us: int = 0
     """When a record that a group skipped was appended. Its batch may be older than the trace."""
