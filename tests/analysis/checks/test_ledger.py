@@ -647,3 +647,14 @@ def test_partition_has_no_leader_once_the_log_of_its_leader_fails():
 def test_record_that_is_repeated_several_times_is_one_record(steps, summary):
     (anomaly,) = evaluate("no-duplicates", [*STARTED, *steps]).anomalies
     assert anomaly.sentence.startswith(f"{summary}: permitted")
+
+
+@pytest.mark.parametrize(("is_stored", "outcome"), [(True, "holds"), (False, "violated")])
+def test_late_retry_is_in_order_if_its_first_attempt_is_stored(is_stored, outcome):
+    tea = {"first_record": 9, "first_timestamp": 5}
+    first = write(0, 1, checksum=7, connection=1, **tea) if is_stored else write(0, 1, "feeder")
+    retry = "shop", "orders", 0, -1, 1, -1, 1, 7
+    rejected = "b1", clients.ProduceCompleted(*retry, error="NOT_ENOUGH_REPLICAS", connection=2, **tea)
+    steps = [*first, rejected, *write(1, 2, connection=2, first_record=8, first_timestamp=6)]
+    steps += [*write(2, 3, checksum=7, connection=2, **tea), commit("b1", 3)]
+    assert evaluate("per-partition-order", steps, client="shop").checks[0].outcome == outcome

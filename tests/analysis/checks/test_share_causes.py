@@ -28,6 +28,10 @@ def closed(member):
     return "b1", shares.ShareSessionClosed(*WHERE, member)
 
 
+def released_by(member):
+    return "b1", shares.ShareRecordsAcknowledged(*WHERE, member, 2, 2, "release", 0, 30_000)
+
+
 def anomalies(steps):
     result = evaluate("worked-at-least-once", [*BEGUN, *processed(0, 1), *steps]).to_json()
     reasons(result, "")
@@ -44,6 +48,7 @@ REPEATS = {
         [*deliver(2, 3, lock_ms=0), *deliver(2, 3, 2), acknowledge("release", 2, 3), *AGAIN, *processed(2)],
         "lock-expired",
     ),
+    "released by another member": ([*deliver(2, 3), *processed(2), released_by("m2"), *AGAIN], "unknown"),
     "released or expired": ([*deliver(2, 3, lock_ms=0), *AGAIN, acknowledge("release", 2, 3), *AGAIN], "unknown"),
     "session closed": ([*deliver(2, 3), *processed(2), closed("m1"), *AGAIN], "session-closed"),
     "another session closed": ([*deliver(2, 3), *processed(2), closed("m2"), *AGAIN], "unknown"),

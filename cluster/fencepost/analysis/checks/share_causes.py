@@ -147,24 +147,31 @@ class ShareCauses:
 
     def _work_periods(self, finding: Finding, deliveries: list[Traced]) -> list[range]:
         """Return when a member may have worked on each delivery. Only its acknowledgement ends that period."""
-        events, periods = list(self._of_record(finding)), []
-        releases, accepts = (self._acknowledgements(finding, kind) for kind in ("release", "accept"))
+        periods = []
         for traced, again in pairwise(deliveries):
-            between = events[events.index(traced) : events.index(again)]
-            ends_us = [one.time_us for one in releases if one in between]
-            ends_us += [again.time_us for one in accepts if one in between]  # some accept a record before the work
+            ends_us = [one.time_us for one in self._answers(finding, traced, again, "release")]
+            if self._answers(finding, traced, again, "accept"):  # some accept a record before the work
+                ends_us.append(again.time_us)
             periods.append(range(traced.time_us, min(ends_us, default=finding.time_us) + 1))
         return [*periods, range(deliveries[-1].time_us, finding.time_us + 1)]
+
+    def _answers(self, finding: Finding, delivery: Traced, again: Traced, *kinds: str) -> list[Traced]:
+        """Return the acknowledgements of one delivery before the next. A former leader may take those of another."""
+        events, holder = list(self._of_record(finding)), (delivery.node, _member(delivery))
+        between = events[events.index(delivery) : events.index(again)]  # one request's events have the same time
+        return [
+            one
+            for one in self._acknowledgements(finding, *kinds)
+            if one in between and (one.node, _member(one)) == holder
+        ]
 
     def _unlocked(
         self, finding: Finding, traced: Traced, lock: ShareRecordsAcquired, again: Traced
     ) -> PermittedAnomaly | None:
         """Return what made a delivered record available again."""
-        events, until_us = list(self._of_record(finding)), again.time_us
-        between = events[events.index(traced) : events.index(again)]  # one request's events have the same time
-        renewals = [one for one in self._acknowledgements(finding, "renew") if one in between]
+        until_us, renewals = again.time_us, self._answers(finding, traced, again, "renew")
         expiry_us = max(one.time_us for one in (traced, *renewals)) + lock.lock_ms * 1000
-        decisions = [one for one in self._acknowledgements(finding, "accept", "release") if one in between]
+        decisions = self._answers(finding, traced, again, "accept", "release")
         others = [one for one in self._of_partition(finding) if traced.time_us < one.time_us <= until_us]
         loads = [one for one in others if isinstance(one.event, SharePartitionLoaded)]
         closes = [one for one in others if _closes_session(one, lock.member)]
@@ -272,6 +279,11 @@ class ShareCauses:
 def _start_offset(traced: Traced) -> int:
     assert isinstance(traced.event, SharePartitionLoaded | ShareStartOffsetStored)
     return traced.event.start_offset
+
+
+def _member(traced: Traced) -> str:
+    assert isinstance(traced.event, ShareRecordsAcquired | ShareRecordsAcknowledged)
+    return traced.event.member
 
 
 def _closes_session(traced: Traced, member: str) -> bool:

@@ -39,7 +39,7 @@ def compare(one: BatchSummary, other: BatchSummary) -> Match:
     return Match.FIRST_RECORD if one.first_record == other.first_record else Match.NONE
 
 
-def includes_all(one: ProduceAppended, retry: BatchSummary) -> bool:
+def includes_all(one: BatchSummary, retry: BatchSummary) -> bool:
     """Whether a retry has every record of a batch. A wrong match would hide a loss, so a first record is not enough."""
     has_new_header = (one.producer_id, one.producer_epoch) != (retry.producer_id, retry.producer_epoch)
     may_be_rebuilt = retry.count > one.count or has_new_header  # or else it keeps its checksum

@@ -212,7 +212,7 @@ class StoredCopies:
                 self._by_content[content].append((number, record.offset, timestamp))
 
     def find(self, failed: Attempt) -> StoredCopy | None:
-        """Return the first copy that was stored after an attempt."""
+        """Return the first copy that was stored after an attempt, unless its records had been stored before it."""
         event, batches = failed.event, self._batches
 
         def is_later(number: int) -> bool:
@@ -221,6 +221,8 @@ class StoredCopies:
         for number in (self._numbers[one] for one in _appended(failed) if one in self._numbers):
             if is_later(number):
                 return StoredCopy(number, batches[number].event.base_offset, Repetition("retry", failed))
+            if includes_all(event, batches[number].event):
+                return None
         copies = self._by_content[event.first_record] if event.first_record >= 0 else []
         for number, offset, timestamp in copies:
             if is_later(number) and timestamp == event.first_timestamp:
