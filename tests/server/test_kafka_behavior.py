@@ -139,20 +139,23 @@ def test_controller_with_empty_disk_votes_unless_safeguarded(safeguards: str, ve
 
 
 @pytest.mark.parametrize("has_elr", [0, 1])
-@pytest.mark.parametrize("is_uncommitted", [False, True])
-def test_result_says_if_a_lower_min_isr_committed_records(has_elr: int, is_uncommitted: bool) -> None:
-    result = run(
-        f"""
+def test_lower_min_isr_commits_records_only_with_the_next_append(has_elr: int) -> None:
+    """`BrokerMetadataPublisher` applies partitions before configs, and `Partition.maybeShrinkIsr` commits nothing."""
+    run(
+        """
         steps:
-          - {{id: stop, at: 0s, stop: "b2,b3"}}
-          - {{id: write, at: {1 if is_uncommitted else 4}s, produce: {{topic: orders, count: 2, acks: 1}}}}
-          - {{id: lower, at: 2s, config: {{topic: orders, set: {{min.insync.replicas: 1}}}}}}
+          - {id: stop, at: 0s, stop: "b2,b3"}
+          - {id: write, at: 1s, produce: {topic: orders, count: 2, acks: 1}}
+          - {id: lower, at: 2s, config: {topic: orders, set: {min.insync.replicas: 1}}}
+          - {id: next, at: 4s, produce: {topic: orders, count: 1, acks: 1}}
+        expect:
+          - {id: waits, always: hw(orders-0) == 0, between: [lower, lower + 1800ms]}
+          - {id: commits, eventually: hw(orders-0) == 3, within: 500ms, of: next}
         """,
         nodes=f"controllers: 1, features: {{eligible.leader.replicas.version: {has_elr}}}",
         duration="5s",
         config="replica.lag.time.max.ms: 2000",
     )
-    assert ("min.insync.replicas" in differences(result)) == is_uncommitted
 
 
 def test_min_isr_change_leaves_leaderless_partition_offline_until_unclean_election() -> None:

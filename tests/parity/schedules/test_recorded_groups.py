@@ -7,11 +7,8 @@ from tests.parity.schedules.replay import unreproduced_groups
 
 from fencepost.scenario.language.document import patched
 
-UNREPRODUCED = {
-    "groups-shares-by-reading": ["member-is-killed-during-a-write"],
-    "groups-segments-by-reading": ["minimum-is-lowered-on-an-idle-partition"],
-}
-"""The first depends on the jitter of Kafka's retries, and the second is in docs/reference/kafka.md."""
+UNREPRODUCED = {"groups-shares-by-reading": ["member-is-killed-during-a-write"]}
+"""It depends on the jitter of Kafka's retries."""
 
 
 @pytest.mark.thorough

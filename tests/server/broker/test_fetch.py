@@ -125,17 +125,20 @@ def test_fetch_that_stops_at_segment_end_does_not_wait() -> None:
     on_broker(run)
 
 
-def test_roll_completes_a_fetch_that_is_below_min_bytes() -> None:
+@pytest.mark.parametrize(("offset", "expected"), [(0, b"a"), (1, b"b")])
+def test_roll_completes_a_fetch_that_is_below_min_bytes(offset: int, expected: bytes) -> None:
+    """`DelayedFetch.tryComplete` compares with the segment in which the fetch began, also at the log end."""
+
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         append(broker, "orders", b"a")
         client, before = broker.client(), broker.loop.time()
-        client.send(FETCH, 12, fetch(("orders", 0), max_wait_ms=5000, min_bytes=500))
+        client.send(FETCH, 12, fetch(("orders", offset), max_wait_ms=5000, min_bytes=500))
         await run_ready()
         assert client.responses() == []
         broker.partition("orders").log.roll()
         append(broker, "orders", b"b")
-        assert values(part_of(await client.next_response())) == [b"a"]
+        assert values(part_of(await client.next_response())) == [expected]
         assert broker.loop.time() - before < 0.1
 
     on_broker(run)

@@ -249,6 +249,16 @@ def test_min_isr_change_clears_elr_and_cluster_default_cannot_be_deleted() -> No
     assert alter(cluster, ALL_BROKERS, "min.insync.replicas", DELETE) is ErrorCode.NONE
 
 
+@pytest.mark.parametrize(("resource", "elr"), [(ORDERS_TOPIC, (2,)), (ALL_BROKERS, ())])
+def test_setting_the_same_min_isr_clears_elr_only_for_brokers(resource, elr) -> None:
+    """`ConfigurationControlManager.incrementalAlterConfigResource` records every broker config of a request."""
+    cluster = two_brokers()
+    alter(cluster, resource, "min.insync.replicas", SET, "2")
+    cluster.apply(fence_broker(cluster.image, cluster.configs, NodeId(2)))
+    alter(cluster, resource, "min.insync.replicas", SET, "2")
+    assert cluster.partition().eligible_leader_replicas == elr
+
+
 def elect(cluster: SmallCluster, election_type: int, **more: object) -> rpc.ElectLeadersReply:
     request = rpc.ElectLeadersRequest(election_type=election_type, **more)  # type: ignore[arg-type]
     decision = elect_leaders(cluster.image, cluster.configs, request)

@@ -18,7 +18,7 @@ RECORD = "x" * 10_000
 RATE = 40_000
 
 
-def seconds_to_copy(throttled: str, replicas: str) -> float:
+def seconds_to_copy(throttled: str, replicas: str, rate: int = RATE) -> float:
     """Add a replica to a topic with 200 kB of records, and return how long it takes to catch up."""
     seconds: list[float] = []
 
@@ -31,7 +31,7 @@ def seconds_to_copy(throttled: str, replicas: str) -> float:
             lab.image,
             configs={
                 (TOPIC_RESOURCE, "moved"): {f"{throttled}.replication.throttled.replicas": replicas},
-                (BROKER_RESOURCE, ""): {f"{throttled}.replication.throttled.rate": str(RATE)},
+                (BROKER_RESOURCE, ""): {f"{throttled}.replication.throttled.rate": str(rate)},
             },
         )
         nodes = (NodeId(1), NodeId(2), NodeId(3))
@@ -58,6 +58,11 @@ def test_new_replica_catches_up_at_throttled_rate(throttled: str, replicas: str)
 @pytest.mark.parametrize(("throttled", "replicas"), [("leader", "0:2"), ("leader", "1:1"), ("follower", "0:1")])
 def test_throttle_on_other_replicas_has_no_effect(throttled: str, replicas: str) -> None:
     assert seconds_to_copy(throttled, replicas) < 1.0
+
+
+def test_follower_waits_until_it_is_below_its_quota_again() -> None:
+    """`RemoteLeaderEndPoint.buildFetch` checks the quota for every fetch."""
+    assert 9.0 < seconds_to_copy("follower", "0:3", rate=RATE // 2) < 12.0
 
 
 def test_rate_spans_at_least_one_window_and_old_windows_expire() -> None:

@@ -83,13 +83,16 @@ def test_follower_append_rejects_batch_with_newer_leader_epoch() -> None:
     assert follower.log_end_offset == 0
 
 
-def test_follower_append_rolls_within_fetch_larger_than_segment() -> None:
-    leader, disk = open_log(MemoryDisk(), configs()), MemoryDisk()
-    fill(leader, 50)
-    follower = open_log(disk)
-    follower.append_as_follower(read_all(leader), NOW_MS)
-    assert read_all(follower) == read_all(leader)
-    assert len(log_files(disk)) > 1 and all(disk.size(path) <= 1024 for path in log_files(disk))
+def test_follower_appends_each_fetch_to_one_segment() -> None:
+    """`UnifiedLog.append` rolls before a fetch that does not fit, and rejects one that is larger than a segment."""
+    batches = fill(open_log(MemoryDisk()), 20)
+    follower = open_log(MemoryDisk())
+    follower.append_as_follower(b"".join(batches[:3]), NOW_MS, leader_epoch=0)
+    follower.append_as_follower(b"".join(batches[3:10]), NOW_MS, leader_epoch=0)
+    assert [segment.base_offset for segment in follower.segments] == [0, 9]
+    with pytest.raises(KafkaError) as caught:
+        follower.append_as_follower(b"".join(batches[10:]), NOW_MS, leader_epoch=0)
+    assert (caught.value.code, follower.log_end_offset) == (ErrorCode.RECORD_LIST_TOO_LARGE, 30)
 
 
 def test_log_append_time_overwrites_producer_timestamps() -> None:

@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 from log_histories import DIRECTORY, NOW_MS, append, batch_of, configs, fill, headers_of, open_log, read_all, sync_all
 
-from fencepost.server.storage import EpochEndOffset, Log
+from fencepost.base.long_work import finish
+from fencepost.protocol.records import EndMarker, build_batch
+from fencepost.server.storage import EpochEndOffset, Log, dirty_range
 from memory_disk import MemoryDisk
 
 DAY_MS = 24 * 3600 * 1000
@@ -106,3 +108,62 @@ def test_file_of_a_deleted_segment(cause: str, event: str, elapsed_ms: int, is_o
         log.remove_deleted_files(now_ms)
     assert len(log.segments) == 1
     assert any(name.endswith(".deleted") for name in disk.list(DIRECTORY)) == is_on_disk
+
+
+def test_timestamp_lookup_sees_deleted_records_until_their_segment_is_deleted() -> None:
+    """`UnifiedLog.searchOffsetInLocalLog` searches one segment, and MAX_TIMESTAMP ignores the log start offset."""
+    log = open_log(MemoryDisk(), configs())
+    append(log, batch_of(1, timestamp_ms=NOW_MS + 5))
+    log.roll()
+    append(log, batch_of(1))
+    log.advance_log_start_offset(1)
+    assert (log.offset_for_timestamp(0), finish(log.find_max_timestamp()).offset) == (None, 0)
+    log.delete_old_segments()
+    assert (log.offset_for_timestamp(0).offset, finish(log.find_max_timestamp()).offset) == (1, 1)
+
+
+@pytest.mark.parametrize("event", ["nothing", "clean stop", "crash"])
+def test_truncation_to_a_base_offset_keeps_the_empty_segment(event: str) -> None:
+    """`LocalLog.truncateTo` deletes only the segments that start above the offset."""
+    disk = MemoryDisk()
+    log = open_log(disk, configs())
+    fill(log, 2)
+    log.roll()
+    fill(log, 2)
+    log.truncate_to(6)
+    log = reopened(log, disk, event)
+    assert [(segment.base_offset, segment.next_offset) for segment in log.segments] == [(0, 6), (6, 6)]
+
+
+def test_duplicate_rolls_a_full_segment() -> None:
+    """`UnifiedLog.append` calls `maybeRoll` before `analyzeAndValidateProducerState`."""
+    log = open_log(MemoryDisk())
+    assert [append(log, batch_of(size=600, producer=(7, 0, 0))).duplicate for _ in range(2)] == [False, True]
+    assert [segment.base_offset for segment in log.segments] == [0, 1]
+
+
+def test_segment_with_the_log_start_counts_as_clean_and_as_dirty() -> None:
+    """`LogCleanerManager.cleanableOffsets` starts at the log start offset, and `LogToClean` adds up both parts."""
+    disk = MemoryDisk()
+    log = open_log(disk, configs())
+    fill(log, 2)
+    log.roll()
+    sync_all(log, disk)
+    assert dirty_range(log, 6, NOW_MS).ratio == 1
+    log.advance_log_start_offset(3)
+    assert dirty_range(log, 6, NOW_MS).ratio == 0.5
+
+
+@pytest.mark.parametrize(("event", "stable_offset"), [("nothing", 0), ("clean stop", 2), ("crash", 2)])
+def test_transaction_whose_marker_is_above_the_high_watermark(event: str, stable_offset: int) -> None:
+    """`ProducerStateManager.writeSnapshot` leaves out the unreplicated transactions."""
+    disk = MemoryDisk()
+    log = open_log(disk, configs())
+    records = [(None, b"x", ())] * 2
+    batch = build_batch(
+        records, timestamp_ms=NOW_MS, producer_id=7, producer_epoch=0, base_sequence=0, transactional=True
+    )
+    log.producers.complete_verification(7, log.producers.begin_verification(7))
+    append(log, batch)
+    log.append_marker(EndMarker(7, 0, True, 0), 0, NOW_MS, is_strict=False)
+    assert reopened(log, disk, event).producers.stable_offset(2) == stable_offset

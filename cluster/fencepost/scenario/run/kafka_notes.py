@@ -17,12 +17,8 @@ from fencepost.base.fault_catalogue import CATALOGUE
 from fencepost.base.ids import METADATA_TOPIC, NO_NODE
 from fencepost.base.restart_times import STARTUP_TIME
 from fencepost.base.trace.events import (
-    BatchAppended,
     BrokerConfigApplied,
     ControllerActivated,
-    FollowerProgressed,
-    HighWatermarkAdvanced,
-    IsrChangeAnswered,
     LogStartMoved,
     NodeConfigured,
     NodeStarted,
@@ -152,47 +148,10 @@ def _restart_ended_outage(trace: Sequence[Traced], since_us: int) -> bool:
     return False
 
 
-def _lower_min_isr(run: _Run) -> Iterator[str]:
-    if run.has_step(("config",)) and _config_committed_records(run.trace, run.since_us):
-        yield "a lower min.insync.replicas committed records at once; Kafka commits them with the next append"
-
-
-def _config_committed_records(trace: Sequence[Traced], since_us: int) -> bool:
-    """Whether a leader's high watermark advanced after a change of the minimum ISR, with no other cause in between."""
-    configs = (TopicConfigApplied, BrokerConfigApplied)
-    minimums: dict[tuple[str, str], list[str]] = {}
-    states: dict[tuple[str, str, int], object] = {}
-    has_new_minimum: dict[tuple[str, str, int], bool] = {}
-    causes = (BatchAppended, FollowerProgressed, IsrChangeAnswered)
-    for traced in select(trace, *configs, *causes, PartitionMetadataApplied, HighWatermarkAdvanced):
-        node, event = traced.node, traced.event
-        if isinstance(event, TopicConfigApplied | BrokerConfigApplied):
-            topic = event.topic if isinstance(event, TopicConfigApplied) else ""
-            minimum = [text for text in event.configs if text.startswith("min.insync.replicas=")]
-            if minimum != minimums.get((node, topic), []):
-                minimums[node, topic] = minimum
-                has_new_minimum |= {key: True for key in states if key[0] == node and topic in ("", key[1])}
-            continue
-        assert isinstance(
-            event,
-            BatchAppended | FollowerProgressed | IsrChangeAnswered | PartitionMetadataApplied | HighWatermarkAdvanced,
-        )
-        key = node, event.topic, event.partition
-        if isinstance(event, HighWatermarkAdvanced):
-            if event.role == "leader" and has_new_minimum.get(key) and traced.time_us >= since_us:
-                return True
-        elif not isinstance(event, PartitionMetadataApplied):
-            has_new_minimum[key] = False
-        elif states.get(key) != (state := (event.leader_epoch, event.isr)):  # the new minimum also clears the ELR
-            states[key], has_new_minimum[key] = state, False
-    return False
-
-
 DETECTORS: Mapping[str, Callable[[_Run], Iterator[str]]] = {
     "raft-push": _raft_push,
     "metadata-in-memory": _metadata_in_memory,
     "corrupt-files": _corrupt_files,
     "startup-time": _startup_time,
-    "lower-min-isr": _lower_min_isr,
 }
 """The detector of each difference, by the `warning` of its entry."""

@@ -215,12 +215,6 @@
   risk: Outages are shorter, so set `startup-time` and `recovery-rate` under `cluster/restarts`. Without a start-up time, the result says so if a partition was offline until a restart
   warning: startup-time
 
-- kafka: After `min.insync.replicas` is lowered, the high watermark stays until the next append or change of the partition
-  fencepost: It advances at once, or without ELR at the next check of the ISR
-  why: A broker applies configs before partition states, so that it never commits under an outdated minimum
-  risk: Uncommitted records of an idle partition become readable earlier than in Kafka. The result says so if a step lowered it
-  warning: lower-min-isr
-
 - kafka: A broker of an older release runs that release's code
   fencepost: An older `version` has that release's API versions and feature levels, and otherwise behaves like 4.2
   why: Fencepost implements one release
@@ -250,7 +244,3 @@
 - kafka: A producer snapshot is also written after recovery and after truncation
   fencepost: It is written at a roll and at shutdown
   why: Only a later truncation reads it, and then remembers fewer of the batches from before
-
-- kafka: A fetch that waits for `fetch.min.bytes` at the log end returns at the next roll
-  fencepost: It returns at a roll only if the closed segment has records for it
-  why: Otherwise it goes on waiting in the new segment, for at most `fetch.max.wait.ms`

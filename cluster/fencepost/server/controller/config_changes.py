@@ -109,6 +109,9 @@ def _alter_resource(image: MetadataImage, configs: Configs, resource: rpc.AlterC
     check_together(updated)
     if kind == TOPIC_RESOURCE and name not in image.topics:
         raise KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"The topic '{name}' does not exist.")
+    if kind == BROKER_RESOURCE and MIN_ISR not in changed:
+        # Kafka also records a broker config that keeps its value. This one then clears the ELRs.
+        changed += [change.name for change in resource.configs if change.name == MIN_ISR]
     return tuple(config_record(kind, name, key, after.get(key)) for key in changed)
 
 

@@ -26,7 +26,7 @@ FIRST_BACKOFF_MS = 50
 _LEADER_IS_BEHIND = (ErrorCode.UNKNOWN_LEADER_EPOCH, ErrorCode.UNKNOWN_TOPIC_ID, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
 THROTTLED_MS = 200
-"""How long a throttled replica is omitted from fetches after the replication quota is exceeded."""
+"""How often the replication quota is checked for a throttled replica that is omitted from fetches."""
 
 
 class _FetchPosition(Struct, frozen=True):
@@ -40,10 +40,14 @@ class _FetchPosition(Struct, frozen=True):
 
 
 class _Delay(NamedTuple):
-    """The backoff of a failed or throttled partition: its duration and end time."""
+    """The backoff of a failed or throttled partition. A throttled one's is renewed while the quota is exceeded."""
 
-    backoff_ms: int
     until_ms: int
+    is_throttled: bool = False
+
+
+_FAILED = _Delay(2**62)
+"""Lasts until the next leader epoch (Kafka: `AbstractFetcherThread.markPartitionFailed`)."""
 
 
 def _fetch_position(partition: Partition) -> _FetchPosition:
@@ -90,6 +94,8 @@ class FetcherState:
         key = _key_of(partition)
         self._followed[key] = partition
         self._delayed.pop(key, None)
+        if partition.is_throttled_as_follower:  # it counts as behind until a response shows its lag
+            self._delay_partition(key, _Delay(0, is_throttled=True))
         self._changed[key] = partition
 
     def unfollow(self, partition: Partition) -> None:
@@ -133,10 +139,15 @@ class FetcherState:
             self._resend_positions()
         if self._delayed:
             for key, delay in tuple(self._delayed.items()):
-                if delay.until_ms <= now_ms and key not in self._sent and key not in self._changed:
-                    self._changed[key] = self._followed[key]
-                elif delay.until_ms > now_ms:
-                    max_wait_ms = min(max_wait_ms, delay.until_ms - now_ms)
+                until_ms = delay.until_ms
+                if until_ms <= now_ms and key not in self._sent:
+                    if delay.is_throttled and self._exceeds_quota(self._followed[key], now_ms):
+                        until_ms = now_ms + THROTTLED_MS
+                        self._delay_partition(key, _Delay(until_ms, is_throttled=True))
+                    else:
+                        self._changed[key] = self._followed[key]
+                if until_ms > now_ms:
+                    max_wait_ms = min(max_wait_ms, until_ms - now_ms)
         request = FetchRequest(
             replica_id=self._node_id, broker_epoch=broker_epoch, max_wait_ms=max_wait_ms, max_bytes=max_bytes
         )
@@ -179,7 +190,7 @@ class FetcherState:
             if error is NO_ERROR:
                 self._delayed.pop(key, None)
                 if self._is_throttled(partition, data, now_ms):
-                    self._delay_partition(key, _Delay(THROTTLED_MS, now_ms + THROTTLED_MS))
+                    self._delay_partition(key, _Delay(now_ms + THROTTLED_MS, is_throttled=True))
                 else:
                     self._changed[key] = partition
             elif partition.is_online:
@@ -205,7 +216,7 @@ class FetcherState:
         """Delay a partition for `replica.fetch.backoff.ms` after an error."""
         is_race = self._retries_early and key not in self._delayed and error in _LEADER_IS_BEHIND
         backoff_ms = FIRST_BACKOFF_MS if is_race else self._backoff_ms
-        self._delay_partition(key, _Delay(backoff_ms, now_ms + backoff_ms))
+        self._delay_partition(key, _FAILED if error is ErrorCode.RECORD_LIST_TOO_LARGE else _Delay(now_ms + backoff_ms))
 
     def _delay_partition(self, key: PartitionKey, delay: _Delay) -> None:
         self._delayed[key] = delay
@@ -219,6 +230,10 @@ class FetcherState:
         self._throttle.record(len(data.records), now_ms)
         is_behind = partition.log_end_offset < data.high_watermark
         return is_behind and self._throttle.is_exceeded(now_ms)
+
+    def _exceeds_quota(self, partition: Partition, now_ms: int) -> bool:
+        """Whether a replica that is behind must wait (Kafka: `RemoteLeaderEndPoint.shouldFollowerThrottle`)."""
+        return self._throttle is not None and partition.is_throttled_as_follower and self._throttle.is_exceeded(now_ms)
 
 
 def _must_sync(partition: Partition) -> bool:

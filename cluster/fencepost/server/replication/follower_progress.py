@@ -8,7 +8,7 @@ from fencepost.base.ids import NodeId
 from fencepost.server.replication.isr_membership import NEVER_MS, caught_up_ms, is_caught_up
 
 UNKNOWN_END = -1
-"""The log end offset of a follower that has not fetched in this leader epoch."""
+"""The log end offset of a follower that has not fetched from this leader."""
 
 
 class LastFetchTime:

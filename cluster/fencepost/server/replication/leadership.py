@@ -64,6 +64,17 @@ class LeaderState:
                 self.followers[node] = previous.get(node) or FollowerProgress(node, node in state.isr, now_ms)
         self._set_committed_isr(tuple(NodeId(node) for node in state.isr))
 
+    def keep_positions(self, previous: LeaderState) -> None:
+        """Keep the followers' offsets if only the epoch has changed (Kafka: `Replica.resetReplicaState`).
+
+        They are outdated if an epoch was skipped, because another broker may have led in it.
+        """
+        if self.leader_epoch == previous.leader_epoch + 1:
+            for node, follower in self.followers.items():
+                if (known := previous.followers.get(node)) is not None:
+                    follower.log_start_offset, follower.log_end_offset = known.log_start_offset, known.log_end_offset
+                    follower.broker_epoch = known.broker_epoch
+
     def is_under_min_isr(self, configured: int) -> bool:
         """Whether the committed ISR is smaller than the effective `min.insync.replicas`."""
         in_sync = len(self.isr)  # the first comparison is a fast path for the common case

@@ -9,7 +9,8 @@ acks=all requests for them succeed. For example, with ISR [1, 2, 3] and leader 1
     `follower_fetched`: 2, offset 1   1, 1, 0                               0
     `follower_fetched`: 3, offset 1   1, 1, 1                               1   (`when_committed` fires)
 
-The followers learn the new high watermark from their next fetch response, in `append_fetched`.
+The followers learn the new high watermark from their next fetch response, in `append_fetched`. As in Kafka, the leader
+recomputes it only after an append, a follower's progress or a change of the partition. No timer or config change does.
 
 No method blocks or yields. Clients wait through `when_committed` and watches, and followers through their streams.
 """
@@ -226,7 +227,8 @@ class Partition:
             return
         self._accept_data_loss()
         # Requests from this leader's previous epoch keep waiting, because their records are still in the log.
-        waiters = CommitWaiters() if self._leadership is None else self._leadership.waiters
+        previous = self._leadership
+        waiters = CommitWaiters() if previous is None else previous.waiters
         self._transition(RoleEvent.LEAD, state)
         self._leadership = LeaderState(
             self._host.node_id,
@@ -237,6 +239,8 @@ class Partition:
             lag_time_max_ms=self._host.lag_time_max_ms,
             rules=self._rules,
         )
+        if previous is not None:
+            self._leadership.keep_positions(previous)
         self._on_isr_committed(self._leadership, now_ms)
         self._notify(urgent=True)
 
@@ -361,7 +365,7 @@ class Partition:
             appended_bytes = sum(header.size_bytes for header in appended.batches)
             for listener in self._streams.values():
                 listener(True, appended_bytes)
-            self._maybe_advance_high_watermark(leadership, now_ms)
+        self._maybe_advance_high_watermark(leadership, now_ms)
         return AppendOutcome(
             NO_ERROR,
             base_offset=appended.first_offset,
@@ -402,12 +406,12 @@ class Partition:
     def delete_records(self, offset: int) -> tuple[ErrorCode, int]:
         """Delete the records below `offset`, where -1 means the high watermark. Return the resolved offset.
 
-        Fails with OFFSET_OUT_OF_RANGE above the high watermark, and with POLICY_VIOLATION if `cleanup.policy` does not
-        include delete.
+        Fails with OFFSET_OUT_OF_RANGE above the high watermark, and with POLICY_VIOLATION if `cleanup.policy` is only
+        compact.
         """
         if self._leadership is None:
             return self._not_leader_error(), NO_OFFSET
-        if "delete" not in self._cleanup_policy:
+        if self.log.settings.is_compacted and "delete" not in self._cleanup_policy:
             return ErrorCode.POLICY_VIOLATION, NO_OFFSET
         target = self.high_watermark if offset == NO_OFFSET else offset
         if not 0 <= target <= self.high_watermark:
@@ -488,12 +492,6 @@ class Partition:
         out_of_sync_replicas = leadership.out_of_sync_replicas(self.log.log_end_offset, now_ms)
         if out_of_sync_replicas:
             self._propose(leadership, tuple(node for node in leadership.isr if node not in out_of_sync_replicas))
-        self._maybe_advance_high_watermark(leadership, now_ms)  # a follower outside the ISR may no longer be caught up
-
-    def brokers_changed(self, now_ms: int) -> None:
-        """Re-evaluate the high watermark after a broker was fenced, unfenced or re-registered."""
-        if self._leadership is not None:
-            self._maybe_advance_high_watermark(self._leadership, now_ms)
 
     def on_alter_partition_response(self, proposal: IsrProposal, response: IsrResponse, now_ms: int) -> bool:
         """Handle the AlterPartition response to a proposal. Return False if the proposal should be retried."""
@@ -511,7 +509,6 @@ class Partition:
         if response.error in _NOT_APPLIED_ERRORS:
             # Do not propose again yet. The rejected replica is reconsidered at its next fetch.
             leadership.withdraw()
-            self._maybe_advance_high_watermark(leadership, now_ms)
             return True
         return response.error in _STALE_STATE_ERRORS
 
@@ -552,8 +549,8 @@ class Partition:
     ) -> ErrorCode:
         """Append the fetched records, if any, and update the high watermark and log start offset from the leader's.
 
-        Returns CORRUPT_MESSAGE for corrupt records. A disk failure returns KAFKA_STORAGE_ERROR and takes the replica
-        offline.
+        Returns CORRUPT_MESSAGE for corrupt records, and RECORD_LIST_TOO_LARGE if they exceed `segment.bytes`. A disk
+        failure returns KAFKA_STORAGE_ERROR and takes the replica offline.
         """
         assert self.role is PartitionRole.FOLLOWER, f"{self.topic_partition} is {self.role.value}, not a follower"
         self._end_epoch_validation()
@@ -676,11 +673,12 @@ class Partition:
             if "delete" not in self._cleanup_policy:
                 return has_deleted
             offset = self.log.retention_offset(wall_ms, self.high_watermark)
-            if offset > self.log.log_start_offset:
+            if offset:
                 _logger.info("%s: retention deletes everything below %d", self.topic_partition, offset)
                 if offset == self.log.log_end_offset:
                     self.log.roll()  # the active segment has expired too
-                self._move_log_start(offset, "retention")
+                if offset > self.log.log_start_offset:
+                    self._move_log_start(offset, "retention")
                 self.log.delete_old_segments()
                 return True
         except (KafkaError, DiskError) as error:

@@ -150,6 +150,11 @@ class Reads:
         """Whether readable records go on in a later segment. A read cannot grow then, so a fetch does not wait."""
         return self._log.is_in_older_segment(offset, self._readable_end(isolation_level))
 
+    def has_rolled_since(self, segment_offset: int, offset: int, isolation_level: int) -> bool:
+        """Whether records from `offset` on are readable, and go on beyond the segment at `segment_offset`."""
+        end_offset = self._readable_end(isolation_level)
+        return offset < end_offset and segment_offset < self._log.segment_at(end_offset)
+
     def check_position(self, offset: int, last_fetched_epoch: int) -> tuple[ErrorCode, EpochEndOffset | None]:
         """Validate a fetch position. Return an error, a diverging epoch, or neither (Kafka: `readRecords`)."""
         log = self._log

@@ -78,6 +78,7 @@ class Replicas:
         self.move_throttle = Throttle("replica.alter.log.dirs.io.max.bytes.per.second", configs, MOVE_WINDOWS)
         self._partitions: dict[TopicPartition, Partition] = {}
         self._by_topic: dict[str | TopicId, dict[int, Partition]] = {}
+        self._is_stopping = False
         self._sorted: list[Partition] | None = None
         self._last_configs: tuple[Configs, Mapping[str, str], Configs] = (configs, {}, configs)
         self._isr_changes: dict[TopicPartition, Partition] = {}
@@ -183,6 +184,8 @@ class Replicas:
     def apply(self, delta: MetadataDelta, now_ms: int, wall_ms: int) -> None:
         """Apply committed metadata: delete, create and reconfigure replicas, and set roles. `now_ms` is monotonic."""
         self.image = delta.image_after
+        if self.node_id in delta.changed_brokers and (own := self.image.brokers.get(self.node_id)) is not None:
+            self._is_stopping = own.in_controlled_shutdown
         deleted = {
             TopicPartition(topic.name, number): topic.topic_id
             for topic in delta.deleted_topics
@@ -198,14 +201,16 @@ class Replicas:
             self._remove(key, topic_id, ErrorCode.NOT_LEADER_OR_FOLLOWER)  # so that clients refresh their metadata
         if removed:  # Kafka rewrites the checkpoint that all logs share (`LogManager.asyncDelete`)
             finish(self.checkpoint_log_starts())
+        # Kafka changes existing replicas before their configs (`BrokerMetadataPublisher`). So the change that clears
+        # the ELR does not commit records under a lower `min.insync.replicas`.
+        for key, state in delta.changed_partitions if delta.changed_configs else ():
+            if key in self._partitions:
+                self._apply_partition_state(key, state, now_ms, wall_ms)
         for resource, name in delta.changed_configs:
             self._reconfigure(resource, name)
         for key, state in delta.changed_partitions:
             if self.node_id in state.replicas:
                 self._apply_partition_state(key, state, now_ms, wall_ms)
-        if delta.changed_brokers:
-            for partition in self:
-                partition.brokers_changed(now_ms)
 
     def rename_stray_logs(self, image: MetadataImage, wall_ms: int) -> None:
         """Rename the logs that belong to no local replica, such as those of deleted topics or reassigned replicas.
@@ -239,7 +244,7 @@ class Replicas:
             partition.become_leader(state, now_ms)
         else:
             partition.become_follower(state)
-        if before != (partition.role, partition.leader_epoch):
+        if self._is_stopping or before != (partition.role, partition.leader_epoch):
             self._role_changed(partition)
 
     def _open(self, topic_partition: TopicPartition, topic_id: TopicId, wall_ms: int) -> Partition | None:
@@ -509,7 +514,12 @@ class Replicas:
         self.on_role_change()
 
     def leader_of(self, partition: Partition) -> NodeId:
-        """Return the broker to fetch from, or NO_NODE if the replica is the leader, is offline or has no leader."""
+        """Return the broker to fetch from, or NO_NODE if the replica is the leader, is offline or has no leader.
+
+        A broker in controlled shutdown stops fetching when it leaves the ISR (Kafka: `applyLocalFollowersDelta`).
+        """
+        if self._is_stopping and self.node_id not in partition.isr:
+            return NO_NODE
         follows = partition.is_online and not partition.is_leader and partition.leader != self.node_id
         return partition.leader if follows else NO_NODE
 

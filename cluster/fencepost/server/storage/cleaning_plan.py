@@ -63,13 +63,14 @@ def find_dirty_range(
 ) -> DirtyRange:
     """Return the dirty range from `cleaned_offset`, where the last compaction ended, up to at most `limit_offset`.
 
-    As in Kafka, a segment with any dirty record counts as entirely dirty.
+    As in Kafka, a segment with any dirty record counts as entirely dirty, and one with any other as entirely clean.
     """
     clean_bytes = dirty_bytes = 0
     end_offset = cleaned_offset
     for segment in closed:
-        if segment.next_offset <= cleaned_offset:
+        if segment.base_offset < cleaned_offset:
             clean_bytes += segment.size_bytes
+        if segment.next_offset <= cleaned_offset:
             continue
         is_too_recent = rules.min_lag_ms > 0 and segment.latest_ms > now_ms - rules.min_lag_ms
         if segment.next_offset > limit_offset or is_too_recent:

@@ -46,7 +46,7 @@ from fencepost.server.storage.recovery_point import Flush, RecoveryPoint
 from fencepost.server.storage.segment import NO_TIMESTAMP, Segment
 from fencepost.server.storage.settings import LogSettings
 from fencepost.server.storage.snapshots import delete_snapshots, write_snapshot
-from fencepost.server.storage.timestamps import TimestampOffset, find_batch, find_record, max_timestamp
+from fencepost.server.storage.timestamps import TimestampOffset, find_batch, find_record
 from fencepost.server.storage.transaction_index import find_aborted
 
 DELETED_SUFFIX = "-deleted"
@@ -137,6 +137,10 @@ class Log:
         """Whether `offset` is in an earlier segment than `end_offset`."""
         return self._segments.is_in_older_segment(offset, end_offset)
 
+    def segment_at(self, offset: int) -> int:
+        """Return the base offset of the segment that contains `offset`. The log end is in the active one."""
+        return self._segments.base_offset_at(offset)
+
     @property
     def settings(self) -> LogSettings:
         """The configs in effect."""
@@ -188,6 +192,8 @@ class Log:
         self._expire_producers(now_ms)
         original = self._check_producers(checked)
         if original is not None:
+            if not self._has_room([checked[0][1]]):  # Kafka rolls before it looks for duplicates
+                self.roll()
             return Appended(original.first_offset, original.last_offset, original.timestamp, True, ())
         first_offset = self.log_end_offset
         stamped = stamp_produced(
@@ -210,9 +216,13 @@ class Log:
     def append_as_follower(self, batches: Buffer, now_ms: int, leader_epoch: int | None = None) -> Appended:
         """Append batches fetched from the leader. They must continue this log, apart from gaps left by compaction.
 
-        Raises KafkaError: CORRUPT_MESSAGE (also for a newer epoch, KAFKA-18723), or KAFKA_STORAGE_ERROR.
+        Raises KafkaError: CORRUPT_MESSAGE or KAFKA_STORAGE_ERROR. With the `leader_epoch` of the fetch, also
+        CORRUPT_MESSAGE for a newer epoch (KAFKA-18723), and RECORD_LIST_TOO_LARGE if they do not fit in a segment.
         """
         view = memoryview(batches)
+        if leader_epoch is not None and view.nbytes > self._settings.segment_bytes:
+            text = f"{view.nbytes} fetched bytes exceed segment.bytes; raise it, then restart this broker"
+            raise KafkaError(ErrorCode.RECORD_LIST_TOO_LARGE, text)
         headers = [header for _, header in check_copied_batches(view)]
         expected = self.log_end_offset
         for header in headers:
@@ -249,21 +259,13 @@ class Log:
         return None
 
     def _write(self, batches: memoryview, headers: list[BatchHeader], now_ms: int) -> None:
-        """Write validated batches, rolling segments as needed, and update the producer state and leader epochs."""
+        """Write validated batches to one segment, and update the producer state and leader epochs."""
         try:
-            # Kafka checks the age once for each append, so a follower's backlog is not split by `segment.ms`.
-            latest_ms = headers[-1].max_timestamp
-            if self._segments.active.age_ms(latest_ms, now_ms) > self._settings.roll_ms:
+            # Kafka rolls at most once for each append, so a follower's backlog is never split.
+            active, settings = self._segments.active, self._settings
+            if active.age_ms(headers[-1].max_timestamp, now_ms) > settings.roll_ms or not self._has_room(headers):
                 self.roll()
-            if self._has_room(headers):
-                self._append(batches, headers, now_ms)
-                return
-            position = 0
-            for header in headers:
-                if not self._has_room([header]):
-                    self._roll()
-                self._append(batches[position : position + header.size_bytes], [header], now_ms)
-                position += header.size_bytes
+            self._append(batches, headers, now_ms)
         except DiskError as error:
             raise KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, f"{self.directory}: {error}") from error
 
@@ -302,12 +304,9 @@ class Log:
     def roll(self) -> None:
         """Roll a new segment at the log end offset, unless the active one is empty. Raises DiskError."""
         if self._segments.active.size_bytes > 0:
-            self._roll()
-
-    def _roll(self) -> None:
-        self._segments.active.write_indexes(is_final=True)
-        write_snapshot(self.disk, self.directory, self.log_end_offset, self.producers)
-        self._segments.begin(self.log_end_offset, self._settings.index_interval_bytes)
+            self._segments.active.write_indexes(is_final=True)
+            write_snapshot(self.disk, self.directory, self.log_end_offset, self.producers)
+            self._segments.begin(self.log_end_offset, self._settings.index_interval_bytes)
 
     # Reading
 
@@ -386,26 +385,32 @@ class Log:
         return find_aborted(self._segments.all, ends[0][0], ends[-1][1])
 
     def find_timestamp(self, timestamp: int) -> LongWork[TimestampOffset | None]:
-        """Return the first record at or after `timestamp`, or None. Raises KafkaError.
+        """Return the first record at or after `timestamp` in the first segment that reaches it. Raises KafkaError.
 
-        Other tasks can change the log while a large batch is decoded, so the segments are searched again for each
-        batch.
+        As in Kafka, the result is None if those records of the segment are below the log start offset.
         """
-        start_offset = self.log_start_offset
+        return self._find_timestamp(timestamp, self.log_start_offset)
+
+    def _find_timestamp(self, timestamp: int, start_offset: int) -> LongWork[TimestampOffset | None]:
+        # Other tasks can change the log while a large batch is decoded, so the segments are looked up each time.
+        searched_offset = 0
         while True:
             with _storage_errors(self.directory):
-                batch = find_batch(self._segments.all, timestamp, start_offset)
+                batch = find_batch(self._segments.since(searched_offset), timestamp, start_offset)
             if batch is None:
                 return None
             found = yield from find_record(*batch, timestamp, start_offset)
             if found is not None:
                 return found
-            start_offset = batch[1].next_offset
+            start_offset = searched_offset = batch[1].next_offset  # compaction may have emptied the batch
 
     def find_max_timestamp(self) -> LongWork[TimestampOffset | None]:
-        """Return the first record with the largest timestamp, or None if the log is empty. Raises KafkaError."""
-        latest = max_timestamp(self._segments.all, self.log_start_offset)
-        return None if latest is None else (yield from self.find_timestamp(latest))
+        """Return the first record with the largest timestamp, or None if the log is empty. Raises KafkaError.
+
+        As in Kafka, it can be below the log start offset, until its segment is deleted.
+        """
+        latest = max(segment.max_timestamp for segment in self._segments.all)
+        return self._find_timestamp(latest, 0)
 
     def offset_for_timestamp(self, timestamp: int) -> TimestampOffset | None:
         """Run `find_timestamp` to completion without yielding."""
@@ -548,21 +553,21 @@ class Log:
             self.disk.delete(path)
 
     def retention_offset(self, now_ms: int, committed_offset: int) -> int:
-        """Return the log start offset that retention.ms and retention.bytes require.
+        """Return the offset below which retention.ms and retention.bytes delete segments, or 0 if they delete none.
 
         Only segments entirely below `committed_offset` are deletable. That can include the active segment. Call
         `delete_old_segments` first, so that deleted records do not count.
         """
         settings = self._settings
         excess_bytes = self.size_bytes - settings.retention_bytes if settings.retention_bytes >= 0 else 0
-        offset = self.log_start_offset
+        offset = 0
         for segment in self._segments.all:
             is_expired = 0 <= settings.retention_ms < now_ms - segment.latest_ms
             is_deletable = segment.size_bytes > 0 and segment.next_offset <= committed_offset
             if not is_deletable or not (is_expired or excess_bytes >= segment.size_bytes):
                 break
             excess_bytes -= segment.size_bytes
-            offset = max(offset, segment.next_offset)
+            offset = segment.next_offset
         return offset
 
     def _reset_log_start(self, offset: int) -> None:

@@ -71,9 +71,11 @@ class LogCleaning:
         if self._cleaned_offset is not None and self._cleaned_offset > offset:
             self.set_cleaned_offset(offset)
 
-    def find_dirty_range(self, settings: LogSettings, limit_offset: int, now_ms: int) -> DirtyRange:
+    def find_dirty_range(
+        self, settings: LogSettings, limit_offset: int, now_ms: int, log_start_offset: int = 0
+    ) -> DirtyRange:
         """Return the range that has not been compacted yet and is eligible, up to `limit_offset`."""
-        cleaned_offset = max(self._cleaned_offset or 0, self._segments.base_offset)
+        cleaned_offset = max(self._cleaned_offset or 0, self._segments.base_offset, log_start_offset)
         return find_dirty_range(self.closed_segments, cleaned_offset, limit_offset, now_ms, settings.cleaning)
 
     def begin_segment(self, base_offset: int, settings: LogSettings) -> Segment:

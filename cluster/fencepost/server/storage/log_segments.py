@@ -58,6 +58,10 @@ class LogSegments:
         """Whether `offset` is in an earlier segment than `end_offset` (Kafka: `LogOffsetMetadata.onOlderSegment`)."""
         return self._index_of(offset) < self._index_of(end_offset)
 
+    def base_offset_at(self, offset: int) -> int:
+        """Return the base offset of the last segment that starts at or before `offset`."""
+        return self._base_offsets[self._index_of(offset)]
+
     def containing(self, offset: int) -> Segment:
         """Return the segment that contains an offset, or the next segment if the offset is in a gap."""
         if offset >= self.active.base_offset:
@@ -83,7 +87,7 @@ class LogSegments:
     def truncate_to(self, offset: int) -> None:
         """Remove the batches at and after `offset`, which must be above the first base offset. Raises DiskError."""
         assert offset > self.base_offset, f"truncating to {offset} would delete every segment of {self._directory}"
-        while self.active.base_offset >= offset:
+        while self.active.base_offset > offset:
             self._delete(-1)
             self.active = self._segments[-1]
         self.active.truncate_to(offset)

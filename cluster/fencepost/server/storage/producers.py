@@ -167,7 +167,8 @@ class ProducerStates:
             self._ongoing = dict(sorted(self._ongoing.items()))
 
     def keep_last_batches(self) -> None:
-        """Reduce the state to what a snapshot holds: the last batch of each producer."""
+        """Reduce the state to what a snapshot holds: each producer's last batch, and no unreplicated transactions."""
+        self._unreplicated.clear()
         for state in self._states.values():
             state.batches = [replace(batch, timestamp=state.last_timestamp) for batch in state.batches[-1:]]
 

@@ -108,9 +108,7 @@ class Segment:
     # Appending
 
     def has_room(self, headers: Sequence[BatchHeader], size_bytes_max: int, index_bytes_max: int) -> bool:
-        """Whether the batches fit by size, number of index entries and offset. Any one batch fits an empty segment."""
-        if self.size_bytes == 0 and len(headers) == 1:
-            return True
+        """Whether the batches fit by size, number of index entries and offset."""
         size_bytes = self.size_bytes
         for header in headers:
             size_bytes += header.size_bytes

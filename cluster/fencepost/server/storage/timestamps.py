@@ -19,13 +19,13 @@ class TimestampOffset(NamedTuple):
 
 
 def find_batch(segments: Sequence[Segment], timestamp: int, start_offset: int) -> tuple[bytes, BatchHeader] | None:
-    """Return the first batch that reaches both `start_offset` and `timestamp`."""
-    for segment in segments:
-        if segment.max_timestamp < timestamp or segment.next_offset <= start_offset:
-            continue
-        for position, header in segment.headers(segment.locate_timestamp(timestamp)):
-            if header.max_timestamp >= timestamp and header.last_offset >= start_offset:
-                return segment.read_batch(position, header), header
+    """Return the first batch that reaches both `start_offset` and `timestamp`. Only one segment is searched."""
+    segment = next((segment for segment in segments if segment.max_timestamp >= timestamp), None)
+    if segment is None:
+        return None
+    for position, header in segment.headers(segment.locate_timestamp(timestamp)):
+        if header.max_timestamp >= timestamp and header.last_offset >= start_offset:
+            return segment.read_batch(position, header), header
     return None
 
 
@@ -42,8 +42,3 @@ def find_record(
                 return TimestampOffset(record.timestamp, record.offset, header.leader_epoch)
         yield
     return None
-
-
-def max_timestamp(segments: Sequence[Segment], start_offset: int) -> int | None:
-    """Return the largest timestamp in a log, or None if it is empty."""
-    return max((segment.max_timestamp for segment in segments if segment.next_offset > start_offset), default=None)

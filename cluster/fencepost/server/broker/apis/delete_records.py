@@ -6,7 +6,7 @@ Behavior:
 - Followers learn the new log start offset from their fetches. The response waits for all live replicas, and returns the
   low watermark: their smallest log start offset. After `timeout_ms`, the error is REQUEST_TIMED_OUT, but the deletion
   continues.
-- Internal topics get INVALID_TOPIC_EXCEPTION. A topic whose `cleanup.policy` lacks `delete` gets POLICY_VIOLATION,
+- Internal topics get INVALID_TOPIC_EXCEPTION. A topic whose `cleanup.policy` is only `compact` gets POLICY_VIOLATION,
   because only compaction removes its records.
 """
 

@@ -106,6 +106,7 @@ class _DelayedFetch:
         "_is_completed",
         "_message",
         "_roles",
+        "_segments",
         "_sensor",
         "_session",
         "_slot",
@@ -134,6 +135,7 @@ class _DelayedFetch:
         self._watch: PartitionWatch | None = None
         self._targets: list[ReadTarget] = []
         self._roles: list[tuple[int, PartitionRole]] = []
+        self._segments: list[int] = []
         self._check_scheduled = False
         self._is_completed = False
 
@@ -145,6 +147,7 @@ class _DelayedFetch:
             return
         if self._message.min_bytes > 1:
             self._targets, self._roles = attempt.targets, _roles_of(attempt.targets)
+            self._segments = [partition.log.segment_at(part.fetch_offset) for partition, part in attempt.targets]
         if self._slot.trace is not None:
             self._slot.trace.waiting()
         self._slot.on_abandoned = self._stop_waiting
@@ -160,20 +163,22 @@ class _DelayedFetch:
 
     def _try_complete(self) -> None:
         self._check_scheduled = False
-        if self._is_completed or self._is_below_min_bytes():
+        if self._is_completed:
+            return
+        # Sizes decide without reading the log, or a consumer that waits for a megabyte would cause a read per append.
+        waits_for_bytes = self._message.min_bytes > 1 and _roles_of(self._targets) == self._roles
+        if waits_for_bytes and not self._has_rolled() and not _has_min_bytes(self._targets, self._message):
             return
         attempt = _FetchAttempt(self._context, self._version, self._message, self._session)
-        if attempt.can_complete:
+        if waits_for_bytes or attempt.can_complete:
             self._complete(attempt)
 
-    def _is_below_min_bytes(self) -> bool:
-        """Whether the fetch certainly cannot complete yet, computed from sizes without reading the log.
-
-        Otherwise, a consumer that waits for a megabyte would cause a full read after every append.
-        """
-        if self._message.min_bytes <= 1:
-            return False
-        return _roles_of(self._targets) == self._roles and not _has_min_bytes(self._targets, self._message)
+    def _has_rolled(self) -> bool:
+        """Whether a partition has readable records in a later segment than the one in which the fetch began to wait."""
+        return any(
+            partition.reads.has_rolled_since(segment_offset, requested.fetch_offset, self._message.isolation_level)
+            for (partition, requested), segment_offset in zip(self._targets, self._segments, strict=True)
+        )
 
     def _on_timeout(self) -> None:
         self._complete(_FetchAttempt(self._context, self._version, self._message, self._session))
@@ -328,7 +333,7 @@ class _FetchAttempt:
                 return FetchResult(requested.partition, partition, aborted=())
             return self._failed(key, requested, FetchResult(requested.partition, partition))
         self._has_found_any = True
-        if self._rack and partition.is_leader:
+        if self._rack and partition.is_leader and requested.current_leader_epoch in (NO_EPOCH, partition.leader_epoch):
             preferred = preferred_replica(self._context, partition, requested.fetch_offset, self._rack)
             if preferred != NO_NODE:
                 return self._redirect(preferred, partition, requested)
