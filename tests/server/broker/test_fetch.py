@@ -164,6 +164,23 @@ def test_fetch_does_not_wait_for_more_than_max_bytes(partition_max_bytes: int, m
     on_broker(run)
 
 
+def test_quota_counts_the_part_of_the_next_batch_that_kafka_sends() -> None:
+    """`LogSegment.read` fills the limit, and `KafkaApis.handleFetchRequest` charges the whole response."""
+
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("orders")
+        for _ in range(4):
+            append(broker, "orders", b"x" * 3000)
+        client = broker.client()
+        limit = {"key": "consumer_byte_rate", "value": 1000.0, "remove": False}
+        entry = {"entity": [{"entity_type": "client-id", "entity_name": "test"}], "ops": [limit]}
+        await client.request(49, 1, {"entries": [entry], "validate_only": False})
+        requests = [fetch(("orders", offset, {"partition_max_bytes": 5500})) for offset in range(2)]
+        assert [bool((await client.request(FETCH, 12, one)).throttle_time) for one in requests] == [False, True]
+
+    on_broker(run)
+
+
 def test_consumer_sees_nothing_above_high_watermark() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders", three_replicas(UUID(int=9)))

@@ -92,3 +92,19 @@ def test_retention_deletes_an_active_segment_whose_records_were_deleted() -> Non
     cluster[1].delete_records(1)
     assert [cluster[1].enforce_retention(cluster.wall_ms + age_ms) for age_ms in (1000, 1001)] == [False, True]
     assert cluster[1].log.size_bytes == 0
+
+
+def test_follower_stops_when_its_log_ends_within_a_batch_of_the_leader() -> None:
+    """`Partition.appendRecordsToFollowerOrFutureReplica` fails, even if the leader later deletes that batch."""
+    cluster = ReplicaCluster(2)
+    cluster.produce(1, "a")
+    cluster.elect(2, isr=[2])
+    cluster.publish(1, 2)
+    cluster.produce(2, "b", "c")
+    cluster[2].delete_records(1)
+    stream = cluster.stream(1, 2)
+    stream.fetch()
+    cluster[2].delete_records(2)
+    cluster.now_ms += 60_000
+    stream.fetch()
+    assert (cluster[1].log.log_start_offset, cluster[1].log_end_offset) == (0, 1)

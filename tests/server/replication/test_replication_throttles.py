@@ -18,7 +18,7 @@ RECORD = "x" * 10_000
 RATE = 40_000
 
 
-def seconds_to_copy(throttled: str, replicas: str, rate: int = RATE) -> float:
+def seconds_to_copy(throttled: str, replicas: str, rate: int = RATE, fetch_bytes: int = 20_200) -> float:
     """Add a replica to a topic with 200 kB of records, and return how long it takes to catch up."""
     seconds: list[float] = []
 
@@ -46,7 +46,7 @@ def seconds_to_copy(throttled: str, replicas: str, rate: int = RATE) -> float:
         seconds.append(loop.time() - began_s)
         assert await lab.produce(1, RECORD, "moved", limit_s=0.2) is ErrorCode.NONE, "ISR members are not throttled"
 
-    simulate(test, replica_fetch_max_bytes="20000")
+    simulate(test, replica_fetch_max_bytes=str(fetch_bytes))
     return seconds[0]
 
 
@@ -63,6 +63,11 @@ def test_throttle_on_other_replicas_has_no_effect(throttled: str, replicas: str)
 def test_follower_waits_until_it_is_below_its_quota_again() -> None:
     """`RemoteLeaderEndPoint.buildFetch` checks the quota for every fetch."""
     assert 9.0 < seconds_to_copy("follower", "0:3", rate=RATE // 2) < 12.0
+
+
+def test_leader_counts_the_part_of_the_next_batch_that_kafka_sends() -> None:
+    """`LogSegment.read` fills the limit, and `KafkaApis.sizeOfThrottledPartitions` counts it all."""
+    assert 9.0 < seconds_to_copy("leader", "*", fetch_bytes=20_000) < 12.0
 
 
 def test_rate_spans_at_least_one_window_and_old_windows_expire() -> None:

@@ -7,7 +7,7 @@ from log_histories import DIRECTORY, NOW_MS, append, batch_of, configs, fill, he
 
 from fencepost.base.long_work import finish
 from fencepost.protocol.records import EndMarker, build_batch
-from fencepost.server.storage import EpochEndOffset, Log, dirty_range
+from fencepost.server.storage import EpochEndOffset, Log, compact, dirty_range
 from memory_disk import MemoryDisk
 
 DAY_MS = 24 * 3600 * 1000
@@ -167,3 +167,30 @@ def test_transaction_whose_marker_is_above_the_high_watermark(event: str, stable
     append(log, batch)
     log.append_marker(EndMarker(7, 0, True, 0), 0, NOW_MS, is_strict=False)
     assert reopened(log, disk, event).producers.stable_offset(2) == stable_offset
+
+
+def test_index_size_applies_from_the_next_segment() -> None:
+    """`LogSegment.open` sizes the indexes once."""
+    log = open_log(MemoryDisk(), configs(index_interval_bytes=1))
+    log.reconfigure(configs(index_interval_bytes=1, index_size_max_bytes=24))
+    fill(log, 4)
+    assert len(log.segments) == 1
+    log.roll()
+    fill(log, 4)
+    assert len(log.segments) == 3
+
+
+def test_compacted_record_does_not_postpone_retention() -> None:
+    """`Cleaner.cleanInto` drops an empty batch, with its timestamp, unless it is the last one of the round."""
+    disk = MemoryDisk()
+    log = open_log(disk, configs(cleanup_policy="compact,delete", retention_ms=1000))
+    for timestamp_ms in (NOW_MS + 60_000, NOW_MS):
+        append(log, build_batch([(b"key", b"x", ())], timestamp_ms=timestamp_ms))
+        log.roll()
+    sync_all(log, disk)
+    log.reconfigure(
+        configs(cleanup_policy="compact,delete", retention_ms=1000).for_topic({"internal.segment.bytes": "100"})
+    )
+    for path in filter(None, compact(log, dirty_range(log, 2, NOW_MS), NOW_MS)):
+        disk.sync_now(path)
+    assert log.retention_offset(NOW_MS + 1001, 2) == 2

@@ -24,6 +24,7 @@ FIRST_BACKOFF_MS = 50
 """With `retries_early`, the backoff after a first error that means that the leader has not yet learned of a change."""
 
 _LEADER_IS_BEHIND = (ErrorCode.UNKNOWN_LEADER_EPOCH, ErrorCode.UNKNOWN_TOPIC_ID, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+_CANNOT_APPEND = (ErrorCode.RECORD_LIST_TOO_LARGE, ErrorCode.POSITION_OUT_OF_RANGE)
 
 THROTTLED_MS = 200
 """How often the replication quota is checked for a throttled replica that is omitted from fetches."""
@@ -216,7 +217,7 @@ class FetcherState:
         """Delay a partition for `replica.fetch.backoff.ms` after an error."""
         is_race = self._retries_early and key not in self._delayed and error in _LEADER_IS_BEHIND
         backoff_ms = FIRST_BACKOFF_MS if is_race else self._backoff_ms
-        self._delay_partition(key, _FAILED if error is ErrorCode.RECORD_LIST_TOO_LARGE else _Delay(now_ms + backoff_ms))
+        self._delay_partition(key, _FAILED if error in _CANNOT_APPEND else _Delay(now_ms + backoff_ms))
 
     def _delay_partition(self, key: PartitionKey, delay: _Delay) -> None:
         self._delayed[key] = delay

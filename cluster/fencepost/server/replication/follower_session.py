@@ -216,9 +216,9 @@ class FollowerSession:
         if error is NO_ERROR and partition is not None:
             error = partition.check_leader(fetch.current_leader_epoch)  # leadership may have changed during the wait
         records = b""
+        size_max = bytes_left if bytes_left < self._partition_bytes_max else self._partition_bytes_max
         if error is NO_ERROR and position.validation.diverging is None and partition is not None:
             if fetch.fetch_offset < partition.log.log_end_offset:
-                size_max = min(bytes_left, self._partition_bytes_max)
                 error, records = partition.read_log(
                     fetch.fetch_offset, size_max, partition.log.log_end_offset, at_least_one
                 )
@@ -238,7 +238,9 @@ class FollowerSession:
             current_leader_epoch=fetch.current_leader_epoch,
         )
         if partition is not None and partition.is_throttled_as_leader:
-            self._replicas.leader_throttle.record(len(records), self._now_ms)
+            # Kafka fills the limit with a part of the next batch, which counts too (`LogSegment.read`).
+            filled_bytes = min(size_max, partition.log.size_in_segment(fetch.fetch_offset)) if records else 0
+            self._replicas.leader_throttle.record(max(len(records), filled_bytes), self._now_ms)
         if partition is not None and partition.is_online:
             data.high_watermark = partition.high_watermark
             data.last_stable_offset = partition.last_stable_offset

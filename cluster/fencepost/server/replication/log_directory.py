@@ -165,7 +165,7 @@ class LogDirectory:
         if log is None:
             log = Log.open(self.disk, str(key), configs, wall_ms, self.high_watermarks.get(key, 0))
         log.assign_topic_id(topic_id)
-        log.reconfigure(configs)
+        log.reconfigure(configs, is_opening=True)
         self.logs[key] = log
         return log
 

@@ -549,8 +549,7 @@ class Partition:
     ) -> ErrorCode:
         """Append the fetched records, if any, and update the high watermark and log start offset from the leader's.
 
-        Returns CORRUPT_MESSAGE for corrupt records, and RECORD_LIST_TOO_LARGE if they exceed `segment.bytes`. A disk
-        failure returns KAFKA_STORAGE_ERROR and takes the replica offline.
+        Returns the errors of `Log.append_as_follower`. A disk failure takes the replica offline.
         """
         assert self.role is PartitionRole.FOLLOWER, f"{self.topic_partition} is {self.role.value}, not a follower"
         self._end_epoch_validation()

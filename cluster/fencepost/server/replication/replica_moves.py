@@ -138,7 +138,7 @@ class ReplicaMoves:
         partition, log = future.partition, future.log
         records = b""
         try:
-            log.reconfigure(self._topic_configs(partition.topic_partition.topic))
+            log.reconfigure(self._topic_configs(partition.topic_partition.topic), is_opening=True)
             _truncate_divergence(log, partition.log)
             if future.lag:
                 _, records = partition.read_log(log.log_end_offset, max_bytes, partition.log_end_offset, True)

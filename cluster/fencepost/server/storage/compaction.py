@@ -20,6 +20,8 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator, Sequence
 
+from msgspec.structs import replace
+
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.long_work import LongWork
 from fencepost.protocol.records import (
@@ -34,7 +36,7 @@ from fencepost.protocol.records import (
 )
 from fencepost.server.storage.cleaning_plan import DirtyRange, group_segments
 from fencepost.server.storage.log import Log
-from fencepost.server.storage.segment import Segment
+from fencepost.server.storage.segment import NO_TIMESTAMP, Segment
 
 STEP_BYTES = 64 * 1024
 """Bytes to read between two yields, which is a few milliseconds of work."""
@@ -212,6 +214,7 @@ class _SegmentCleaner:
         self, log: Log, offset_map: _OffsetMap, aborted: _AbortedTransactions, now_ms: int, kept: KeptOffsets
     ) -> None:
         self._kept = kept
+        self._end_offset = offset_map.end_offset
         self._offset_map = offset_map
         self._aborted = aborted
         self._now_ms = now_ms
@@ -273,14 +276,24 @@ class _SegmentCleaner:
                 elif record.key is None:
                     self._kept.keyless.append(record.offset)
         if not count:
-            is_needed = is_last or header.last_offset in self._last_offsets
-            return (bytes(rebuild_batch(header, ())) if header.record_count else batch) if is_needed else None
+            return self._filter_empty(batch, header, is_last=is_last)
         # Set the delete horizon only once the tombstone is in the offset map, so that older values are removed first.
         is_mapped = header.next_offset <= self._offset_map.end_offset
         has_new_tombstones = header.delete_horizon_ms is None and has_tombstones and is_mapped
         if count == header.record_count and not has_new_tombstones:
             return batch
         return (yield from self._rebuild_batch(batch, header, self._horizon_ms if has_new_tombstones else None))
+
+    def _filter_empty(self, batch: bytes, header: BatchHeader, *, is_last: bool) -> bytes | None:
+        """Keep the header of a batch without retained records if it ends a segment or is a producer's last."""
+        is_kept_by_kafka = header.last_offset in self._last_offsets or header.next_offset == self._end_offset
+        if not is_kept_by_kafka and not is_last:
+            return None
+        # A header that Kafka drops must not postpone the segment's retention.
+        timestamp = header.max_timestamp if is_kept_by_kafka else NO_TIMESTAMP
+        if not header.record_count and header.max_timestamp == timestamp:
+            return batch
+        return bytes(rebuild_batch(replace(header, max_timestamp=timestamp), ()))
 
     def _rebuild_batch(self, batch: bytes, header: BatchHeader, horizon_ms: int | None) -> LongWork[bytes]:
         """Rebuild a batch from its retained records. They are decoded again, because they may not fit in memory."""

@@ -71,6 +71,7 @@ class Log:
         self.disk = disk
         self.directory = directory
         self._settings = settings
+        self._index_bytes_max = settings.index_bytes_max  # of the active segment
         self._segments = LogSegments(disk, directory, recovered.segments)
         for segment in recovered.segments:
             segment.created_ms = segment.modified_ms = now_ms
@@ -133,6 +134,11 @@ class Log:
         """Return the total size of the batches from `offset` up to `end_offset`, across segments."""
         return self._segments.size_between(offset, end_offset)
 
+    def size_in_segment(self, offset: int) -> int:
+        """Return the size of the batches from `offset` to the end of its segment."""
+        segment = self._segments.containing(offset)
+        return segment.size_bytes - segment.locate(offset)
+
     def is_in_older_segment(self, offset: int, end_offset: int) -> bool:
         """Whether `offset` is in an earlier segment than `end_offset`."""
         return self._segments.is_in_older_segment(offset, end_offset)
@@ -151,11 +157,16 @@ class Log:
         """The segments, oldest first. The last one is active."""
         return self._segments.all
 
-    def reconfigure(self, configs: Configs) -> None:
-        """Apply new configs. Existing segments are not rewritten."""
+    def reconfigure(self, configs: Configs, *, is_opening: bool = False) -> None:
+        """Apply new configs. Existing segments are not rewritten.
+
+        As in Kafka, the active segment keeps its index configs, unless the log is just being opened for its topic.
+        """
         self._settings = LogSettings.of(configs)
-        for segment in self._segments.all:
-            segment.index_interval_bytes = self._settings.index_interval_bytes
+        if is_opening:
+            self._index_bytes_max = self._settings.index_bytes_max
+            for segment in self._segments.all:
+                segment.index_interval_bytes = self._settings.index_interval_bytes
 
     def assign_topic_id(self, topic_id: TopicId) -> None:
         """Persist the ID of the topic that owns the directory."""
@@ -216,8 +227,9 @@ class Log:
     def append_as_follower(self, batches: Buffer, now_ms: int, leader_epoch: int | None = None) -> Appended:
         """Append batches fetched from the leader. They must continue this log, apart from gaps left by compaction.
 
-        Raises KafkaError: CORRUPT_MESSAGE or KAFKA_STORAGE_ERROR. With the `leader_epoch` of the fetch, also
-        CORRUPT_MESSAGE for a newer epoch (KAFKA-18723), and RECORD_LIST_TOO_LARGE if they do not fit in a segment.
+        Raises KafkaError: CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR, or POSITION_OUT_OF_RANGE if the log ends in a batch.
+        With the `leader_epoch` of the fetch, also CORRUPT_MESSAGE for a newer epoch (KAFKA-18723), and
+        RECORD_LIST_TOO_LARGE if the batches do not fit in a segment.
         """
         view = memoryview(batches)
         if leader_epoch is not None and view.nbytes > self._settings.segment_bytes:
@@ -226,6 +238,9 @@ class Log:
         headers = [header for _, header in check_copied_batches(view)]
         expected = self.log_end_offset
         for header in headers:
+            if header.base_offset < self.log_end_offset < header.next_offset:
+                text = f"{self.directory} ends at {expected}, within the batch at {header.base_offset}; reassign it"
+                raise KafkaError(ErrorCode.POSITION_OUT_OF_RANGE, text)
             if header.base_offset < expected or (leader_epoch is not None and header.leader_epoch > leader_epoch):
                 raise KafkaError(ErrorCode.CORRUPT_MESSAGE, f"{self.directory} ends at {expected}, got {header}")
             if header.base_offset > expected:
@@ -299,7 +314,7 @@ class Log:
             self._segments.active.aborted.append(aborted)
 
     def _has_room(self, headers: list[BatchHeader]) -> bool:
-        return self._segments.active.has_room(headers, self._settings.segment_bytes, self._settings.index_bytes_max)
+        return self._segments.active.has_room(headers, self._settings.segment_bytes, self._index_bytes_max)
 
     def roll(self) -> None:
         """Roll a new segment at the log end offset, unless the active one is empty. Raises DiskError."""
@@ -307,6 +322,7 @@ class Log:
             self._segments.active.write_indexes(is_final=True)
             write_snapshot(self.disk, self.directory, self.log_end_offset, self.producers)
             self._segments.begin(self.log_end_offset, self._settings.index_interval_bytes)
+            self._index_bytes_max = self._settings.index_bytes_max
 
     # Reading
 

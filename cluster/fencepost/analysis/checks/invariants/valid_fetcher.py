@@ -93,4 +93,5 @@ class OneWriterPerLog(Invariant):
     def _may_leave_out(self, node: str, event: BatchAppended) -> bool:
         """Whether an append may leave a gap. A log that restarts at a new offset has its high watermark there."""
         key = (event.topic, event.partition)
-        return key in self._compacted or self.model.replica_of(*key, node).high_watermark == event.base_offset
+        restart_offset = self.model.replica_of(*key, node).high_watermark  # it can be within the first batch
+        return key in self._compacted or event.base_offset <= restart_offset <= event.last_offset

@@ -193,7 +193,7 @@ class _DelayedFetch:
         session_id = NO_SESSION if session is None or len(session) == 0 else session.session_id
         throttle_ms = 0
         if self._sensor is not None:
-            throttle_ms = self._sensor.charge_unless_throttled(attempt.bytes_read, self._context.clock.monotonic_ms())
+            throttle_ms = self._sensor.charge_unless_throttled(attempt.filled_bytes, self._context.clock.monotonic_ms())
         if throttle_ms > 0:
             self._slot.mute(throttle_ms)
             body = encode_fetch_response(self._version, NO_ERROR, session_id, [], throttle_ms=throttle_ms)
@@ -304,6 +304,20 @@ class _FetchAttempt:
             or self.bytes_read >= self._message.min_bytes
             or (self._message.min_bytes > 1 and _has_min_bytes(self.targets, self._message))
         )
+
+    @property
+    def filled_bytes(self) -> int:
+        """The size of Kafka's response, which fills each limit with a part of the next batch (`LogSegment.read`)."""
+        offsets, level = (
+            {partition: offset for partition, offset, _ in self.with_records},
+            self._message.isolation_level,
+        )
+        size_bytes = sum(
+            min(part.max_bytes, partition.readable_bytes(offset, level), partition.log.size_in_segment(offset))
+            for partition, part in self.targets
+            if (offset := offsets.get(partition)) is not None and partition.is_online
+        )
+        return max(self.bytes_read, min(size_bytes, self._message.max_bytes, self._context.fetch_bytes_max))
 
     def _read_topic(self, key: TopicKey, parts: Sequence[FetchPartition]) -> list[FetchResult]:
         """Skip the read wherever the consumer is at the end of the leader's log, as it is for most partitions."""
