@@ -8,17 +8,17 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from bisect import bisect_right
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from typing import Literal, NamedTuple, TypeVar, cast
+from typing import Literal, NamedTuple, TypeVar
 
 from msgspec import Struct
 
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ClientConnected, ClientDisconnected, ProduceAppended, ProduceCompleted
-from fencepost.base.trace.events import NodeFaulted, StepFired, TraceEvent
+from fencepost.base.trace.events import NodeFaulted, StepFired, Traced, TraceEvent
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
+from fencepost.base.trace.selection import Trace, select
 
 _E = TypeVar("_E", bound=TraceEvent)
 
@@ -122,7 +122,8 @@ class Activity(ABC):
         self.batches: list[Write] = []
         self.commits: dict[TopicPartition, list[Commit]] = {}
         """The commits of the program's groups that reached a new maximum."""
-        self._events: dict[str, list[tuple[int, str, TraceEvent]]] = defaultdict(list)
+        self._trace = Trace(is_read_often=True)
+        """The run's events, without those about other clients."""
 
     # --- the ledger --------------------------------------------------------------------------------
 
@@ -160,21 +161,21 @@ class Activity(ABC):
 
     # --- trace events ------------------------------------------------------------------------------
 
-    def timed(self, kind: type[_E]) -> list[tuple[int, str, _E]]:
-        """Return the events of one kind with their times and nodes."""
-        return cast("list[tuple[int, str, _E]]", self._events[kind.kind])
+    def select(self, kind: type[_E]) -> list[Traced[_E]]:
+        """Return the events of one kind."""
+        return list(select(self._trace, kind))
 
     def events(self, kind: type[_E]) -> list[_E]:
-        """Return the events of one kind."""
-        return [event for _, _, event in self.timed(kind)]
+        """Return the events of one kind, without their times and nodes."""
+        return [one.event for one in self.select(kind)]
 
     def latest_us(self, kind: type[TraceEvent]) -> int:
         """Return the time of the latest event of one kind, or 0."""
-        return max((time_us for time_us, _, _ in self.timed(kind)), default=0)
+        return max((one.time_us for one in self.select(kind)), default=0)
 
     def exits(self) -> list[tuple[int, ProgramExited]]:
         """Return the exits that the run did not request."""
-        return [(time_us, event) for time_us, _, event in self.timed(ProgramExited) if not event.requested]
+        return [(one.time_us, one.event) for one in self.select(ProgramExited) if not one.event.requested]
 
     def was_killed(self) -> bool:
         """Whether a fault sent SIGKILL to one of the program's instances."""
@@ -184,11 +185,17 @@ class Activity(ABC):
     def has_survived_kill(self) -> bool:
         """Whether all the connections that the program had at the first SIGKILL are still open."""
         names = self.target_names()
-        kills_us = [t for t, _, step in self.timed(StepFired) if step.action == "kill" and names & set(step.targets)]
-        if not kills_us or self.timed(NodeFaulted):  # a broker that is killed does not report its connections
+        kills_us = [
+            one.time_us
+            for one in self.select(StepFired)
+            if one.event.action == "kill" and names & set(one.event.targets)
+        ]
+        if not kills_us or self.select(NodeFaulted):  # a broker that is killed does not report its connections
             return False
-        closed_us = {(node, each.connection): time_us for time_us, node, each in self.timed(ClientDisconnected)}
-        earlier = {(node, each.connection) for t, node, each in self.timed(ClientConnected) if t < kills_us[0]}
+        closed_us = {(one.node, one.event.connection): one.time_us for one in self.select(ClientDisconnected)}
+        earlier = {
+            (one.node, one.event.connection) for one in self.select(ClientConnected) if one.time_us < kills_us[0]
+        }
         open_at_kill = {key for key in earlier if closed_us.get(key, kills_us[0]) >= kills_us[0]}
         return bool(open_at_kill) and open_at_kill.isdisjoint(closed_us)
 
@@ -216,7 +223,7 @@ class Activity(ABC):
         """
         cursors = [one for one in self.cursors(partition) if one.first_assigned_us is not None]
         newest_us = max((one.first_assigned_us or 0 for one in cursors), default=0)
-        restarts_us = [time_us for time_us, _, _ in self.timed(ProgramExited) if time_us < newest_us]
+        restarts_us = [one.time_us for one in self.select(ProgramExited) if one.time_us < newest_us]
 
         def is_behind(cursor: Cursor) -> bool:
             if cursor.commits:

@@ -126,14 +126,14 @@ def explain_loss(
     lost = [one for one in activity.lost_batches() if start_us <= one.write.appended_us <= end_us]
     if lost := [one for one in lost if may_carry(one.write.event.topic)]:
         return explain_lost_batch(activity, lost[0])
-    writes = [batch for time_us, _, batch in activity.timed(ProduceCompleted) if start_us <= time_us <= end_us]
+    writes = [one.event for one in activity.select(ProduceCompleted) if start_us <= one.time_us <= end_us]
     writes = [batch for batch in writes if may_carry(batch.topic)]
     if writes and writes[0].acks == 0:
         text = f"{_client(writes[0].client)} produces with acks=0, so it cannot notice a write that fails."
         return Cause("acks", text, f"set {setting(activity, 'acks')}.")
     if entry.offsets and (cause := _explain_commit(activity, entry, end_us, is_joined=tracker.round_size > 1)):
         return cause
-    if not entry.offsets and any(start_us <= time_us <= end_us for time_us, _, _ in activity.timed(ProgramExited)):
+    if not entry.offsets and any(start_us <= one.time_us <= end_us for one in activity.select(ProgramExited)):
         return explain_unsent()
     if rejected := next((batch for batch in writes if batch.error != "NONE"), None):
         return explain_rejection(activity, rejected)
@@ -146,7 +146,8 @@ def _explain_failed_commit(activity: Activity, entry: TrackedInput) -> Cause | N
     if not entry.offsets or (commit := activity.commit_past(entry.source, entry.offsets[0])) is None:
         return None
     start_us = _deliveries_us(activity, entry)[-1]
-    for time_us, _, failure in activity.timed(RequestFailed):
+    for traced in activity.select(RequestFailed):
+        time_us, failure = traced.time_us, traced.event
         if failure.api == "OffsetCommit" and start_us <= time_us <= commit.time_us:
             text = f"a commit failed with {failure.error} while they were pending, and the service moved on without"
             fix = "store a record's output before you commit it, and do not drop a record because a commit failed."
@@ -159,7 +160,7 @@ def _explain_revocation(activity: Activity, entry: TrackedInput) -> Cause | None
     if not entry.offsets or (commit := activity.commit_past(entry.source, entry.offsets[0])) is None:
         return None
     start_us, end_us = _deliveries_us(activity, entry)[-1], commit.time_us + _REVOCATION_US
-    if not any(start_us < time_us <= end_us for time_us, _, _ in activity.timed(JoinRequested)):
+    if not any(start_us < one.time_us <= end_us for one in activity.select(JoinRequested)):
         return None
     text = "the service had fetched them when a rebalance began, and committed past them without their output."
     return Cause("dropped-on-revoke", text, "when partitions are revoked, finish pending records before you commit.")
@@ -207,14 +208,14 @@ def _explain_commit(activity: Activity, entry: TrackedInput, end_us: int, *, is_
         return None
     # An aborted transaction may have no batch in the ledger: the producer discards those that it has not sent.
     producers = {batch.event.producer_id for batch in activity.batches}
-    ends = [each for each in activity.timed(TransactionEnded) if each[2].producer_id in producers]
-    if any(not end.is_commit and deliveries_us[-1] <= time_us <= commit.time_us for time_us, _, end in ends):
+    ends = [each for each in activity.select(TransactionEnded) if each.event.producer_id in producers]
+    if any(not one.event.is_commit and deliveries_us[-1] <= one.time_us <= commit.time_us for one in ends):
         text = "the service fetched them, aborted a transaction, and then committed past them without a new fetch."
         return Cause("abort-without-rewind", text, "after an abort, seek the consumer back to its committed offsets.")
-    exits = [event for time_us, _, event in activity.timed(ProgramExited) if commit.time_us <= time_us <= end_us]
+    exits = [one.event for one in activity.select(ProgramExited) if commit.time_us <= one.time_us <= end_us]
     if not exits:
         return None
-    steps = (step for time_us, _, step in activity.timed(StepFired) if deliveries_us[0] <= time_us <= commit.time_us)
+    steps = (one.event for one in activity.select(StepFired) if deliveries_us[0] <= one.time_us <= commit.time_us)
     # A process that the signal itself ends has no shutdown code, so that commit was already on its way.
     if exits[0].status != -signal.SIGTERM and any(_stops(activity, step) for step in steps):
         text = "after SIGTERM the service committed their offsets and exited, although their output was not stored."
@@ -234,7 +235,7 @@ def _commits_periodically(activity: Activity, entry: TrackedInput) -> bool:
     times_us = [min(run.time_us for one in activity.cursors(entry.source) for run in one.deliveries[:1])]
     times_us += [commit.time_us for commit in commits]
     gaps_us = sorted(end - start for start, end in pairwise(times_us))
-    return not activity.timed(TxnOffsetCommitted) and gaps_us[len(gaps_us) // 2] >= _TIMER_INTERVAL_US
+    return not activity.select(TxnOffsetCommitted) and gaps_us[len(gaps_us) // 2] >= _TIMER_INTERVAL_US
 
 
 def _stops(activity: Activity, step: StepFired) -> bool:
@@ -244,7 +245,8 @@ def _stops(activity: Activity, step: StepFired) -> bool:
 
 def _explain_expiry(activity: Activity, start_us: int, end_us: int, may_carry: Callable[[str], bool]) -> Cause | None:
     """Explain output that was due while a broker that the service wrote to was down, and was never sent again."""
-    for down_us, _, fault in activity.timed(NodeFaulted):
+    for traced in activity.select(NodeFaulted):
+        down_us, fault = traced.time_us, traced.event
         earlier = {batch.key: batch for batch in activity.batches if batch.appended_us <= down_us}
         for key, last in earlier.items():
             later_us = (one.appended_us for one in activity.batches if one.key == key and one.appended_us > down_us)
@@ -270,7 +272,7 @@ def explain_duplicate(activity: Activity, entry: TrackedInput) -> Cause:
     else:
         last_us = batches[-1].appended_us if batches else _NEVER_US
         first_us = batches[0].appended_us if batches else entry.sent_us
-        repeats_us = [time_us for time_us, _, _ in activity.timed(ProgramStarted) if first_us < time_us < last_us]
+        repeats_us = [one.time_us for one in activity.select(ProgramStarted) if first_us < one.time_us < last_us]
     for (batch, offset), (copy, again_at) in pairwise(copies):
         is_reprocessed = repeats_us and (batch.event.producer_id >= 0 or repeats_us[-1] > batch.appended_us)
         if not is_reprocessed and (cause := explain_retry(activity, activity.repeat(batch, offset, copy, again_at))):
@@ -296,7 +298,7 @@ def _explain_reprocessing(activity: Activity, *, writes_to_kafka: bool) -> Cause
         return Cause(
             "reprocessed", text, "write output and offsets in one transaction; for at-most-once, commit first."
         )
-    if activity.timed(OffsetCommitted) and not activity.timed(TxnOffsetCommitted):
+    if activity.select(OffsetCommitted) and not activity.select(TxnOffsetCommitted):
         text += " It commits offsets outside its transactions."
         return Cause("reprocessed", text, "commit offsets with sendOffsetsToTransaction, not with the consumer.")
     return Cause("reprocessed", text, "send the next offset to read, with the consumer's current group metadata.")
@@ -316,7 +318,8 @@ def explain_phantom(activity: Activity, topics: Collection[str]) -> Cause:
 
 def explain_reordering(activity: Activity, entry: TrackedInput) -> Cause:
     """Explain an output that was stored after that of a later input."""
-    for time_us, _, batch in activity.timed(ProduceCompleted):
+    for traced in activity.select(ProduceCompleted):
+        time_us, batch = traced.time_us, traced.event
         if batch.error != "NONE" and batch.producer_id < 0 and entry.sent_us <= time_us <= (entry.output_us or 0):
             text = f"{_client(batch.client)} is not idempotent, and later writes overtook one that failed."
             return Cause("retry", text, f"set {setting(activity, 'idempotence')}, or allow one request in flight.")
@@ -344,7 +347,7 @@ def explain_wrong_value(verify: Verify, activity: Activity, surplus: float, topi
     if surplus < 0 and any(cursor.was_replaced for cursor in cursors):
         text = "the values lack some input. A new process continued from offsets that its state did not include."
         return Cause("state-lost", text, "store the state durably with the offsets, and load it on each assignment.")
-    if surplus < 0 and verify.feed is not None and activity.timed(ProgramExited):
+    if surplus < 0 and verify.feed is not None and activity.select(ProgramExited):
         text = "the values lack some input. A new process continued without inputs that the last one had acknowledged."
         return Cause("state-lost", text, "store the state durably before you acknowledge an input.")
     return UNKNOWN
@@ -384,8 +387,8 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
 
 def closed_connections(activity: Activity, start_us: int, end_us: int) -> str:
     """Say how often and why brokers closed the service's connections in a period, or return an empty string."""
-    closed = activity.timed(ClientDisconnected)
-    reasons = [each.reason for time_us, _, each in closed if each.reason and start_us <= time_us <= end_us]
+    closed = activity.select(ClientDisconnected)
+    reasons = [one.event.reason for one in closed if one.event.reason and start_us <= one.time_us <= end_us]
     return (
         f"brokers closed {counted(len(reasons), 'connection')} of the service: {shown(reasons[-1], 300)}"
         if reasons
@@ -400,25 +403,26 @@ def librdkafka_hang(activity: Activity) -> Cause | None:
     fix = "restart the service when it makes no progress, and see https://github.com/confluentinc/librdkafka/issues/"
     active_us = max(activity.latest_us(kind) for kind in (OffsetFetched, RecordsFetched, JoinRequested, ProgramStarted))
     if any(
-        time_us > active_us and (each.api, each.error) == ("OffsetFetch", "NOT_COORDINATOR")
-        for time_us, _, each in activity.timed(RequestFailed)
+        one.time_us > active_us and (one.event.api, one.event.error) == ("OffsetFetch", "NOT_COORDINATOR")
+        for one in activity.select(RequestFailed)
     ):
         text = "OffsetFetch returned NOT_COORDINATOR, and the consumer read nothing afterwards."
         return Cause("client-bug", f"{text} This matches a known bug in librdkafka.", f"{fix}5586")
     begun_us, epoch = 0, -1
-    for time_us, _, change in activity.timed(TransactionStateChanged):
+    for traced in activity.select(TransactionStateChanged):
+        time_us, change = traced.time_us, traced.event
         if change.state == "Ongoing":
             begun_us, epoch = time_us, change.producer_epoch
         elif change.producer_epoch == epoch:  # the client ended it; a timeout bumps the epoch
             begun_us = 0
     if any(
-        time_us > begun_us and each.api in _OFFSET_APIS and each.error not in _COORDINATOR_ERRORS
-        for time_us, _, each in activity.timed(RequestFailed)
+        one.time_us > begun_us and one.event.api in _OFFSET_APIS and one.event.error not in _COORDINATOR_ERRORS
+        for one in activity.select(RequestFailed)
     ):
         return None  # it did send them, and the error reached the application
     launched_us = activity.latest_us(ProgramStarted)
     has_lost_broker = any(
-        t > launched_us and each.state == "fenced" for t, _, each in activity.timed(BrokerStateChanged)
+        one.time_us > launched_us and one.event.state == "fenced" for one in activity.select(BrokerStateChanged)
     )
     if has_lost_broker and launched_us < activity.latest_us(TxnOffsetCommitted) < begun_us:
         text = "a broker left the cluster, and the producer never added offsets to its last transaction."
@@ -427,7 +431,8 @@ def librdkafka_hang(activity: Activity) -> Cause | None:
 
 
 def _last_failure(activity: Activity, start_us: int, end_us: int) -> RequestFailed | None:
-    failures = reversed(activity.timed(RequestFailed))
+    failures = reversed(activity.select(RequestFailed))
     return next(
-        (each for t, _, each in failures if start_us <= t <= end_us and each.error not in _ROUTINE_ERRORS), None
+        (one.event for one in failures if start_us <= one.time_us <= end_us and one.event.error not in _ROUTINE_ERRORS),
+        None,
     )

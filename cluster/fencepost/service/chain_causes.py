@@ -86,7 +86,7 @@ def _explain_missing(
         cause = Cause(cause.code, f"{cause.text} Their rows were stored.", fix)
     commit = activity.commit_past(last.source, last.offsets[0]) if last.offsets else None
     start_us, due_us = last.sent_us, commit.time_us if commit else end_us
-    stops_us = [time_us for time_us, _, event in activity.timed(ProgramExited) if event.requested]
+    stops_us = [one.time_us for one in activity.select(ProgramExited) if one.event.requested]
     was_stopped = any((commit.time_us if commit else start_us) <= time_us <= end_us for time_us in stops_us)
     outage = next(
         (one for one in outages if one.start_us <= due_us and start_us <= one.end_us + _AFTER_OUTAGE_US), None
@@ -158,7 +158,9 @@ def _last_seen(activity: Activity, entry: TrackedInput) -> TrackedInput:
 
 def _outages(activity: Activity) -> list[_ChainOutage]:
     found = []
-    changes = [(time_us, e) for time_us, _, e in activity.timed(ClientFaulted) if e.client in activity.dependencies]
+    changes = [
+        (one.time_us, one.event) for one in activity.select(ClientFaulted) if one.event.client in activity.dependencies
+    ]
     for index, (start_us, event) in enumerate(changes):
         if event.state in ("started", "resumed"):
             continue

@@ -32,9 +32,9 @@ class Comparison:
         given = [entry for entry in self._tracker.inputs[: self._tracker.required] if entry.copies]
         if self._verify.backlog:
             return given
-        fetches = self._activity.timed(RecordsFetched)[::-1]
-        starts = {(fetch.topic, fetch.partition): fetch.first_offset for _, _, fetch in fetches}
-        starts_us = {fetch.topic: time_us for time_us, _, fetch in fetches}
+        fetches = self._activity.select(RecordsFetched)[::-1]
+        starts = {(one.event.topic, one.event.partition): one.event.first_offset for one in fetches}
+        starts_us = {one.event.topic: one.time_us for one in fetches}
         early = {
             other
             for entry in given

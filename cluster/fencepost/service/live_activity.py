@@ -76,7 +76,7 @@ class LiveActivity(Activity):
             if not self.owns(client):
                 return
             self.client_ids.add(client)
-        self._events[event.kind].append((time_us, traced.node, event))
+        self._trace.append(traced)
         match event:
             case GroupAssigned() | ConsumerAssigned() | TxnOffsetCommitted():
                 self.groups.add(event.group)
@@ -156,7 +156,7 @@ class LiveActivity(Activity):
 
     def lost_batches(self) -> Sequence[LostWrite]:
         timeline = self.ledger.timeline
-        start_us = next((time_us for time_us, _, each in self.timed(PhaseBegan) if each.phase == "faults"), 0)
+        start_us = next((one.time_us for one in self.select(PhaseBegan) if one.event.phase == "faults"), 0)
         causes = LossCauses(timeline, timeline.model.setting, start_us)
         accounts = LogAccounts(Evidence(timeline.model.now_us, ledger=self.ledger), {}, causes)
         discarded = (one for one in self.ledger.writes.discarded if self.owns(one.event.client))

@@ -68,7 +68,7 @@ def measure_pace(tracker: InputTracker, activity: Activity, progress_us: Sequenc
         if one.output_us and one.offsets and (commit := activity.commit_past(one.source, one.offsets[0]))
     ]
     commits_us = sorted(commit.time_us for commits in activity.commits.values() for commit in commits)
-    fetched_us = [time_us for time_us, _, _ in activity.timed(RecordsFetched)[:1]]
+    fetched_us = [one.time_us for one in activity.select(RecordsFetched)[:1]]
     intervals_us = [end - start for start, end in pairwise(fetched_us + commits_us)]
     return Pace(
         min(_seconds(sum(gaps_us) / max(len(gaps_us), 1)), _RECORD_MAX_S),

@@ -79,7 +79,7 @@ def _never_stored(
         return
     first_us, first = next(iter(dropped.values()))
     next_write_us = next((one.appended_us for one in activity.batches if one.appended_us > first_us), until_us)
-    has_ended = any(first_us < time_us < next_write_us for time_us, _, _ in activity.timed(ProgramExited))
+    has_ended = any(first_us < one.time_us < next_write_us for one in activity.select(ProgramExited))
     is_unsent = has_ended and first.acks != 0
     cause = causes.explain_unsent(first.error) if is_unsent else causes.explain_rejection(activity, first)
     evidence = ""
@@ -159,4 +159,4 @@ def _identities(stored: Sequence[_Stored]) -> dict[Write, list[Identity]]:
 
 
 def _process_of(activity: Activity, time_us: int) -> int:
-    return sum(started_us < time_us for started_us, _, _ in activity.timed(ProgramStarted))
+    return sum(one.time_us < time_us for one in activity.select(ProgramStarted))

@@ -18,14 +18,14 @@ from fencepost.service.result import Profile
 
 def start_s(seen: Assessment, began_us: int) -> float:
     """Return the time that the service took to start."""
-    times_us = seen.output_times_us or [time_us for time_us, _, _ in seen.activity.timed(JoinRequested)]
+    times_us = seen.output_times_us or [one.time_us for one in seen.activity.select(JoinRequested)]
     return round((max(0, times_us[0] - began_us) if times_us else seen.verify.start_timeout) / US_PER_SECOND, 1)
 
 
 def measure_profile(seen: Assessment, activity: LiveActivity, deployment: Deployment, began_us: int) -> Profile:
     """Return what can be known about the service only while it is running."""
     verify = seen.verify
-    is_member = bool(activity.timed(GroupAssigned) or activity.timed(ConsumerAssigned))
+    is_member = bool(activity.select(GroupAssigned) or activity.select(ConsumerAssigned))
     # Faults target the first topic. Beside a data store, the service may keep that for dead letters.
     uses_first_topic = any(
         topic == verify.main_output or topic not in unused_topics(seen) for topic in verify.output[:1]
@@ -38,7 +38,7 @@ def measure_profile(seen: Assessment, activity: LiveActivity, deployment: Deploy
         "group": is_member,
         "scale-out": is_member,
         "no-commits": not activity.commits,
-        "transactional-commits": activity.timed(TxnOffsetCommitted),
+        "transactional-commits": activity.select(TxnOffsetCommitted),
         "transactions": activity.is_transactional(),
     }
     memory_bytes = 0

@@ -88,7 +88,7 @@ class Programs:
             return activity.recent[function]
         if name in self._verifiers:
             return self._verifiers[name].is_working()
-        has_read = any(time_us > activity.changed_us for time_us, _, _ in activity.timed(RecordsFetched)[-1:])
+        has_read = any(one.time_us > activity.changed_us for one in activity.select(RecordsFetched)[-1:])
         return bool(has_read or activity.recent["writes"] or activity.recent["commits"])
 
     async def run_during(self, play: Callable[[], Awaitable[None]]) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import permutations
+from itertools import permutations, starmap
 from typing import TypeVar, get_args
 
 from fencepost.base.ids import TopicPartition
@@ -16,7 +16,7 @@ from fencepost.base.trace.clients import (
     RecordsFetched,
     RequestFailed,
 )
-from fencepost.base.trace.events import BrokerStateChanged, NodeFaulted, StepFired, TraceEvent
+from fencepost.base.trace.events import BrokerStateChanged, NodeFaulted, StepFired, Traced, TraceEvent
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import JoinRequested, OffsetCommitted, OffsetFetched, TxnOffsetCommitted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
@@ -90,7 +90,7 @@ def extract_activity(
     return ActivityExtract(
         activity.name,
         sorted(activity.dependencies),
-        [each for kind in get_args(SavedEvent) for each in activity.timed(kind)],
+        [(one.time_us, one.node, one.event) for kind in get_args(SavedEvent) for one in activity.select(kind)],
         [(partition, activity.cursors(partition)) for partition in activity.partitions_read()],
         list(activity.commits.items()),
         [(write, fates[write]) for write in activity.batches],
@@ -110,8 +110,7 @@ class SavedActivity(Activity):
         self.dependencies.update(extract.dependencies)
         self.batches = [write for write, _ in extract.writes]
         self.commits = dict(extract.commits)
-        for each in extract.events:
-            self._events[each[2].kind].append(each)
+        self._trace.extend(starmap(Traced, extract.events))
         self._extract = extract
         self._cursors = dict(extract.cursors)
         self._fates = dict([*extract.writes, *extract.foreign_writes])
@@ -124,9 +123,9 @@ class SavedActivity(Activity):
         )
         return {(write.key, offset): write for write in stored for offset in write.offsets}
 
-    def timed(self, kind: type[_E]) -> list[tuple[int, str, _E]]:
+    def select(self, kind: type[_E]) -> list[Traced[_E]]:
         assert kind in _SAVED_KINDS, f"add {kind.kind} to SavedEvent"
-        return super().timed(kind)
+        return super().select(kind)
 
     def partitions_read(self) -> list[TopicPartition]:
         return [partition for partition, _ in self._extract.cursors]

@@ -61,7 +61,7 @@ def address_error(verify: Verify, deployment: Deployment, bootstrap: str, waited
 def exit_error(deployment: Deployment, activity: LiveActivity) -> LabError | None:
     """Return an error for a program that keeps failing, or that failed on its first input."""
     exits = [event for _, event in activity.exits()]
-    has_input = bool(activity.timed(RecordsFetched))
+    has_input = bool(activity.select(RecordsFetched))
     # After a baseline, the service is known to accept its input, so an early exit is a crash like any other.
     verify = deployment.program.verify
     has_worked = verify is not None and verify.learned.cycle is not None

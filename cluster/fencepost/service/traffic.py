@@ -261,16 +261,17 @@ class Traffic:
         """Whether the service's pace is still unmeasured. Input is limited until then, in case the service is slow."""
         if not self._verify.backlog or not self._target.sees_inside or len(self.seen.output_times_us) >= _WINDOW_MIN:
             return False
-        fetches = self._activity.timed(RecordsFetched)
+        fetches = self._activity.select(RecordsFetched)
         return (
-            not fetches or self._target.now_us() < max([fetches[0][0], *self.seen.output_times_us]) + _FIRST_OUTPUT_US
+            not fetches
+            or self._target.now_us() < max([fetches[0].time_us, *self.seen.output_times_us]) + _FIRST_OUTPUT_US
         )
 
     def _first_inputs(self) -> int:
         """Send single inputs until one is fetched, and then only enough to measure the time per record."""
-        if not (fetches := self._activity.timed(RecordsFetched)):
+        if not (fetches := self._activity.select(RecordsFetched)):
             return int(bool(self._activity.client_ids or self._submit))
-        return max(0, _WINDOW_MIN - sum(entry.sent_us > fetches[0][0] for entry in self.tracker.inputs))
+        return max(0, _WINDOW_MIN - sum(entry.sent_us > fetches[0].time_us for entry in self.tracker.inputs))
 
     def _backlog(self) -> int:
         """Return how many inputs were sent after the latest one that has output."""

@@ -182,7 +182,7 @@ class Verifier:
 
     def _watch_startup(self) -> None:
         activity, deployment, verify = self._activity, self._deployment, self._verify
-        milestones = (bool(activity.client_ids), bool(activity.timed(RecordsFetched)), bool(activity.commits))
+        milestones = (bool(activity.client_ids), bool(activity.select(RecordsFetched)), bool(activity.commits))
         weight = _BUSY_WEIGHT if deployment.is_computing() else 1.0
         waited_s = self._timer.tick(milestones, self._target.now_us(), weight)
         is_late = waited_s > verify.start_timeout / US_PER_SECOND
@@ -339,7 +339,7 @@ class Verifier:
         """Wait until the service has consumed all input. Return False on a timeout."""
         while not self._seen.is_drained(self._target.now_us()):
             commits = sum(map(len, self._activity.commits.values()))
-            if await self._tick((commits, len(self._activity.timed(RecordsFetched)))) > self._stall_timeout_s():
+            if await self._tick((commits, len(self._activity.select(RecordsFetched)))) > self._stall_timeout_s():
                 # A service that commits after a number of records never commits the last ones.
                 return self._seen.is_drained(self._target.now_us(), needs_commit=False)
         return True

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import chain, compress, dropwhile, starmap
 from math import inf
 from operator import attrgetter
-from sys import intern
+from sys import intern, maxsize
 from typing import Any, TypeVar, overload
 
 from msgspec.structs import astuple
@@ -35,6 +35,7 @@ class _Block:
         self.last_us = events[-1].time_us if events else -1
         self._events = events
         self._packed: dict[int, bytes] = {}
+        self._selected: dict[tuple[int, ...], list[Traced]] = {}  # some queries are repeated for each lost record
 
     def __len__(self) -> int:
         return len(self._codes)
@@ -49,14 +50,16 @@ class _Block:
                 pickler.fast = True  # no memo: compression finds the repeats at a fraction of the cost
                 pickler.dump([*map(list, columns)])
                 self._packed[code] = bytes(cramjam.zstd.compress(buffer.getvalue(), level=1))
-        self._events = []
+        self._events, self._selected = [], {}
 
     def select(self, kinds: _Kinds) -> Iterable[Traced]:
         wanted = {code: kind for kind, code in self.kinds.items() if kind in kinds}
         if not wanted:
             return ()
         if self._events:
-            return compress(self._events, self._mask(wanted))
+            if (codes := tuple(wanted)) not in self._selected:
+                self._selected[codes] = list(compress(self._events, self._mask(codes)))
+            return self._selected[codes]
         by_code: dict[int, Iterator[Traced]] = {}
         for code, kind in wanted.items():
             times, nodes, fields = pickle.loads(bytes(cramjam.zstd.decompress(self._packed[code])))
@@ -72,11 +75,11 @@ class _Block:
 class Trace(Sequence[Traced]):
     """An append-only sequence of events. Reading a long one returns equal events, not the same objects.
 
-    A trace that `is_read_once` is compressed from the start.
+    A trace that `is_read_once` is compressed from the start, and one that `is_read_often` never.
     """
 
-    def __init__(self, *, is_read_once: bool = False) -> None:
-        self._plain_blocks_max = 0 if is_read_once else _PLAIN_BLOCKS_MAX
+    def __init__(self, *, is_read_once: bool = False, is_read_often: bool = False) -> None:
+        self._plain_blocks_max = 0 if is_read_once else maxsize if is_read_often else _PLAIN_BLOCKS_MAX
         self._blocks: list[_Block] = []
         self._tail: list[Traced] = []
         self._indexed_tail = _Block([])
