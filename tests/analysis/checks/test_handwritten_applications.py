@@ -462,3 +462,37 @@ def test_successor_without_an_offset_passes_what_was_fetched(subscribes, reports
             await drain(sim, second, reports=reports)
 
     assert_outcome(result_of(story, "worked-at-least-once"), outcome, *causes)
+
+
+@pytest.mark.parametrize(("is_late", "outcome", "causes"), [(False, "violated", ("unknown",)), (True, "holds", ())])
+def test_compaction_excuses_only_a_record_that_the_group_did_not_receive(is_late, outcome, causes):
+    async def story(sim):
+        await sim.config(topic="orders", set={"cleanup.policy": "compact", "segment.ms": 100})
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, acks="all") as shop:
+
+            async def send(*values):
+                for value in values:
+                    await shop.send_and_wait("orders", value, key=b"price")
+
+            async def compact():
+                for value in (b"4", b"5", b"6"):
+                    await asyncio.sleep(0.2)
+                    await send(value)
+                await asyncio.sleep(2)
+
+            await send(b"1", b"2", b"3")
+            if is_late:
+                await compact()
+            async with consumer_of(sim, "orders") as consumer:
+                for record in await drain(sim, consumer, reports=False):
+                    if record.value != b"2":
+                        sim.processed(record, group="billing")
+                await consumer.commit()
+            if not is_late:
+                await compact()
+
+    plan = {**document("", "worked-at-least-once"), "duration": "5m"}
+    plan["cluster"]["config"]["log.cleaner.backoff.ms"] = 100
+    result = run_story(plan, lambda lab: story(Sim(lab, 1))).result
+    assert_outcome(result, outcome, *causes)
+    assert result.records[0].removed >= 2

@@ -136,6 +136,8 @@ class ReadCursor(Struct, eq=False):
     """Why and when the committed offset was removed, if no commit followed."""
 
     delivered: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
+    fetched_compacted: Ranges = field(default_factory=Ranges)
+    """The offsets that it fetched after a compaction had covered them, so that they may have had no record."""
     processed: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
     deliveries: list[RecordRange] = field(default_factory=list)
     redeliveries: list[RecordRange] = field(default_factory=list)
@@ -181,7 +183,7 @@ class ReadCursor(Struct, eq=False):
         self.is_active = self.has_plain_commit = self.has_transactional_commit = False
         self.first_commit_us = self.replaced_us = self.vanished_us = None
         self.unwritten_report, self.possible_repeat, self.possible_skips = None, None, {}
-        self.first_reports, self.is_shared = [], False
+        self.first_reports, self.is_shared, self.fetched_compacted = [], False, Ranges()
 
     def move(self, move: Move, log: PartitionLog) -> None:
         """Set the position."""
@@ -235,6 +237,7 @@ class ReadCursor(Struct, eq=False):
         self.positions, self.first_move, self.start = other.positions, other.first_move, other.start
         self.delivered, self.deliveries, self.redeliveries = other.delivered, other.deliveries, other.redeliveries
         self.moves, self.fetched_us, self.is_resuming = other.moves, other.fetched_us, False
+        self.fetched_compacted = other.fetched_compacted
         self.clients |= other.clients
 
     def continue_with(self, other: ReadCursor) -> None:
@@ -245,6 +248,7 @@ class ReadCursor(Struct, eq=False):
         self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
         self.fetched_us, self.is_resuming = other.fetched_us, False
         self.positions |= other.positions
+        self.fetched_compacted |= other.fetched_compacted
         self.client_fetches |= other.client_fetches
         self.clients |= other.clients
         self.hosts.clear()

@@ -101,13 +101,15 @@ class GroupProgress:
         rest = records - done
         done &= records
 
+        committed = self._committed(log, origin)
         candidates = rest.below(log.compacted_below)
+        if candidates:  # a later compaction does not excuse a record that the group received and committed
+            candidates -= (delivered - cursor.fetched_compacted).below(committed)
         superseded, unknown = compaction(log, candidates) if candidates and not log.removal else (candidates, Ranges())
         rest = rest - superseded - unknown
         before = rest.below(self._subscription_offset(log, origin))
         rest -= before
 
-        committed = self._committed(log, origin)
         unfetched = (rest - delivered).below(passed(origin, self._position(log)))
         behind_seek = unfetched.within(self._abandoned_seek())
         moved_past = (unfetched - behind_seek) | rest.below(self._reset_offset(origin))

@@ -209,6 +209,8 @@ class LedgerReads:
         if cursor.connection is not connection and cursor.group and stream.began_us < time_us:
             self._on_turn(stream, connection)
         self._listings.pop((connection, key), None)
+        if first < log.compacted_below:
+            cursor.fetched_compacted.add(first, min(end, log.compacted_below))
         for origin, offsets in log.origins(event.leader_epoch, first, end):
             cursor.deliver(origin, offsets.start, offsets.stop, time_us, client, committed_only=event.committed_only)
         cursor.connection, cursor.last_fetch, cursor.position = connection, range(first, end), end
