@@ -293,3 +293,12 @@ def test_every_built_in_invariant_has_an_invalid_trace() -> None:
 def test_clean_failover_violates_no_invariant(name: str, trace: list[Step]) -> None:
     applied_everywhere = [metadata(node, 3, 1, (2, 3), at=9) for node in ("b1", "b2", "b3")]
     assert check_invariant(name, [*trace, *applied_everywhere]).violations == []
+
+
+def test_commit_of_a_deposed_leader_does_not_replace_what_its_successor_committed():
+    alone = [*TEN_COMMITTED, metadata("b1", 1, 0, (1,), at=2)]
+    elected = [metadata("b2", 2, 1, (2,), at=3), role("b2", "leader", 1, 10), append("b2", "leader", 10, 19, 1)]
+    deposed = [commit("b2", 20, 1), append("b1", "leader", 10, 11), commit("b1", 12)]
+    follows = [role("b1", "follower", 1, 12), truncate("b1", 12, 10, 1), append("b1", "follower", 10, 19, 1)]
+    checked = check_invariant("log-matching", [*alone, *elected, *deposed, *follows, commit("b1", 20, 1, "follower")])
+    assert [one.message for one in checked.violations] == ["b1 (leader, epoch 0) commits another record at orders-0@10"]

@@ -148,6 +148,8 @@ def _on_high_watermark(cluster: ClusterView, traced: Traced, event: HighWatermar
         different = replica.log.first_difference(committed, overlap)
         if different is not None:
             partition.diverged_at = different
+            if event.leader_epoch < partition.acting_epoch:
+                return  # a deposed leader's records do not replace those of its successor
             committed.truncate(different)
     if event.high_watermark > committed.end:
         committed.extend_from(replica.log, event.high_watermark)
