@@ -141,7 +141,7 @@ class _Experiment:
             facts.logs[number] = self._log(number)
         async with self._auditor(GROUP) as auditor:
             for number in range(self._partitions):
-                committed = await auditor.committed(TopicPartition(TOPIC, number))
+                committed = facts.committed[number] = await auditor.committed(TopicPartition(TOPIC, number))
                 facts.frontiers[number] = positions.get(number, committed or 0)
         async with self._auditor(isolation_level="read_committed") as auditor:
             ends = await auditor.end_offsets([TopicPartition(TOPIC, one) for one in range(self._partitions)])

@@ -61,6 +61,8 @@ class Facts:
     """The offsets to which an operator first rewound the group."""
     frontiers: dict = field(default_factory=dict)
     """Where the group would continue: its member's position at the end, or else its committed offset."""
+    committed: dict = field(default_factory=dict)
+    """The group's committed offsets after its members have ended, or None."""
     has_drained: bool = False
     log_starts: dict = field(default_factory=dict)
     stable_offsets: dict = field(default_factory=dict)

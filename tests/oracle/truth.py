@@ -109,8 +109,19 @@ def _group_outcome(design, facts, record):
     frontier = facts.frontiers[partition]
     if frontier > max(facts.logs[partition], default=-1) + 1 and not facts.has_drained:
         frontier = 0  # the next member finds its offset out of range, and resets to the earliest
+    if _is_seek_undone(facts, partition, offset):
+        frontier = facts.committed[partition]
     is_gone = offset < facts.log_starts[partition] or offset not in facts.logs[partition]
     return "skipped" if offset < frontier or is_gone else "pending"
+
+
+def _is_seek_undone(facts, partition, offset):
+    """Whether a member sought past a record, and ended before it polled a later one or committed that position."""
+    committed = facts.committed[partition]
+    has_moved_on = any(number == partition and later > offset for number, later, _ in facts.delivered)
+    return (
+        (partition, offset) in facts.prefetched and committed is not None and committed <= offset and not has_moved_on
+    )
 
 
 def _processed_late(facts):
