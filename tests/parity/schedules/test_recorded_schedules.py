@@ -23,7 +23,7 @@ whose JVM had just started came later, and joined after 0.4 s.
 """
 
 
-@pytest.mark.thorough_except(r"\[(generated-00[1-5]|(?!replicas-)[^g])")
+@pytest.mark.thorough_except(r"\[(generated-00[1-5]|[^g])")
 @pytest.mark.parametrize("name", [name for name in fixtures.recorded_names() if name not in (*RACES, RESUMED_LEADER)])
 def test_simulator_agrees_with_kafka(name):
     found, _ = closest_run(fixtures.load(name))

@@ -1,7 +1,8 @@
-"""Compaction must not hide the divergence of two logs."""
+"""When compaction hides the divergence of two logs."""
 
 from __future__ import annotations
 
+import pytest
 from replica_cluster import ReplicaCluster
 
 from fencepost.base.ids import NodeId
@@ -24,9 +25,9 @@ def compact_fully(cluster: ReplicaCluster, node: int) -> None:
             disk.sync_now(path)
 
 
-def diverged_cluster() -> ReplicaCluster:
+def diverged_cluster(**configs: str) -> ReplicaCluster:
     """The first leader has an unreplicated record. The next leader's record at that offset is superseded."""
-    cluster = ReplicaCluster(3, log_cleanup_policy="compact", log_cleaner_min_cleanable_ratio="0")
+    cluster = ReplicaCluster(3, log_cleanup_policy="compact", log_cleaner_min_cleanable_ratio="0", **configs)
     put(cluster, 1, "a", "old")
     cluster.catch_up(2, 1), cluster.catch_up(3, 1)
     put(cluster, 1, "b", "lost")
@@ -37,15 +38,17 @@ def diverged_cluster() -> ReplicaCluster:
     return cluster
 
 
-def test_divergence_is_detected_by_leader_that_replicated_a_compacted_log() -> None:
-    cluster = diverged_cluster()
+@pytest.mark.parametrize("safeguards", ["false", "true"])
+def test_leader_that_replicated_a_compacted_log_misses_divergence_unless_safeguarded(safeguards: str) -> None:
+    """`UnifiedLog.append` starts an epoch at the first batch that the follower receives of it."""
+    cluster = diverged_cluster(fencepost_safeguards_enable=safeguards)
     compact_fully(cluster, 2)
     cluster.catch_up(3, 2)
     assert cluster.values(3) == ["old", "newest"]
     cluster.elect(3, isr=[2, 3])
     cluster.publish(1, 2, 3)
     cluster.catch_up(1, 3)
-    assert "lost" not in cluster.values(1)
+    assert ("lost" in cluster.values(1)) == (safeguards == "false")
 
 
 def test_divergence_is_detected_after_rebuilding_epochs_from_a_compacted_log() -> None:

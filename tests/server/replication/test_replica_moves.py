@@ -8,6 +8,7 @@ import pytest
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError, NodeHalted
 from fencepost.base.ids import TopicPartition
+from fencepost.base.long_work import finish
 from fencepost.base.ports import SilentTracer
 from fencepost.protocol.records import build_batch
 from fencepost.server.metadata import MetadataImage, PartitionState, TopicState, delta_between
@@ -161,3 +162,15 @@ def test_broker_that_gains_a_directory_keeps_its_logs(log_dirs):
         broker.start(log_dirs)
     broker.start("/disk1")
     assert broker.content() == before
+
+
+def test_retention_pauses_during_a_move():
+    """`ReplicaManager.alterReplicaLogDirs` pauses the cleaner, and `LogManager.cleanupLogs` skips paused logs."""
+    broker = Broker()
+    broker.write(b"a")
+    broker.begin_move()
+    finish(broker.replicas.enforce_retention(10**12))
+    assert broker.content()[0] == 0
+    broker.replicas.moves.cancel(KEY)
+    finish(broker.replicas.enforce_retention(10**12))
+    assert broker.content()[0] == 2

@@ -132,6 +132,20 @@ def test_marker_is_removed_delete_retention_ms_after_its_last_batch() -> None:
     assert markers() == [2, 1]
 
 
+def test_follower_that_missed_an_expired_marker_keeps_the_transaction_open() -> None:
+    """`Cleaner.cleanInto` retains only the header of a producer's last marker, which then ends no transaction."""
+    txn_log = TransactionalLog()
+    txn_log.write(1, "a", "1")
+    follower = txn_log.copy()
+    txn_log.log.append_marker(EndMarker(1, 1, False, 0), 0, NOW_MS, True)
+    for now_ms in (NOW_MS, NOW_MS, NOW_MS + 1000):
+        txn_log.fill()
+        txn_log.compact(now_ms)
+    assert [header.record_count for header in headers_of(walk(txn_log.log)) if header.is_control] == [0]
+    follower.append_as_follower(walk(txn_log.log), NOW_MS)
+    assert follower.producers.open_transactions() == [(1, 0)]
+
+
 def test_ongoing_transaction_is_not_compacted() -> None:
     txn_log = TransactionalLog()
     txn_log.write(1, "a", "1")

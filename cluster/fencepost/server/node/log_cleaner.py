@@ -50,7 +50,8 @@ class LogCleaner:
             await self._enforce_retention()
 
     async def _enforce_retention(self) -> None:
-        for partition in [partition for partition in self._replicas if partition.is_compacted]:
+        paused = [future.partition for future in self._replicas.moves]
+        for partition in [one for one in self._replicas if one.is_compacted and one not in paused]:
             if _key(partition) not in self._uncleanable and partition.enforce_retention(self._runtime.clock.wall_ms()):
                 await asyncio.sleep(PAUSE_MS / 1000)
 

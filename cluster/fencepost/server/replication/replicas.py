@@ -434,7 +434,9 @@ class Replicas:
             for directory in self.directories.online:
                 remove_expired(directory.disk, wall_ms)
         for partition in self:
-            if not partition.is_compacted and partition.enforce_retention(wall_ms):
+            if partition.is_compacted or self.moves.get(partition.topic_partition):
+                continue  # a move pauses retention (Kafka: `pauseCleaningForNonCompactedPartitions`)
+            if partition.enforce_retention(wall_ms):
                 yield  # deleting segments costs a sync or two
 
     def checkpoint_log_starts(self) -> LongWork[None]:

@@ -11,7 +11,8 @@ It preserves:
 - Offsets. The header of a segment's last batch is kept, so that consumers reach the log end (KAFKA-17076).
 - Idempotence. The header of each producer's last batch is kept for its sequence numbers.
 - Transactions. Open ones are untouched. Aborted records are removed and supersede nothing, so a compacted segment needs
-  no transaction index. A marker outlives its records by `delete.retention.ms`.
+  no transaction index. A marker outlives its records by `delete.retention.ms`. As in Kafka, a follower that is away
+  for longer misses it, and keeps the transaction open.
 - Tombstones, for `delete.retention.ms` after their first compaction (KIP-534).
 """
 
@@ -223,7 +224,7 @@ class _SegmentCleaner:
         self._marker_only_epochs = {
             producer_id: state.epoch for producer_id, state in log.producers if not state.batches
         }
-        """The epochs of producers whose state comes only from a marker, which must therefore be retained."""
+        """The epochs of producers whose state comes only from a marker, whose header is therefore retained."""
         self._ongoing: dict[int, None] = {}
         """Producers for which this compaction has seen batches, even empty ones, since their last marker."""
         self.has_changed = False
@@ -258,10 +259,12 @@ class _SegmentCleaner:
     def _filter_batch(self, batch: bytes, header: BatchHeader, *, is_last: bool) -> LongWork[bytes | None]:
         """Return the filtered batch: the same object if it is unchanged, or None if it is discarded."""
         if header.is_control:
-            marker = self._filter_marker(batch, header, is_last=is_last)
+            marker = self._filter_marker(batch, header) if header.record_count else None
             if marker is not None:
                 self._kept.add(header.base_offset)
-            return marker
+                return marker
+            is_producers_last = self._marker_only_epochs.get(header.producer_id) == header.producer_epoch
+            return self._filter_empty(batch, header, is_last=is_last, is_producers_last=is_producers_last)
         if header.is_transactional:
             self._ongoing[header.producer_id] = None
         count, has_tombstones = 0, False
@@ -276,7 +279,8 @@ class _SegmentCleaner:
                 elif record.key is None:
                     self._kept.keyless.append(record.offset)
         if not count:
-            return self._filter_empty(batch, header, is_last=is_last)
+            is_producers_last = header.last_offset in self._last_offsets
+            return self._filter_empty(batch, header, is_last=is_last, is_producers_last=is_producers_last)
         # Set the delete horizon only once the tombstone is in the offset map, so that older values are removed first.
         is_mapped = header.next_offset <= self._offset_map.end_offset
         has_new_tombstones = header.delete_horizon_ms is None and has_tombstones and is_mapped
@@ -284,16 +288,19 @@ class _SegmentCleaner:
             return batch
         return (yield from self._rebuild_batch(batch, header, self._horizon_ms if has_new_tombstones else None))
 
-    def _filter_empty(self, batch: bytes, header: BatchHeader, *, is_last: bool) -> bytes | None:
-        """Keep the header of a batch without retained records if it ends a segment or is a producer's last."""
-        is_kept_by_kafka = header.last_offset in self._last_offsets or header.next_offset == self._end_offset
-        if not is_kept_by_kafka and not is_last:
+    def _filter_empty(
+        self, batch: bytes, header: BatchHeader, *, is_last: bool, is_producers_last: bool
+    ) -> bytes | None:
+        """Return the header of a batch without retained records, or None if nothing needs it."""
+        if is_producers_last or header.next_offset == self._end_offset:
+            return bytes(rebuild_batch(header, ())) if header.record_count else batch
+        if not is_last:
             return None
-        # A header that Kafka drops must not postpone the segment's retention.
-        timestamp = header.max_timestamp if is_kept_by_kafka else NO_TIMESTAMP
-        if not header.record_count and header.max_timestamp == timestamp:
-            return batch
-        return bytes(rebuild_batch(replace(header, max_timestamp=timestamp), ()))
+        # Kafka drops this header. It only marks the segment's end, so it must not affect retention or transactions.
+        blank = replace(
+            header, attributes=0, max_timestamp=NO_TIMESTAMP, producer_id=-1, producer_epoch=-1, base_sequence=-1
+        )
+        return batch if blank == header and not header.record_count else bytes(rebuild_batch(blank, ()))
 
     def _rebuild_batch(self, batch: bytes, header: BatchHeader, horizon_ms: int | None) -> LongWork[bytes]:
         """Rebuild a batch from its retained records. They are decoded again, because they may not fit in memory."""
@@ -309,11 +316,11 @@ class _SegmentCleaner:
         yield from rebuilt.add(kept)
         return bytes(rebuilt.finish())
 
-    def _filter_marker(self, batch: bytes, header: BatchHeader, *, is_last: bool) -> bytes | None:
+    def _filter_marker(self, batch: bytes, header: BatchHeader) -> bytes | None:
         """Retain a marker while any batch of its transaction remains, or the transaction would appear open again."""
         has_batches = header.producer_id in self._ongoing
         self._ongoing.pop(header.producer_id, None)
-        if has_batches or is_last or self._marker_only_epochs.get(header.producer_id) == header.producer_epoch:
+        if has_batches:
             return batch
         if header.delete_horizon_ms is None:
             return bytes(rebuild_batch(header, list(read_batch_records(batch, 0, header)), self._horizon_ms))

@@ -302,8 +302,9 @@ class Log:
                     self.producers.update(header)
         for header in headers:
             if header.leader_epoch > self._epochs.latest:
-                # Start at the previous end offset, because the epoch's first records may have been compacted away.
-                self._epochs.assign(header.leader_epoch, end_offset)
+                # If the epoch's first records were compacted away, Kafka starts it late and can miss a divergence.
+                start_offset = end_offset if self._settings.has_safeguards else header.base_offset
+                self._epochs.assign(header.leader_epoch, start_offset)
             end_offset = header.base_offset + header.last_offset_delta + 1
 
     def _apply_marker(self, chunk: memoryview, header: BatchHeader) -> None:

@@ -6,7 +6,7 @@ from functools import lru_cache
 
 from msgspec import Struct
 
-from fencepost.base.config.configs import Configs
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.protocol.records import Compression, RecordRules
 from fencepost.server.storage.cleaning_plan import CleaningRules
 
@@ -42,6 +42,7 @@ class LogSettings(Struct, frozen=True):
     retention_bytes: int
     delete_delay_ms: int
     is_compacted: bool
+    has_safeguards: bool
     cleaning: CleaningRules
 
     @classmethod
@@ -75,6 +76,7 @@ class LogSettings(Struct, frozen=True):
             retention_bytes=configs.integer("log.retention.bytes"),
             delete_delay_ms=configs.integer("log.segment.delete.delay.ms"),
             is_compacted=is_compacted,
+            has_safeguards=configs.flag(SAFEGUARDS),
             cleaning=CleaningRules(
                 min_dirty_ratio=configs.decimal("log.cleaner.min.cleanable.ratio"),
                 min_lag_ms=configs.integer("log.cleaner.min.compaction.lag.ms"),

@@ -3,7 +3,7 @@ kafka: 4.2.0
 load: 3.6
 scenario:
   lab: v2
-  name: replicas-by-reading
+  name: groups-replicas-by-reading
   duration: 40s
   cluster:
     brokers: 3

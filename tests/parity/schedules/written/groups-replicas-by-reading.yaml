@@ -1,7 +1,7 @@
 # Independent cases on one cluster, chosen by reading the code of fetchers, truncation, retention and the cleaner.
 # b1 cannot fetch from b3 from 4 s on, and b3 crashes once. Late consumers show what each log has kept.
 lab: v2
-name: replicas-by-reading
+name: groups-replicas-by-reading
 duration: 40s
 cluster:
   brokers: 3
