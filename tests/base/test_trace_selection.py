@@ -7,7 +7,7 @@ import pytest
 
 from fencepost.base.trace import selection
 from fencepost.base.trace.events import PhaseBegan, RecordSent, StepEnded, Traced
-from fencepost.base.trace.selection import Trace, select
+from fencepost.base.trace.selection import Trace, select, select_since
 
 EVENTS = [Traced(at, "p1", RecordSent("t", 0, f"v{at}") if at % 3 else PhaseBegan("faults")) for at in range(10)]
 
@@ -23,6 +23,8 @@ def test_a_growing_trace_reads_like_a_list(monkeypatch, block_size, plain_blocks
         for kinds in ((), (StepEnded,), (RecordSent,), (PhaseBegan,), (RecordSent, PhaseBegan)):
             expected = [one for one in trace if isinstance(one.event, kinds)]
             assert list(select(trace, *kinds)) == list(select(iter(trace), *kinds)) == expected
+            later = [one for one in expected if one.time_us >= 5]
+            assert list(select_since(trace, 5, kinds)) == list(select_since(iter(trace), 5, kinds)) == later
     assert trace[2:9:2] == EVENTS[2:9:2] and list(reversed(trace)) == EVENTS[::-1]
     with pytest.raises(IndexError):
         trace[len(EVENTS)]

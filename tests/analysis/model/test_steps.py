@@ -8,6 +8,7 @@ from fencepost.analysis.model import Frames, model_for_frames, read_trace
 from fencepost.analysis.model.client_values import assigned
 from fencepost.base.trace.clients import (
     ClientConnected,
+    ClientDisconnected,
     LoginFailed,
     ProduceAppended,
     ProduceCompleted,
@@ -28,6 +29,7 @@ from fencepost.base.trace.events import (
     RecordAcknowledged,
     RecordConsumed,
     RecordSent,
+    SegmentRolled,
     StepEnded,
     StepFired,
     TopicConfigApplied,
@@ -40,7 +42,9 @@ from fencepost.base.trace.groups import (
     GroupAssigned,
     GroupStateChanged,
     JoinRequested,
+    TxnOffsetResolved,
 )
+from fencepost.base.trace.shares import ShareStateReset
 from fencepost.base.trace.transactions import TransactionEnded
 
 
@@ -222,6 +226,30 @@ def test_saved_trace_gives_same_frames_as_live_trace():
     assert [step.to_json() for one in events for step in live.take([one])] == [
         step.to_json() for step in kept.take(read_trace(lines))
     ]
+
+
+@pytest.mark.parametrize(
+    "event",
+    [
+        RecordSent("gone", 0, "p1-0"),
+        RecordAcknowledged("gone", 0, "p1-0", 3),
+        RecordConsumed("gone", 0, 3, "p1-0"),
+        SegmentRolled("gone", 0, (0, 4)),
+        TxnOffsetResolved("g", "gone", 0, 3, 7, is_commit=False),
+        ShareStateReset("g", "gone", "id", 0),
+        ClientDisconnected("stranger", 1),
+    ],
+    ids=lambda event: event.kind,
+)
+def test_frames_add_nothing_to_the_model_that_checks_would_see(event):
+    def entities(model):
+        model.apply(Traced(1, "b1", event))
+        state, cursors = model.state, model.ledger.reads.cursors
+        return [list(one) for one in (state.partitions, state.groups, state.observed, *cursors.values())]
+
+    followed = model_for_frames({})
+    Frames(followed)
+    assert entities(followed) == entities(model_for_frames({}))
 
 
 def test_headline_promises_no_failover_without_controller_quorum():

@@ -100,6 +100,10 @@ def test_only_a_run_beyond_the_limit_has_a_report_without_frames(finished, monke
     assert unpacked(full)[2]
     monkeypatch.setattr(replay, "PLAYED_EVENTS_MAX", len(run.trace) - 1)
     assert summarize_run(run.result, plan.document, run.trace, messages) == replace(full, packed="")
+    saved = Mock()
+    run_and_save("sim", plan, 1, "", saved)
+    dropped = saved.add.call_args.kwargs["replay"]
+    assert summarize_run(run.result, plan.document, run.trace, replay=dropped) == replace(full, packed="")
 
 
 def test_tap_sees_each_event_applied_and_does_not_change_the_run(finished):

@@ -35,7 +35,7 @@ class _Block:
         self.last_us = events[-1].time_us if events else -1
         self._events = events
         self._packed: dict[int, bytes] = {}
-        self._selected: dict[tuple[int, ...], list[Traced]] = {}  # some queries are repeated for each lost record
+        self._selected: dict[int, list[Traced]] = {}  # some queries are repeated for each lost record
 
     def __len__(self) -> int:
         return len(self._codes)
@@ -57,9 +57,12 @@ class _Block:
         if not wanted:
             return ()
         if self._events:
-            if (codes := tuple(wanted)) not in self._selected:
-                self._selected[codes] = list(compress(self._events, self._mask(codes)))
-            return self._selected[codes]
+            if len(wanted) > 1:
+                return compress(self._events, self._mask(wanted))
+            (code,) = wanted
+            if code not in self._selected:
+                self._selected[code] = list(compress(self._events, self._mask(wanted)))
+            return self._selected[code]
         by_code: dict[int, Iterator[Traced]] = {}
         for code, kind in wanted.items():
             times, nodes, fields = pickle.loads(bytes(cramjam.zstd.decompress(self._packed[code])))

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from array import array
 from collections import defaultdict
+from itertools import groupby
 
 from msgspec import Struct, field
 
@@ -36,17 +38,16 @@ class ClientPoints(Struct):
         return self.sent > 0
 
 
-class _Seen(Struct):
-    """One client's records, with trace times. The records of a batch share their times, so they are counted."""
+class _Seen:
+    """One client's records, with trace times. The arrays exist beside the checks, when memory use is at its peak."""
 
-    sent: int = 0
-    pending: dict[str, int] = field(default_factory=dict)
-    """When each unacknowledged value was sent."""
-    acked: defaultdict[tuple[int, int | None], int] = field(default_factory=lambda: defaultdict(int))
-    """By the times of acknowledging and sending."""
-    consumed: defaultdict[int, int] = field(default_factory=lambda: defaultdict(int))
-    failed_us: list[int] = field(default_factory=list)
-    unknown_us: list[int] = field(default_factory=list)
+    def __init__(self) -> None:
+        self.sent = 0
+        self.pending: dict[str, int] = {}
+        """When each unacknowledged value was sent."""
+        self.acked_us, self.consumed_us, self.failed_us, self.unknown_us = (array("q") for _ in range(4))
+        self.sent_us = array("q")
+        """For each of `acked_us`; -1 if it is unknown."""
 
 
 class ClientPointFold:
@@ -76,24 +77,25 @@ class ClientPointFold:
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
         seen = self._seen[traced.node]
-        seen.acked[traced.time_us, seen.pending.pop(event.value, None)] += 1
+        seen.acked_us.append(traced.time_us)
+        seen.sent_us.append(seen.pending.pop(event.value, -1))
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
         if not event.final:
-            self._seen[traced.node].consumed[traced.time_us] += 1
+            self._seen[traced.node].consumed_us.append(traced.time_us)
 
 
 def _points(name: str, seen: _Seen, clock: RunClock) -> ClientPoints:
-    client = ClientPoints(name, sent=seen.sent, consumed=sum(seen.consumed.values()))
+    client = ClientPoints(name, sent=seen.sent, consumed=len(seen.consumed_us))
     client.failed_s += map(clock.seconds, seen.failed_us)
     client.unknown_s += map(clock.seconds, seen.unknown_us)
-    for (time_us, sent_us), records in seen.acked.items():
-        at_s = clock.seconds(time_us)
+    for (time_us, sent_us), batch in groupby(zip(seen.acked_us, seen.sent_us, strict=True)):
+        at_s, records = clock.seconds(time_us), len(list(batch))
         _count(client.acked_per_second, at_s, records)
-        if sent_us is not None:
+        if sent_us >= 0:
             client.latencies += [(at_s, (time_us - sent_us) / 1000)] * records
-    for time_us, records in seen.consumed.items():
-        _count(client.consumed_per_second, clock.seconds(time_us), records)
+    for time_us, poll in groupby(seen.consumed_us):
+        _count(client.consumed_per_second, clock.seconds(time_us), len(list(poll)))
     return client
 
 

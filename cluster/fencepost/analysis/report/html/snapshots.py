@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from msgspec import Struct
+from msgspec import Struct, msgpack
 
 from fencepost.analysis.model.copies import alone_ranges, doomed_ranges
 from fencepost.analysis.model.folds.partitions import metadata_keys, replica_keys
@@ -47,12 +47,18 @@ class PartitionSnapshot(Struct, frozen=True):
 
 
 class _Taken(Struct, frozen=True):
-    """A snapshot whose values are grouped by the prefix of their keys. Most partitions are never shown."""
+    """A snapshot that is stored compactly, because most partitions are never shown."""
 
     at_s: float
     captions: tuple[str, ...]
     priority: int
-    values: dict[str, dict[str, Any]]
+    values: bytes
+    """MessagePack of the values, grouped by the prefix of their keys."""
+
+    def expanded(self) -> PartitionSnapshot:
+        groups = msgpack.decode(self.values).items()
+        state = {f"{prefix}/{name}": value for prefix, values in groups for name, value in values.items()}
+        return PartitionSnapshot(self.at_s, self.captions, self.priority, state)
 
 
 class Snapshots:
@@ -72,15 +78,7 @@ class Snapshots:
         if not self._has_begun:
             return []
         self._take(key, end_us, "end of the run", _END, None)
-        return [
-            PartitionSnapshot(
-                one.at_s,
-                one.captions,
-                one.priority,
-                {f"{prefix}/{name}": value for prefix, values in one.values.items() for name, value in values.items()},
-            )
-            for one in self._taken[key]
-        ]
+        return [one.expanded() for one in self._taken[key]]
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         self._has_begun |= event.phase == "faults"
@@ -134,7 +132,7 @@ class Snapshots:
         values = self._values(key)
         if cut is not None:
             values[f"replica/{key}/{cut[0]}"]["cut"] = cut[1]
-        taken.append(_Taken(at_s, tuple(dict.fromkeys(captions)), priority, values))
+        taken.append(_Taken(at_s, tuple(dict.fromkeys(captions)), priority, msgpack.encode(values)))
         if len(taken) > SNAPSHOTS_MAX:
             taken.remove(min(taken, key=lambda snapshot: snapshot.priority))
 
