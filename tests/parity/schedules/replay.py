@@ -7,8 +7,9 @@ from random import Random
 
 from tests.parity.schedules.group_cases import only_cases
 
+from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.parity.outcome import outcome_of
+from fencepost.scenario.parity.outcome import group_of, outcome_of
 from fencepost.scenario.parity.tolerances import differences, group_differences
 from fencepost.scenario.run.launch import run_in_simulation
 
@@ -67,12 +68,25 @@ def closest_run(fixture, attempts=ATTEMPTS, compare=differences):
     return min(runs, key=lambda run: len(run[0]))
 
 
+def _without_other_clients(scenario, groups):
+    """Leave out the clients of other groups, the producers that only they read, and the steps that name either."""
+    clients = make_plan(scenario).clients
+    read = {client.topic for name, client in clients.items() if group_of(name, client) in groups}
+    others = {name for name, one in clients.items() if group_of(name, one) not in groups and one.writes not in read}
+    steps = [
+        step for step in scenario["steps"] if not any(step.get(verb) == name for verb in BY_VERB for name in others)
+    ]
+    kept = {name: client for name, client in scenario["clients"].items() if name not in others}
+    return {**scenario, "clients": kept, "steps": steps}
+
+
 def unreproduced_groups(fixture, attempts=ATTEMPTS, ignored=()):
     """Return the differences of each group that agrees in no simulated run. Only those that differ are run again."""
     scenario = with_jvm_delays(fixture)
     plan, remaining = make_plan(scenario), [group for group in fixture["outcome"]["groups"] if group not in ignored]
     for seed in range(1, attempts + 1):
         cases = only_cases(scenario, remaining)
+        cases = cases if seed == 1 else _without_other_clients(cases, remaining)
         delayed = _with_late_members(cases, seed) if seed % 2 == 0 else cases
         outcome = simulate(cases if seed == 1 else _with_other_phases(delayed, seed), seed)
         assert all(outcome["groups"][group].keys() == fixture["outcome"]["groups"][group].keys() for group in remaining)

@@ -7,8 +7,8 @@ from tests.parity.schedules.replay import unreproduced_groups
 
 from fencepost.scenario.language.document import patched
 
-UNREPRODUCED = {"groups-shares-by-reading": ["member-is-killed-during-a-write"]}
-"""It depends on the jitter of Kafka's retries."""
+UNREPRODUCED = {"groups-failovers-by-reading": ["one-share-member-restarts-below-min-isr"]}
+"""It depends on how long Kafka's failover took. See docs/reference/parity.md."""
 
 
 @pytest.mark.thorough

@@ -11,6 +11,9 @@ from test_coordinator_state import move, new_partition_leader
 from test_group_apis import GroupClient
 
 from fencepost.base.ids import NodeId
+from fencepost.server.groups import GroupSettings
+from fencepost.server.groups.classic.group import ClassicGroup, ClassicMember
+from fencepost.server.groups.classic.states import GroupState
 from fencepost.server.share import ACCEPT, RELEASE, RENEW, RecordState, ShareState, StateBatch
 
 OFFSETS, SHARE_STATE = "__consumer_offsets", "__share_group_state"
@@ -153,6 +156,22 @@ async def test_finding_and_calling_the_share_coordinator_have_separate_attempts(
     assert await accepting == "NONE"
 
 
+@on_a_broker
+async def test_share_state_write_waits_for_the_one_in_flight(broker):
+    first, second = await holding(broker, 1)
+    write(broker, 1)
+    assert await second.acquire() == [(1, 1, 1)]
+    broker.change_partition(SHARE_STATE, 0, replicas=(NodeId(1), NodeId(2)), isr=(NodeId(1), NodeId(2)))
+    end_offset = broker.partition(SHARE_STATE).log_end_offset
+    accepting = asyncio.ensure_future(first.acknowledge(0, 0, ACCEPT))
+    await asyncio.sleep(1)
+    waiting = asyncio.ensure_future(second.acknowledge(1, 1, ACCEPT))
+    await asyncio.sleep(1)
+    assert broker.partition(SHARE_STATE).log_end_offset == end_offset + 1
+    broker.change_partition(SHARE_STATE, 0, replicas=(NodeId(1),), isr=(NodeId(1),))
+    assert await asyncio.gather(accepting, waiting) == ["NONE", "NONE"]
+
+
 def test_share_state_writes_have_the_same_result_in_any_order():
     accepted, available = RecordState.ACKNOWLEDGED, RecordState.AVAILABLE
     one = ShareState(start_offset=0, batches=(StateBatch(0, 1, accepted, 1), StateBatch(2, 4, available, 1)))
@@ -236,6 +255,24 @@ async def test_static_member_gets_its_id_back_if_the_new_one_is_not_replicated(b
     assert error_of(await client.join(group_instance_id="a")) == "COORDINATOR_NOT_AVAILABLE"
     follow_with(broker, 1)
     assert error_of(await client.request(12, {**member, "group_instance_id": "a"})) == "NONE"
+
+
+def test_loaded_classic_group_above_the_maximum_size_rebalances():
+    members = {name: ClassicMember(name, None, "", "", 6000, 9000, (("range", b""),)) for name in "ab"}
+    group = ClassicGroup("g", GroupState.STABLE, members=members)
+    assert group.on_loaded(GroupSettings(members_max=2), 0).state is GroupState.STABLE
+    loaded = group.on_loaded(GroupSettings(members_max=1), 0)
+    assert (loaded.state, loaded.join_deadline_ms) == (GroupState.PREPARING, 9000)
+
+
+@on_a_broker
+async def test_first_rebalance_is_delayed_even_beyond_the_rebalance_timeout(broker):
+    client = GroupClient(broker, 3)
+    await client.prepare()
+    await broker.wait_for_metadata()
+    began_s = broker.loop.now
+    assert error_of(await client.join(rebalance_timeout=timedelta(milliseconds=1))) == "NONE"
+    assert broker.loop.now - began_s >= 0.009
 
 
 @on_a_broker

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from contextlib import suppress
 from copy import copy
@@ -104,6 +105,7 @@ class BrokerContext:
     groups: GroupCoordinator = field(init=False)
     transactions: TransactionCoordinator = field(init=False)
     verification_queues: PeerQueues = field(init=False)
+    share_state_queues: Mapping[str, PeerQueues] = field(init=False)
     shares: ShareCoordinator = field(init=False)
     share_partitions: SharePartitions = field(init=False)
     share_sessions: ShareSessions = field(init=False)
@@ -131,6 +133,7 @@ class BrokerContext:
         self.quotas = ClientQuotas(self.configs)
         self.transactions = TransactionCoordinator(self)
         self.verification_queues = PeerQueues(self.spawn, is_batched=True)
+        self.share_state_queues = defaultdict(lambda: PeerQueues(self.spawn, is_batched=True))
         self.shares = ShareCoordinator(self)
         self.share_partitions = SharePartitions(self)
         self.share_sessions = ShareSessions(self.configs)

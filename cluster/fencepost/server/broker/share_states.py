@@ -16,6 +16,7 @@ from fencepost.base.ports import Rng
 from fencepost.base.trace.shares import ShareStateReset
 from fencepost.rpc import sharing_pb2 as rpc
 from fencepost.server.broker.coordinator import SHARE_GROUP_STATE, CoordinatorHost, CoordinatorRuntime
+from fencepost.server.broker.peer_queues import Errors, PeerQueues
 from fencepost.server.broker.topic_creation import TopicHost, ensure_topic
 from fencepost.server.broker.transaction_coordinator import PeerPort
 from fencepost.server.metadata import MetadataImage
@@ -62,6 +63,7 @@ class ShareHost(CoordinatorHost, TopicHost, Protocol):
 
     shares: ShareCoordinator
     peers: PeerPort
+    share_state_queues: Mapping[str, PeerQueues]
 
     @property
     def rng(self) -> Rng: ...
@@ -134,11 +136,17 @@ async def _call_with_retries(context: ShareHost, key: SharePartitionKey, method:
 
 
 async def _call_coordinator(context: ShareHost, broker: NodeId | None, method: str, request: Any) -> ShareState:
+    """As in Kafka, one batch of each method is in flight to a coordinator, so a slow write delays all groups."""
     if broker is None:
         raise KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    response = await context.peers.call(
-        broker, method, request, timeout_ms=context.configs.integer("request.timeout.ms")
-    )
+    timeout_ms, response = context.configs.integer("request.timeout.ms"), rpc.ShareStateReply()
+
+    async def send() -> Errors:
+        nonlocal response
+        response = await context.peers.call(broker, method, request, timeout_ms=timeout_ms)
+        return {}
+
+    await context.share_state_queues[method].call(broker, send)
     if response.error_code != ErrorCode.NONE:
         raise KafkaError(ErrorCode(response.error_code))
     return _state(response.state)

@@ -315,7 +315,7 @@ class GroupShard(Shard):
 
         def on_failure(now: Moment) -> Decision:
             ((group_id, after),) = heartbeat.after
-            group = self._groups.get(group_id)
+            group: object = self._groups.get(group_id)
             if not isinstance(group, ModernGroup) or member_id not in group.members.keys() & after.members.keys():
                 return Decision()
             member = group.members[member_id]

@@ -13,7 +13,7 @@ from fencepost.base.trace.events import TraceEvent
 from fencepost.base.trace.groups import GroupAssigned, GroupStateChanged
 from fencepost.protocol.wire import MalformedMessage
 from fencepost.server.groups.classic.requests import DescribedGroup, DescribedMember, JoinedMember
-from fencepost.server.groups.classic.states import GroupState
+from fencepost.server.groups.classic.states import GroupEvent, GroupState, next_state
 from fencepost.server.groups.consumer_protocol import CONSUMER_PROTOCOL, Protocols, assigned_partitions, read_topics
 from fencepost.server.groups.group import BaseGroup, BaseMember
 from fencepost.server.groups.record_codec import RecordType, write_key
@@ -124,8 +124,12 @@ class ClassicGroup(BaseGroup[ClassicMember], Struct, frozen=True):
             yield self.sync_deadline_ms
 
     def on_loaded(self, settings: GroupSettings, now_ms: int) -> ClassicGroup:
-        """Return the group with every session restarted, for a new coordinator."""
-        return self.with_members({key: member.with_renewed_session(now_ms) for key, member in self.members.items()})
+        """Return the group with every session restarted, for a new coordinator. One that is too large rebalances."""
+        group = self.with_members({key: member.with_renewed_session(now_ms) for key, member in self.members.items()})
+        if len(self.members) <= settings.members_max:
+            return group
+        state = next_state(self.state, GroupEvent.REBALANCE)
+        return replace(group, state=state, join_deadline_ms=now_ms + self.rebalance_timeout_ms)
 
     def joined_members(self) -> tuple[JoinedMember, ...]:
         """Return the member list for the leader's JoinGroup response."""
