@@ -193,8 +193,9 @@ class Replicas:
         }
         moved = {key: state.topic_id for key, state in delta.changed_partitions if self.node_id not in state.replicas}
         removed = [key for key in (*deleted, *moved) if key in self._partitions]
-        for directory in self.directories.online if removed else ():
-            directory.lower_checkpoint(dict.fromkeys(removed, 0))
+        if removed:
+            for directory in self.directories.online:
+                directory.lower_checkpoint(dict.fromkeys(removed, 0))
         for key, topic_id in deleted.items():
             self._remove(key, topic_id, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         for key, topic_id in moved.items():
@@ -203,9 +204,10 @@ class Replicas:
             finish(self.checkpoint_log_starts())
         # Kafka changes existing replicas before their configs (`BrokerMetadataPublisher`). So the change that clears
         # the ELR does not commit records under a lower `min.insync.replicas`.
-        for key, state in delta.changed_partitions if delta.changed_configs else ():
-            if key in self._partitions:
-                self._apply_partition_state(key, state, now_ms, wall_ms)
+        if delta.changed_configs:
+            for key, state in delta.changed_partitions:
+                if key in self._partitions:
+                    self._apply_partition_state(key, state, now_ms, wall_ms)
         for resource, name in delta.changed_configs:
             self._reconfigure(resource, name)
         for key, state in delta.changed_partitions:
@@ -461,7 +463,9 @@ class Replicas:
                 partition.disk_failed(error)
         delay_ms = self.configs.integer("log.segment.delete.delay.ms")
         for directory in self.directories:
-            for name in directory.deleted.take_due(now_ms, delay_ms) if directory.is_online else ():
+            if not directory.is_online:
+                continue
+            for name in directory.deleted.take_due(now_ms, delay_ms):
                 try:
                     directory.disk.delete(name)
                 except DiskError as error:
