@@ -8,9 +8,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import OrderedDict
-from typing import Any, TypeVar
-
-from msgspec import Struct
+from typing import Any, NamedTuple, TypeVar
 
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.base.ids import TopicPartition
@@ -34,7 +32,7 @@ REMEMBERED_MAX = 10_000
 """How many records, batches per partition and log entries have their times kept. The oldest are evicted."""
 
 
-class ObservedMessage(Struct, frozen=True, array_like=True, gc=False):
+class ObservedMessage(NamedTuple):
     """One message: its send and arrival times, endpoints and kind. A lost message has a negative arrival time.
 
     `kind` is `record` (Produce request), `ack` (Produce response), `fetch` (Fetch request), `records` or `read` (Fetch

@@ -64,7 +64,7 @@ def encode_message(message: Mapping[str, Any]) -> str:
     try:
         return msgspec.json.encode(message).decode()
     except UnicodeEncodeError:  # a client's name was not valid UTF-8
-        return json.dumps(message, separators=(",", ":"), default=msgspec.to_builtins)
+        return json.dumps(message, separators=(",", ":"))
 
 
 def workloads_of(scenario: Mapping[str, Any]) -> dict[str, Any]:
