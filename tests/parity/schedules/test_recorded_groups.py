@@ -7,8 +7,11 @@ from tests.parity.schedules.replay import unreproduced_groups
 
 from fencepost.scenario.language.document import patched
 
-UNREPRODUCED = {"groups-failovers-by-reading": ["one-share-member-restarts-below-min-isr"]}
-"""It depends on how long Kafka's failover took. See docs/reference/parity.md."""
+UNREPRODUCED = {
+    "groups-failovers-by-reading": ["one-share-member-restarts-below-min-isr"],
+    "groups-leaders-by-reading": ["unstable"],
+}
+"""They depend on how long Kafka took for a failover, and for a producer's start. See docs/reference/parity.md."""
 
 
 @pytest.mark.thorough
