@@ -24,6 +24,7 @@ from share_client import (
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.base.request_faults import RequestFaults, RequestRule
+from fencepost.base.trace.clients import ShareRecordsFetched
 from fencepost.protocol.records import EndMarker, build_batch, iterate_headers
 from fencepost.server.metadata import GROUP_RESOURCE
 from fencepost.server.share import ACCEPT, GAP, REJECT, RELEASE, RENEW
@@ -165,6 +166,12 @@ def test_read_committed_group_skips_open_and_aborted_transactions() -> None:
         write_transactional(broker, 5, 2)
         end(broker, 5, is_commit=True)
         assert await member.acquire() == [(5, 6, 1)], "the abort does not affect the next transaction"
+        traced = [
+            (one.first_offset, one.count)
+            for one in broker.runtime.tracer.events
+            if isinstance(one, ShareRecordsFetched)
+        ]
+        assert traced == [(1, 1), (5, 1)], "markers are not delivered records"
         assert await member.acknowledge(5, 5, ACCEPT) == "NONE"
         assert await start_offset(broker) == 6
 

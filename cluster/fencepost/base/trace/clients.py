@@ -140,7 +140,10 @@ class RecordsFetched(TraceEvent, frozen=True):
 
 
 class ShareRecordsFetched(TraceEvent, frozen=True):
-    """A ShareFetch response gave a member of a share group a range of offsets, for the `delivery_count`th time."""
+    """A ShareFetch response gave a member of a share group a range of offsets, for the `delivery_count`th time.
+
+    The range has no transaction markers.
+    """
 
     client: str
     group: str

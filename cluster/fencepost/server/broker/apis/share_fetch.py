@@ -14,7 +14,7 @@ Version 2 adds lock renewal (KIP-1222) and the acquire mode `record_limit` (KIP-
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Mapping, Sequence
+from collections.abc import Awaitable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from datetime import timedelta
 from functools import partial
@@ -23,6 +23,7 @@ from typing import Any
 from fencepost.base.errors import ErrorCode
 from fencepost.base.security.acls import Operation, Resource
 from fencepost.base.trace.clients import ShareRecordsFetched
+from fencepost.protocol.records import iterate_headers
 from fencepost.protocol.wire import Fields, Message, encode_response
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.controller_calls import milliseconds
@@ -331,18 +332,29 @@ def _response(
 
 
 def fetched_ranges(context: BrokerContext, client: str, message: Message, response: Any) -> list[ShareRecordsFetched]:
-    """Return a trace event for each range of offsets that a response acquires."""
+    """Return a trace event for each range of records that a response acquires."""
     events = []
     for entry in response["responses"]:
         if topic := context.image().topic_by_id(entry["topic_id"]):
             for part in entry["partitions"]:
                 where = str(message.group_id), topic.name, int(part["partition_index"])
-                for one in part["acquired_records"]:
-                    first, last = one["first_offset"], one["last_offset"]
-                    events.append(
-                        ShareRecordsFetched(client, *where, first, last, last - first + 1, one["delivery_count"])
-                    )
+                events += [
+                    ShareRecordsFetched(client, *where, offsets[0], offsets[-1], len(offsets), one["delivery_count"])
+                    for one in part["acquired_records"]
+                    for offsets in _without_markers(part["records"], one["first_offset"], one["last_offset"] + 1)
+                ]
     return events
+
+
+def _without_markers(records: bytes, first: int, end: int) -> Iterator[range]:
+    """Split acquired offsets at transaction markers, which a client does not pass to its application."""
+    for _, header in iterate_headers(records):
+        if header.is_control and first <= header.last_offset < end:
+            if first < header.last_offset:
+                yield range(first, header.last_offset)
+            first = header.next_offset
+    if first < end:
+        yield range(first, end)
 
 
 def leader_fields(leader: tuple[int, int] | None) -> Fields:
