@@ -148,6 +148,10 @@ class _ShareAccount(Struct):
         self._skip("share-skip", origin, late, "never received {}, which was appended below its start offset")
         if unreported := undecided - seen.processed:
             self._doubt("group-skip", f"held {cursor.log.key}@{unreported.first} {_IGNORED}")
+        # The start offset is from before a truncation. Only its next load shows whether it survived the failure too.
+        if cursor.starts and (behind := (rest - seen.acquired).below(cursor.starts[-1].offset)):
+            flaw = f"has not received {cursor.log.key}@{behind.first}, which is below its last known start offset"
+            self._doubt("group-skip", flaw, is_pending=True)
         if before and not self._is_reported:
             remedy = how_to_report(cursor.group)
             self._doubt(
