@@ -23,7 +23,7 @@ test: $(READY) ## The quick tests: first in-process tests on all cores, then tho
 	$(BIN)/python -m pytest -m "live and not thorough" -n 2 --dist loadfile
 
 # Live tests spend much of their time waiting for timeouts, so they get more workers than a small machine has cores.
-LIVE_WORKERS ?= 4
+LIVE_WORKERS ?= 3
 thorough: $(READY) ## The rest: more seeds, other clients, real processes after the simulation
 	$(BIN)/python -m pytest -m "thorough and not live" -n auto --dist worksteal --durations=50
 	$(BIN)/python -m pytest -m "thorough and live and not exclusive" -n $(LIVE_WORKERS) --dist loadfile --durations=50
