@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import re
 from importlib.metadata import version
@@ -60,6 +61,15 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         if quick and not re.search(quick.args[0], item.name.removeprefix(item.originalname)):
             item.add_marker(pytest.mark.thorough)
     keep_existing_objects()  # otherwise every full garbage collection traverses all tests and their modules
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None):
+    """A librdkafka client reconnects until it is collected, and a later cluster may get the same port."""
+    result = yield
+    if item.get_closest_marker("live") and (nextitem is None or nextitem.path != item.path):
+        gc.collect()
+    return result
 
 
 ALLOWED_SKIPS = {
