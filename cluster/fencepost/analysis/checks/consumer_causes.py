@@ -275,7 +275,14 @@ class ConsumerCauses:
             # A seek over a prefetched record looks the same as a record that the application dropped.
             skipped, resumed = cursor.latest_delivery(finding.offset), cursor.latest_delivery(finding.again_at)
             is_one_read = skipped is not None and resumed is not None and skipped.move is resumed.move
-            return (contract.PASSED_OVER if is_one_read else contract.UNPROCESSED_COMMIT).because(commit)
+            # That also holds if the seek's target was prefetched too, and is fetched again after the commit.
+            is_sought = seek is not None and (seek.cause, seek.offset, seek.is_new_owner) == (
+                "seek",
+                event.offset,
+                False,
+            )
+            may_be_seek = is_one_read or (is_sought and skipped is not None and resumed is not None)
+            return (contract.PASSED_OVER if may_be_seek else contract.UNPROCESSED_COMMIT).because(commit)
         members = [one for one in self._setting.clients.values() if one.group == cursor.group]
         # A workload abandons records only when it exits, so another member must resume before any record is processed.
         resumptions = [one for one in self._reads.moves(cursor) if finding.offset < one.offset <= finding.again_at]

@@ -47,8 +47,8 @@ class LedgerTransactions:
         """By producer ID and transaction number: the epoch of its commit markers."""
         self._unwritten_commits: set[tuple[int, int]] = set()
         """By producer ID and transaction number: commits that a coordinator confirmed without writing any marker."""
-        self._unwritten_aborts: set[tuple[int, int]] = set()
-        """The same for aborts."""
+        self._confirmed_aborts: set[tuple[int, int]] = set()
+        """The aborts that a coordinator confirmed. It writes no marker in a partition that it has forgotten."""
         self._ongoing: set[int] = set()
         self._initialized_us: defaultdict[str, list[int]] = defaultdict(list)
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
@@ -76,8 +76,8 @@ class LedgerTransactions:
             later = bisect_right(restarts_us, batch.appended_us)
             if later < len(restarts_us) and (marker is None or restarts_us[later] < marker.time_us):
                 return False
-            if (batch.event.producer_id, batch.transaction) in self._unwritten_aborts:
-                return False  # any marker belongs to a later transaction
+            if (batch.event.producer_id, batch.transaction) in self._confirmed_aborts:
+                return False  # the next marker may belong to a later transaction
             if marker is None and self._prepared_as(batch) is False:
                 return False
         if marker is None:
@@ -159,6 +159,7 @@ class LedgerTransactions:
         transactions = {(one.event.producer_id, one.transaction) for one in batches}
         self._prepared = {key: value for key, value in self._prepared.items() if key in transactions}
         self._commit_epochs = {key: value for key, value in self._commit_epochs.items() if key in transactions}
+        self._confirmed_aborts &= transactions
         needed: defaultdict[tuple[PartitionLog, int], set[Marker]] = defaultdict(set)
         for batch in batches:
             markers = filter(None, (self.marker(batch), self._surviving_marker(batch)))
@@ -187,9 +188,12 @@ class LedgerTransactions:
         """A coordinator that has lost the start of a transaction takes its end for a retry of the previous one's."""
         coordinator = self._timeline.model.leader(partition_key(TRANSACTION_TOPIC, event.state_partition))
         if event.producer_id in self._ongoing and traced.node == coordinator:
-            unwritten = self._unwritten_commits if event.is_commit else self._unwritten_aborts
-            unwritten.add((event.producer_id, self._decided[event.producer_id]))
+            if event.is_commit:
+                self._unwritten_commits.add((event.producer_id, self._decided[event.producer_id]))
             self._decide(event.producer_id, is_commit=event.is_commit)
+        latest = event.producer_id, self._decided[event.producer_id] - 1
+        if not event.is_commit and self._prepared.get(latest) is False:
+            self._confirmed_aborts.add(latest)
 
     def _decide(self, producer_id: int, *, is_commit: bool) -> None:
         self._prepared[producer_id, self._decided[producer_id]] = is_commit
