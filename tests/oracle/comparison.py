@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from tests.oracle.libraries import GROUP, SHARE_GROUP, TOPIC
+from tests.oracle.truth import processed_late
 
 _AT_LEAST_ONCE = ("no-lost-acks", "worked-at-least-once")
 
@@ -46,6 +47,9 @@ class _Violations(NamedTuple):
 
 def _verdicts(design, facts, truth, result):
     reports = design.consumer.reports
+    late = truth.processed_late if reports else []
+    if design.share and design.share.reports:
+        late = late + processed_late(facts, facts.share.processed)
     skipped = truth.records("skipped")
     # Without reports, a pass claims only that the records were fetched.
     unfetched = [record for record in skipped if not (facts.delivered[record] or record[:2] in facts.prefetched)]
@@ -54,9 +58,7 @@ def _verdicts(design, facts, truth, result):
         "no-duplicates": _Violations(truth.duplicates),
         # Brokers can tell that a resend is late only if one of them saw the attempt that failed.
         "per-partition-order": _Violations(truth.reordered, truth.resent_late),
-        "per-key-order": _Violations(
-            truth.reordered_by_key + (truth.processed_late if reports else []), truth.resent_late_by_key
-        ),
+        "per-key-order": _Violations(truth.reordered_by_key + late, truth.resent_late_by_key),
         "worked-at-least-once": _Violations(skipped if reports else unfetched, skipped),
         "worked-at-most-once": _Violations(_repeated(facts.processed)),
         "aborted-never-read": _aborted(facts.processed, truth),

@@ -72,7 +72,8 @@ def truth_of(design, facts):
     uncommitted = {send.value for send in facts.sends if send.is_transactional} - {value for *_, value in committed}
     if design.consumer.isolation == "read_uncommitted":
         causes.add("read-uncommitted")
-    late, share_causes = _processed_late(facts), _share_causes(design, facts, causes) if design.share else set()
+    late = processed_late(facts, facts.processed)
+    share_causes = _share_causes(design, facts, causes) if design.share else set()
     return Truth(log, group, lost, duplicates, reordered, causes, by_key, late, uncommitted, share_causes, *resent)
 
 
@@ -124,10 +125,11 @@ def _is_seek_undone(facts, partition, offset):
     )
 
 
-def _processed_late(facts):
+def processed_late(facts, processed):
+    """Return the records that a group first processed after a later one with the same key."""
     keys = {(send.partition, send.value): send.key for send in facts.sends}
     furthest, found = {}, []
-    for partition, offset, value in facts.processed:
+    for partition, offset, value in processed:
         key, entry = keys[partition, value], (facts.deleted[partition] | facts.logs[partition]).get(offset)
         if key is not None and entry is not None and entry.value == value:  # a lost record has no place in the order
             if offset < furthest.get(key, -1):

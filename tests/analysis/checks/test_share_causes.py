@@ -155,3 +155,25 @@ expect: [{id: clean, finally: aborted-never-read}]
     result = simulate(text, *SMALL_STATE, f"{CONFIG}group.share.isolation.level=read_committed")[1].result
     assert result.checks[0].outcome == "violated"
     assert [(one.name, one.permitted) for one in result.anomalies] == [("share-aborted-read", False)]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("keys", "member", "outcome"),
+    [
+        ("[a]", "release: 0%", "holds"),
+        ("[a]", "release: 40%", "violated"),
+        ("[a, b, c, d, e, f, g, h]", "release: 40%", "holds"),
+    ],
+)
+def test_share_group_that_processes_a_key_out_of_order_fails_per_key_order(keys, member, outcome):
+    text = f"""
+clients:
+  shop: {{produce: orders, rate: 20/s, count: 8, keys: {keys}, starts: 1s}}
+  worker: {{consume: orders, share-group: workers, work: 100ms, {member}}}
+expect:
+  - {{id: all, finally: per-key-order}}
+  - {{id: workers, finally: per-key-order, group: workers}}
+"""
+    _, run = simulate(text, "duration=2s", "cluster/config/share.coordinator.state.topic.num.partitions=1")
+    assert [one.outcome for one in run.result.checks[:2]] == [outcome, outcome]

@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 
-from fencepost.analysis.checks.accounts.processing import is_processed_in_order, reporting_cursors
+from fencepost.analysis.checks.accounts.processing import processing_orders
 from fencepost.analysis.checks.evidence import Consumption, Evidence
 from fencepost.analysis.model.built_in import is_built_in
 from fencepost.analysis.model.ledger import LedgerBatch
 from fencepost.analysis.model.ledger.connections import ObservedConnection
-from fencepost.analysis.model.outcomes import ShareGroupRecords
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import LoginFailed, RequestFailed
 from fencepost.base.trace.groups import JoinRequested
@@ -92,7 +91,7 @@ def without_order(evidence: Evidence) -> Iterator[str]:
     """Describe each producer without a record, and a group that a check names and whose order is not known."""
     yield from producers_without_records(evidence)
     group = evidence.scope.group
-    parts = [one for one in consumption_in_scope(evidence) if not isinstance(one.records, ShareGroupRecords)]
+    parts = consumption_in_scope(evidence)
     if group and not any(one.records.is_reported and one.records.done for one in parts):
         yield f"no consumer group {shown(group)} has reported its processing: {how_to_report(group)}"
 
@@ -101,8 +100,6 @@ def unreported_order(evidence: Evidence) -> str:
     """Return a caveat that only the log's order was checked, if the order of a group in scope is not known."""
     for one in consumption_in_scope(evidence):
         group = one.records.group
-        if isinstance(one.records, ShareGroupRecords):
-            return f"The order of share group {shown(group)} was not checked, because Kafka gives it none"
         if not (one.records.is_reported or one.is_built_in):
             return f"Only the order in the log was checked. To check processing, {how_to_report(group)}"
     return ""
@@ -110,9 +107,9 @@ def unreported_order(evidence: Evidence) -> str:
 
 def unordered_processing(evidence: Evidence) -> str:
     """Return a caveat if a group processed a partition in another order than the log's."""
-    for cursor in reporting_cursors(evidence):
-        if evidence.scope.includes(cursor.key.topic) and not is_processed_in_order(cursor):
-            fact = f"Group {shown(cursor.group)} processed {cursor.key} in another order"
+    for order in processing_orders(evidence):
+        if evidence.scope.includes(order.key.topic) and not order.follows_log:
+            fact = f"Group {shown(order.group)} processed {order.key} in another order"
             return f"Only the order in the log was checked. {fact}: check per-key-order too"
     return ""
 

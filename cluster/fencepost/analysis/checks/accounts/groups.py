@@ -230,7 +230,7 @@ class _Account:
     def _settle_aborted(self, origin: Leadership) -> None:
         """Count the processed records of aborted transactions. The history has the findings of built-in consumers."""
         cursor, evidence = self._cursor, self._evidence
-        reused = reused_offsets(evidence, cursor)
+        reused = reused_offsets(evidence, cursor.delivered)
         for batch, offsets, is_aborted in uncommitted(evidence, origin, cursor.processed.get(origin, Ranges())):
             place = f"{cursor.key}@{span(offsets.start, offsets.stop)}"
             if self._progress.is_built_in:

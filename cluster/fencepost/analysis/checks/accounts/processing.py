@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from msgspec import Struct
@@ -13,16 +13,33 @@ from fencepost.analysis.model.ledger import LedgerBatch
 from fencepost.analysis.model.ledger.cursor import ReadCursor, Report
 from fencepost.analysis.model.ledger.timeline import Leadership
 from fencepost.analysis.model.ranges import Ranges
+from fencepost.base.ids import TopicPartition
 from fencepost.protocol.records import Record
 
 PROCESSING_ORDER = "processing-order"
 """The key of doubts about the order of processing. It is no anomaly, because Kafka has no part in it."""
 
 
+class ProcessingOrder(Struct, frozen=True):
+    """The first report of each record of one partition by a consumer group or a share group."""
+
+    group: str
+    key: TopicPartition
+    clients: tuple[str, ...]
+    reports: Sequence[Report]
+    delivered: Mapping[Leadership, Ranges]
+
+    @property
+    def follows_log(self) -> bool:
+        """Whether the records were processed in the order of the log."""
+        positions = list(map(_position, self.reports))
+        return positions == sorted(positions)
+
+
 class LateReport(Struct, frozen=True):
     """A group processed `late` after `ahead`, which follows it in the log. `key` is None if a key cannot be read."""
 
-    cursor: ReadCursor
+    order: ProcessingOrder
     late: Report
     ahead: Report
     key: bytes | None
@@ -34,49 +51,57 @@ def reporting_cursors(evidence: Evidence) -> Iterator[ReadCursor]:
         yield from (cursor for cursor in by_group.values() if cursor.first_reports)
 
 
-def is_processed_in_order(cursor: ReadCursor) -> bool:
-    """Whether a group processed a partition's records, each for the first time, in the order of the log."""
-    positions = list(map(_position, cursor.first_reports))
-    return positions == sorted(positions)
+def processing_orders(evidence: Evidence) -> Iterator[ProcessingOrder]:
+    """Yield the order in which each group that reports has processed each partition."""
+    ledger = evidence.ledger
+    for cursor in reporting_cursors(evidence):
+        names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
+        clients = *cursor.clients, *names
+        yield ProcessingOrder(cursor.group, cursor.key, clients, cursor.first_reports, cursor.delivered)
+    for shared in ledger.shares.cursors.values():
+        if shared.first_reports:
+            delivered = {origin: records.acquired for origin, records in shared.records.items()}
+            clients = ledger.shares.names(shared.group)
+            yield ProcessingOrder(shared.group, shared.log.key, clients, shared.first_reports, delivered)
 
 
 def late_reports(evidence: Evidence) -> Iterator[LateReport]:
     """Yield each record that was, or may have been, processed after a later one with the same key."""
-    for cursor in reporting_cursors(evidence):
-        if not is_processed_in_order(cursor):
-            yield from _late_by_key(cursor, _keys(evidence, cursor))
+    for order in processing_orders(evidence):
+        if not order.follows_log:
+            yield from _late_by_key(order, _keys(evidence, order))
 
 
 def _position(report: Report) -> tuple[int, int]:
     return report.origin.began_us, report.offset
 
 
-def _late_by_key(cursor: ReadCursor, keys: dict[tuple[Leadership, int], bytes | None]) -> Iterator[LateReport]:
-    furthest = cursor.first_reports[0]
+def _late_by_key(order: ProcessingOrder, keys: dict[tuple[Leadership, int], bytes | None]) -> Iterator[LateReport]:
+    furthest = order.reports[0]
     furthest_unread: Report | None = None
     furthest_by_key: dict[bytes, Report] = {}
-    for report in cursor.first_reports:
+    for report in order.reports:
         furthest = max(furthest, report, key=_position)
         if (report.origin, report.offset) not in keys:
             furthest_unread = max(furthest_unread or report, report, key=_position)
             if furthest is not report:
-                yield LateReport(cursor, report, furthest, None)
+                yield LateReport(order, report, furthest, None)
         elif (key := keys[report.origin, report.offset]) is not None:
             ahead = furthest_by_key[key] = max(furthest_by_key.get(key, report), report, key=_position)
             if ahead is not report:
-                yield LateReport(cursor, report, ahead, key)
+                yield LateReport(order, report, ahead, key)
             elif furthest_unread is not None and _position(furthest_unread) > _position(report):
-                yield LateReport(cursor, report, furthest_unread, None)
+                yield LateReport(order, report, furthest_unread, None)
 
 
-def _keys(evidence: Evidence, cursor: ReadCursor) -> dict[tuple[Leadership, int], bytes | None]:
+def _keys(evidence: Evidence, order: ProcessingOrder) -> dict[tuple[Leadership, int], bytes | None]:
     """Return the keys of the records on disk. A report of a reused offset may be for either record, so it has none."""
-    log = evidence.ledger.timeline.current(cursor.key)
+    log = evidence.ledger.timeline.current(order.key)
     leaders = {} if log is None else {leader.epoch: leader for leader in log.leaders}
-    reused = reused_offsets(evidence, cursor)
+    reused = reused_offsets(evidence, order.delivered)
     return {
         (leaders[batch.leader_epoch], record.offset): record.key
-        for replica in evidence.replicas.get(cursor.key, {}).values()
+        for replica in evidence.replicas.get(order.key, {}).values()
         for batch in replica.batches
         if batch.is_intact and batch.leader_epoch in leaders
         for record in batch.records
@@ -84,11 +109,11 @@ def _keys(evidence: Evidence, cursor: ReadCursor) -> dict[tuple[Leadership, int]
     }
 
 
-def reused_offsets(evidence: Evidence, cursor: ReadCursor) -> Ranges:
+def reused_offsets(evidence: Evidence, delivered: Mapping[Leadership, Ranges]) -> Ranges:
     """Return the offsets at which a group fetched more than one record. No application gets a transaction's marker."""
     seen, reused = Ranges(), Ranges()
-    if len(cursor.delivered) > 1:
-        for origin, fetched in cursor.delivered.items():
+    if len(delivered) > 1:
+        for origin, fetched in delivered.items():
             offsets = fetched - evidence.ledger.transactions.marker_offsets(origin)
             reused |= seen & offsets
             seen |= offsets

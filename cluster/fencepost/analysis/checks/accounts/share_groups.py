@@ -61,10 +61,7 @@ class _ShareAccount(Struct):
 
     @property
     def _clients(self) -> tuple[str, ...]:
-        """The members' client IDs, and the machines and programs that use them."""
-        observed, ids = self.evidence.ledger.timeline.model.observed, self.evidence.ledger.shares.clients
-        owners = (owner for one in ids[self.cursor.group] if one in observed for owner in observed[one].owners)
-        return *ids[self.cursor.group], *owners
+        return self.evidence.ledger.shares.names(self.cursor.group)
 
     @property
     def _is_built_in(self) -> bool:

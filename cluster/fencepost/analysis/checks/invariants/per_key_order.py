@@ -4,7 +4,8 @@ Only the first delivery of a record counts; repeats are left to `no-duplicates` 
 counts as one consumer. Kafka orders records only within a partition, so a key that moved to another partition, for
 example after partitions were added, can be checked only by a built-in consumer that read both.
 
-An application that reports its processing must finish the records of one key in the order of the log.
+An application that reports its processing must finish the records of one key in the order of the log. That
+includes a share group, although Kafka promises it no order.
 """
 
 from __future__ import annotations
@@ -89,20 +90,16 @@ class PerKeyOrder(Invariant):
                 self.doubts.append(Doubt(reason, topic=topic))
 
     def _check_processing(self, evidence: Evidence, report: LateReport) -> None:
-        cursor, late = report.cursor, report.late
-        names = evidence.ledger.connections.names
+        order, late = report.order, report.late
         batch = evidence.ledger.writes.appended_by(late.origin, late.offset)
-        connections = filter(None, (cursor.connection, None if batch is None else batch.connection))
-        clients = (*cursor.clients, *(name for connection in connections for name in names(connection)))
-        order = f"group {shown(cursor.group)} processed {cursor.key}@{late.offset} after @{report.ahead.offset}"
+        clients = (*order.clients, *(() if batch is None else evidence.ledger.connections.names(batch.connection)))
+        fact = f"group {shown(order.group)} processed {order.key}@{late.offset} after @{report.ahead.offset}"
         if report.key is None:
-            reason = f"{order}, and their keys cannot be compared"
-            self.doubts.append(Doubt(reason, topic=cursor.key.topic, clients=clients, group=cursor.group))
+            reason = f"{fact}, and their keys cannot be compared"
+            self.doubts.append(Doubt(reason, topic=order.key.topic, clients=clients, group=order.group))
         else:
-            message = f"key {shown(report.key.decode('utf-8', 'backslashreplace'))}: {order}"
-            self.violated(
-                Violation(late.time_us, message, cursor.key, late.offset, clients=clients, group=cursor.group)
-            )
+            message = f"key {shown(report.key.decode('utf-8', 'backslashreplace'))}: {fact}"
+            self.violated(Violation(late.time_us, message, order.key, late.offset, clients=clients, group=order.group))
 
     def _check_keys(self, evidence: Evidence, late: Overtaken) -> None:
         batch, overtaker = late.batch, late.overtaker

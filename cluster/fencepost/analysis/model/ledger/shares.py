@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct, field
 
-from fencepost.analysis.model.ledger.cursor import TimedOffset
+from fencepost.analysis.model.ledger.cursor import Report, TimedOffset
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog, Timeline
 from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.ids import partition_key
@@ -79,6 +79,8 @@ class ShareCursor(Struct, eq=False):
     has_begun_before_mark: bool = False
     deliveries_us: list[tuple[int, int]] = field(default_factory=list)
     """The time and size of each first delivery."""
+    first_reports: list[Report] = field(default_factory=list)
+    """The first report of each record, in the order of processing."""
     undelivered_report: int | None = None
     """An offset that was reported as processed before any member had received it."""
     possible_repeat: int | None = None
@@ -133,6 +135,11 @@ class LedgerShares:
             self.cursors[group, log] = ShareCursor(group, log)
         return self.cursors[group, log]
 
+    def names(self, group: str) -> tuple[str, ...]:
+        """Return the client IDs of a group's members, and the machines and programs that use them."""
+        observed, ids = self._timeline.model.observed, self.clients[group]
+        return *ids, *(owner for one in ids if one in observed for owner in observed[one].owners)
+
     def groups_reading(self, event: RecordProcessed) -> list[str]:
         """Return the share groups that a report of processing may be from."""
         if event.group:
@@ -155,12 +162,16 @@ class LedgerShares:
             if not cursor.has_begun_before_mark:
                 cursor.undelivered_report = event.offset
             return
-        *earlier, records = (cursor.records[one] for one in origins)
-        unreported = [one for one in earlier if event.offset in one.delivered and event.offset not in one.processed]
-        if unreported and event.offset in records.processed:  # a member may still have worked on a lost record
-            records, cursor.possible_repeat = unreported[-1], event.offset
+        *earlier, origin = origins
+        delivered = (one for one in earlier if event.offset in cursor.records[one].delivered)
+        unreported = [one for one in delivered if event.offset not in cursor.records[one].processed]
+        if unreported and event.offset in cursor.records[origin].processed:  # a member may have worked on a lost record
+            origin, cursor.possible_repeat = unreported[-1], event.offset
+        records = cursor.records[origin]
         if event.offset in records.processed:
             records.processed_again.setdefault(event.offset, time_us)
+        elif self._keeps_history:
+            cursor.first_reports.append(Report(origin, event.offset, time_us))
         records.processed.add(event.offset, event.offset + 1)
 
     def _at(self, traced: Traced, event: ShareEvent | ShareRecordsFetched) -> ShareCursor | None:
@@ -279,4 +290,4 @@ class LedgerShares:
             cursor.has_begun_before_mark = cursor.first_start is not None
             cursor.records.clear()
             cursor.starts, cursor.deliveries_us, cursor.undelivered_report = cursor.starts[-1:], [], None
-            cursor.possible_repeat = None
+            cursor.possible_repeat, cursor.first_reports = None, []
