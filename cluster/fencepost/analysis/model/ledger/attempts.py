@@ -44,7 +44,8 @@ class _Recent(Generic[A]):
 
     def __init__(self, limit: int | None) -> None:
         self._limit = limit
-        self._by_key: OrderedDict[Hashable, list[A]] = OrderedDict()
+        # An OrderedDict finds its oldest key faster, but takes twice the memory.
+        self._by_key: dict[Hashable, list[A]] = {} if limit is None else OrderedDict()
 
     def get(self, key: Hashable) -> Sequence[A]:
         """Return the attempts with a key."""
@@ -52,12 +53,15 @@ class _Recent(Generic[A]):
 
     def add(self, key: Hashable, attempt: A) -> list[A]:
         """Add an attempt, and return the list of all with its key."""
-        found = self._by_key.setdefault(key, [])
-        found.append(attempt)
+        if key in self._by_key:
+            found = self._by_key[key]
+            found.append(attempt)
+        else:
+            found = self._by_key[key] = [attempt]
         if self._limit is not None:
             del found[RETRYABLE_BATCHES_MAX:-RETRYABLE_BATCHES_MAX]
             if len(self._by_key) > self._limit:
-                self._by_key.popitem(last=False)
+                del self._by_key[next(iter(self._by_key))]
         return found
 
 
