@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 import typer
 
-from fencepost.analysis.model import TraceModel
+from fencepost.analysis.model import Frames, TraceModel
 from fencepost.analysis.report.html import replay
 from fencepost.analysis.report.html.page import render_page, summarize_run
 from fencepost.base.trace_lines import decode_lines
@@ -104,6 +104,28 @@ def test_only_a_run_beyond_the_limit_has_a_report_without_frames(finished, monke
     run_and_save("sim", plan, 1, "", saved)
     dropped = saved.add.call_args.kwargs["replay"]
     assert summarize_run(run.result, plan.document, run.trace, replay=dropped) == replace(full, packed="")
+
+
+def test_frames_stop_early_in_a_run_that_will_pass_the_limit(finished, monkeypatch):
+    plan, run, _ = finished
+    limit, begun, begin = len(run.trace) // 2, [], Frames.begin
+    monkeypatch.setattr(replay, "PLAYED_EVENTS_MAX", limit)
+    monkeypatch.setattr(replay, "FRAMES_PER_MESSAGE", 10)
+    monkeypatch.setattr(Frames, "begin", lambda frames, *place: (begun.append(place[0]), begin(frames, *place)))
+    saved = Mock()
+    run_and_save("sim", plan, 1, "", saved)
+    assert saved.add.call_args.kwargs["replay"].packed == ""
+    assert max(begun) < run.trace[limit * 3 // 4].time_us
+
+
+def test_run_that_is_shorter_than_forecast_is_folded_again_for_its_frames(finished, tmp_path, monkeypatch):
+    plan, run, messages = finished
+    monkeypatch.setattr(replay, "FRAMES_PER_MESSAGE", 10)
+    monkeypatch.setattr(replay.ReplayFold, "_is_forecast_too_long", lambda fold, _: fold._duration_us > 0)
+    run_and_save("sim", plan, 1, "", SavedRuns.of(tmp_path, plan, 1, has_variants=False))
+    expected = summarize_run(run.result, plan.document, run.trace, messages)
+    played = base64.b64encode((tmp_path / run_folder.PLAYED_FILE).read_bytes())
+    assert unpacked(replace(expected, packed=played))[2] == unpacked(expected)[2] != []
 
 
 def test_tap_sees_each_event_applied_and_does_not_change_the_run(finished):

@@ -18,12 +18,15 @@ from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.ids import TopicPartition
 from fencepost.base.scenario_defaults import DEFAULT_PARTITIONS, with_counts
-from fencepost.base.trace.event import Traced
+from fencepost.base.trace.events import PhaseBegan, Traced
 
 PARTITIONS_MAX = 4
 
 PLAYED_EVENTS_MAX = 200_000
 """The maximum trace length that is embedded in the report's player. `fencepost ui` plays longer ones."""
+
+_FORECAST_FROM = 0.25
+"""The share of that maximum from which a run's length is forecast. Its first seconds have the most events."""
 
 _NEVER = 2**63
 
@@ -56,9 +59,14 @@ class ReplayFold:
 
     Append the run's message events to `messages`, each before any later event is applied. Frames are packed as they
     come, because they take a hundred times as much memory as objects.
+
+    Given the `duration_us` of the fault phase, it stops building frames once the run is forecast to be too long for
+    them. The caller must then check `lacks_frames`.
     """
 
-    def __init__(self, model: TraceModel, head: Mapping[str, Any], partitions: Sequence[TopicPartition]) -> None:
+    def __init__(
+        self, model: TraceModel, head: Mapping[str, Any], partitions: Sequence[TopicPartition], duration_us: int = 0
+    ) -> None:
         self.messages: deque[Traced] = deque()
         self._frames = Frames(model)
         self._snapshots = Snapshots(model, partitions)
@@ -69,7 +77,15 @@ class ReplayFold:
         self._ended: list[Frame] = []
         self._time_us, self._node = -1, ""
         self._events = 0
+        self._duration_us = duration_us
+        self._start_us, self._events_at_start = _NEVER, 0
+        model.subscribe({PhaseBegan.kind: self._on_phase})
         model.subscribe_ahead(self._before)
+
+    @property
+    def lacks_frames(self) -> bool:
+        """Whether the frames were dropped, although the trace is short enough for them."""
+        return self._packer is None and self._events <= PLAYED_EVENTS_MAX
 
     def drop_frames(self) -> None:
         """Discard the frames, and go on with the rest."""
@@ -102,8 +118,21 @@ class ReplayFold:
                 self._ended += metrics.advance(time_us)
             if len(self._ended) >= FRAMES_PER_MESSAGE:
                 self._pack(self._packer)
+                if self._is_forecast_too_long(time_us):
+                    self.drop_frames()
             self._time_us, self._node = time_us, traced.node
             self._frames.begin(time_us, traced.node)
+
+    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        if event.phase == "faults":
+            self._start_us, self._events_at_start = traced.time_us, self._events
+
+    def _is_forecast_too_long(self, now_us: int) -> bool:
+        """Whether the trace will pass the limit if events keep their average rate until the fault phase ends."""
+        events, elapsed_us = self._events - self._events_at_start, now_us - self._start_us
+        if elapsed_us <= 0 or events < _FORECAST_FROM * PLAYED_EVENTS_MAX:
+            return False
+        return self._events_at_start + events * self._duration_us / elapsed_us > PLAYED_EVENTS_MAX
 
     def _end_frame(self, next_us: int) -> None:
         frames, messages = self._frames, self.messages
