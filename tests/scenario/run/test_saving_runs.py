@@ -13,6 +13,7 @@ import typer
 from fencepost.analysis.model import Frames, TraceModel
 from fencepost.analysis.report.html import replay
 from fencepost.analysis.report.html.page import render_page, summarize_run
+from fencepost.base.trace.events import RecordConsumed
 from fencepost.base.trace_lines import decode_lines
 from fencepost.cli.scenarios.check import check
 from fencepost.cli.scenarios.saved_runs import SavedRuns
@@ -126,6 +127,20 @@ def test_run_that_is_shorter_than_forecast_is_folded_again_for_its_frames(finish
     expected = summarize_run(run.result, plan.document, run.trace, messages)
     played = base64.b64encode((tmp_path / run_folder.PLAYED_FILE).read_bytes())
     assert unpacked(replace(expected, packed=played))[2] == unpacked(expected)[2] != []
+
+
+def test_run_has_no_verdict_after_a_subscriber_raised_an_error_in_a_background_task(finished, monkeypatch):
+    monkeypatch.setattr("fencepost.scenario.run.observer._BATCH_SIZE", 10)  # each sample processes the backlog
+    errors = [RuntimeError("a bug in a fold")]
+
+    def on_consumed(traced, event):
+        if traced.time_us > 2_000_000 and errors:
+            raise errors.pop()
+
+    with pytest.raises(RuntimeError, match="a bug in a fold"):
+        run_in_simulation(
+            finished[0], 1, "", on_model=lambda model: model.subscribe({RecordConsumed.kind: on_consumed})
+        )
 
 
 def test_tap_sees_each_event_applied_and_does_not_change_the_run(finished):

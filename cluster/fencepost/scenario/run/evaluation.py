@@ -174,6 +174,7 @@ class Evaluation:
     ) -> RunResult:
         """Return the result, with the caller's `further` checks. The caller fills in the run's name and seed."""
         invariants, observer = self._invariants, self.observer
+        observer.raise_failure()
         start_us, end_us = observer.phases["faults"], observer.phases.get("heal", evidence.time_us)
         invariants.at_end(evidence, start_us)
         evidence = invariants.evidence

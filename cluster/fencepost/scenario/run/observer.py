@@ -66,6 +66,7 @@ class Observer:
         self._backlog: list[Traced] = []
         self._samples: list[tuple[int, int]] = []  # the length of the backlog, and the time
         self._backlog_max = 0
+        self._failure: Exception | None = None
 
     @property
     def leader_gaps(self) -> LeaderGaps:
@@ -116,6 +117,21 @@ class Observer:
 
     def catch_up(self) -> None:
         """Process what `batching` has deferred."""
+        try:
+            self._process_backlog()
+        except Exception as error:
+            self._failure = self._failure or error
+            raise
+
+    def raise_failure(self) -> None:
+        """Raise the first exception of a subscriber, because the checks have missed events since.
+
+        It was raised in whichever task processed the events, and the run may have outlived that task.
+        """
+        if self._failure is not None:
+            raise self._failure
+
+    def _process_backlog(self) -> None:
         backlog, self._backlog = self._backlog, []
         start = 0
         if self._samples:
