@@ -135,6 +135,7 @@ class _Runner:
         evidence = await self._gather(is_read=is_read, has_recovered=not failure)
         self._phase("end")
         await self._target.settle()
+        self.model.ledger.writes.end()  # the checks, which need the most memory, can reuse its indexes
         result = self._result(evidence, failure or self._read_back.stranded_replicas())
         return Run(result, self._observer.trace, self._programs.results, self._evaluation.history)
 

@@ -116,6 +116,10 @@ class Writes:
         self._connections.compact()
         self._attempts.compact()
 
+    def end(self) -> None:
+        """Release the indexes that link new batches to earlier ones, because no more will arrive."""
+        self._attempts = Attempts(keeps_history=self._keeps_history)
+
     def _on_appended(self, traced: Traced, event: ProduceAppended) -> None:
         leading = self._timeline.leading(traced.node, event.topic, event.partition)
         if leading is None:
