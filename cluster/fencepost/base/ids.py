@@ -40,6 +40,12 @@ def is_legal_topic_name(name: str | None) -> bool:
     return bool(name and len(name) <= TOPIC_NAME_LENGTH_MAX and name not in (".", "..") and LEGAL_NAME.fullmatch(name))
 
 
+@lru_cache(maxsize=4096)
+def topic_id_of(data: bytes) -> TopicId:
+    """Convert 16 bytes to a topic ID. Equal IDs are usually one object, which a dictionary finds without comparing."""
+    return UUID(bytes=data)
+
+
 def id_text(uuid: UUID) -> str:
     """Format a topic or directory ID as Kafka's `Uuid` does: 22 characters of base64."""
     return urlsafe_b64encode(uuid.bytes).decode().rstrip("=")

@@ -37,7 +37,6 @@ from fencepost.protocol.wire.primitives import (
     length,
     string,
     tagged,
-    topic_id_of,
     unsigned_varint,
 )
 from fencepost.protocol.wire.produce import (
@@ -85,7 +84,6 @@ __all__ = [
     "read_request_header",
     "string",
     "tagged",
-    "topic_id_of",
     "unsigned_varint",
     "version_range",
 ]

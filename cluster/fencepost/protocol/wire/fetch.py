@@ -13,8 +13,9 @@ from struct import Struct
 import msgspec
 
 from fencepost.base.errors import NO_ERROR, ErrorCode
+from fencepost.base.ids import topic_id_of
 from fencepost.base.ports import Buffer
-from fencepost.protocol.wire.primitives import INT32, NO_TAGS, Cursor, length, request_cursor, tagged, topic_id_of
+from fencepost.protocol.wire.primitives import INT32, NO_TAGS, Cursor, length, request_cursor, tagged
 from fencepost.protocol.wire.produce import NodeEndpoint, TopicKey, encode_endpoints, encode_leader, topic_key
 
 FLEXIBLE_FROM = 12

@@ -12,9 +12,8 @@ from functools import lru_cache
 from struct import Struct
 from struct import error as struct_error
 from typing import Any
-from uuid import UUID
 
-from fencepost.base.ids import TopicId
+from fencepost.base.ids import TopicId, topic_id_of
 from fencepost.base.limits import REQUEST_ELEMENTS_MAX, STRING_BYTES_MAX
 from fencepost.base.ports import Buffer
 
@@ -158,12 +157,6 @@ class Cursor:
 def request_cursor(body: Buffer) -> Cursor:
     """Return a cursor over a client's request."""
     return Cursor(body, elements_max=REQUEST_ELEMENTS_MAX)
-
-
-@lru_cache(maxsize=4096)
-def topic_id_of(data: bytes) -> TopicId:
-    """Convert 16 bytes to a topic ID. Cached, because every fetch names the same few topics."""
-    return UUID(bytes=data)
 
 
 def unsigned_varint(value: int) -> bytes:

@@ -12,7 +12,7 @@ from struct import Struct
 import msgspec
 
 from fencepost.base.errors import NO_ERROR, ErrorCode, RecordErrors
-from fencepost.base.ids import TopicId
+from fencepost.base.ids import TopicId, topic_id_of
 from fencepost.protocol.wire.primitives import (
     INT32,
     NO_TAGS,
@@ -20,7 +20,6 @@ from fencepost.protocol.wire.primitives import (
     request_cursor,
     string,
     tagged,
-    topic_id_of,
     unsigned_varint,
 )
 

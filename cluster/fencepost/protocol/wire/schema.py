@@ -16,8 +16,8 @@ from types import NoneType, UnionType
 from typing import Any, get_args, get_origin
 
 from fencepost.base.errors import ErrorCode
-from fencepost.base.ids import TopicId
-from fencepost.protocol.wire.primitives import INT8, Cursor, MalformedMessage, topic_id_of
+from fencepost.base.ids import TopicId, topic_id_of
+from fencepost.protocol.wire.primitives import INT8, Cursor, MalformedMessage
 
 Read = Callable[[Cursor], Any]
 

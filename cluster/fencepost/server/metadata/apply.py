@@ -6,12 +6,11 @@ A record that is inconsistent with the image is a bug. An assertion stops the no
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from uuid import UUID
 
 from google.protobuf.message import Message
 from msgspec.structs import replace
 
-from fencepost.base.ids import TopicId
+from fencepost.base.ids import TopicId, topic_id_of
 from fencepost.base.security.acls import Acl
 from fencepost.base.security.scram import ScramCredential, ScramMechanism
 from fencepost.rpc import metadata_pb2 as pb
@@ -107,7 +106,7 @@ class _ImageBuilder:
         if self._topics is None or self._names is None:
             return self._image.topics, self._image.topic_names
         for raw_id, partitions in self._partitions.items():
-            name = self._names.get(topic_id := UUID(bytes=raw_id))
+            name = self._names.get(topic_id := topic_id_of(raw_id))
             if name is not None:
                 self._topics[name] = TopicState(name, topic_id, tuple(partitions))
         return dict(sorted(self._topics.items())), self._names
@@ -120,7 +119,7 @@ class _ImageBuilder:
 
     def _open_partitions(self, raw_id: bytes) -> list[PartitionState]:
         if raw_id not in self._partitions:
-            topic_id = UUID(bytes=raw_id)
+            topic_id = topic_id_of(raw_id)
             topics, names = self._open_topics()
             assert topic_id in names, f"a record for topic id {topic_id}, which does not exist"
             self._partitions[raw_id] = list(topics[names[topic_id]].partitions)
@@ -139,7 +138,7 @@ class _ImageBuilder:
     # --- one method per record type -----------------------------------------------------------------
 
     def topic(self, record: pb.MetadataRecord) -> None:
-        name, topic_id = record.topic.name, UUID(bytes=record.topic.topic_id)
+        name, topic_id = record.topic.name, topic_id_of(record.topic.topic_id)
         topics, names = self._open_topics()
         assert name not in topics and topic_id not in names, f"topic {name} already exists"
         topics[name] = TopicState(name, topic_id, ())
@@ -162,7 +161,7 @@ class _ImageBuilder:
         partitions[change.partition_id] = after
 
     def remove_topic(self, record: pb.MetadataRecord) -> None:
-        topic_id = UUID(bytes=record.remove_topic.topic_id)
+        topic_id = topic_id_of(record.remove_topic.topic_id)
         topics, names = self._open_topics()
         assert topic_id in names, f"topic id {topic_id} does not exist"
         name = names.pop(topic_id)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from uuid import UUID
 
-from fencepost.base.ids import NodeId
+from fencepost.base.ids import NodeId, topic_id_of
 from fencepost.base.security.acls import Acl, AclFilter, Operation, Pattern, Permission, Resource
 from fencepost.base.security.scram import ScramCredential, ScramMechanism
 from fencepost.rpc import controller_pb2 as rpc
@@ -39,7 +39,7 @@ def partition_record(partition_id: int, partition: PartitionState) -> pb.Metadat
 
 def read_partition(record: pb.PartitionRecord) -> PartitionState:
     return PartitionState(
-        topic_id=UUID(bytes=record.topic_id),
+        topic_id=topic_id_of(record.topic_id),
         replicas=_nodes(record.replicas),
         isr=_nodes(record.isr),
         leader=NodeId(record.leader),

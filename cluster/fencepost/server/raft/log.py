@@ -23,17 +23,14 @@ class RaftLog:
         self.base_term = base_term
         self.stable_index = stable_index
         self._entries = list(entries)
+        self.last_index = base_index + len(entries)
+        """The index of the last entry, or `base_index` if the log is empty."""
         self._unsaved_from = self.last_index + 1
         self.voter_disks = VoterDisks(disks, base_index)
         for entry in entries:
             self.voter_disks.appended(entry)
         assert base_index <= stable_index <= self.last_index
         assert all(entry.index == base_index + 1 + position for position, entry in enumerate(entries))
-
-    @property
-    def last_index(self) -> int:
-        """The index of the last entry, or `base_index` if the log is empty."""
-        return self.base_index + len(self._entries)
 
     @property
     def last_term(self) -> int:
@@ -75,6 +72,7 @@ class RaftLog:
         for entry in entries:
             assert entry.index == self.last_index + 1 and entry.term >= self.last_term
             self._entries.append(entry)
+            self.last_index = entry.index
             self.voter_disks.appended(entry)
 
     def merge(self, entries: Sequence[Entry]) -> None:
@@ -93,6 +91,7 @@ class RaftLog:
     def _truncate(self, first_index: int) -> None:
         assert first_index > self.base_index
         del self._entries[first_index - self.base_index - 1 :]
+        self.last_index = first_index - 1
         self.stable_index = min(self.stable_index, first_index - 1)
         self._unsaved_from = min(self._unsaved_from, first_index)
         self.voter_disks.truncate(first_index)
@@ -144,6 +143,6 @@ class RaftLog:
         """Discard all entries after installing a leader's snapshot at `index`."""
         self._entries.clear()
         self.base_index, self.base_term = index, term
-        self.stable_index = index
+        self.stable_index = self.last_index = index
         self._unsaved_from = index + 1
         self.voter_disks = VoterDisks(disks, index)

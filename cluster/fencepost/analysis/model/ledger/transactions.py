@@ -8,6 +8,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
+from operator import attrgetter
 from typing import Any, Literal
 
 from msgspec import Struct
@@ -201,5 +202,4 @@ class LedgerTransactions:
         self._ongoing.discard(producer_id)
 
 
-def _time_us(marker: Marker) -> int:
-    return marker.time_us
+_time_us = attrgetter("time_us")

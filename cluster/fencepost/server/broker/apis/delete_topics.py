@@ -12,7 +12,8 @@ from __future__ import annotations
 from typing import Any
 
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.protocol.wire import Fields, Message, topic_id_of
+from fencepost.base.ids import topic_id_of
+from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.controller_calls import call_controller, milliseconds, wait_until_applied
