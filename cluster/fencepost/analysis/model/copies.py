@@ -45,7 +45,7 @@ def doomed_ranges(partition: ObservedPartition, leader: ObservedReplica | None) 
 
 def shared_end(one: EpochRuns, other: EpochRuns) -> int:
     """Return the end offset of the common prefix of two logs."""
-    end = min(one.end, other.end)
+    end = one.end if one.end < other.end else other.end
     if one.starts and other.starts and one.starts[-1] == other.starts[-1] and one.epochs[-1] == other.epochs[-1]:
         return end
     different = one.first_difference(other, end)

@@ -7,6 +7,7 @@ that needs an event's importance reads `weight` and `tone`, never the text.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from operator import attrgetter
 from typing import Any
 
 from msgspec import Struct
@@ -27,6 +28,8 @@ _PHRASES_MAX = 4
 """A broker can become the leader of hundreds of partitions at one instant."""
 
 _ROUTINE_ERRORS = ("MEMBER_ID_REQUIRED", "REBALANCE_IN_PROGRESS", "CONCURRENT_TRANSACTIONS")
+
+_weight_of = attrgetter("weight")
 
 Name = Callable[[int], str]
 
@@ -77,7 +80,7 @@ def sentence(node: str, phrases: Sequence[Phrase]) -> tuple[str, int, str]:
     if len(phrases) == 1:
         (only,) = phrases
         return f"{only.subject or node} {only}", only.weight, only.tone
-    main = max(phrases, key=lambda one: one.weight)
+    main = max(phrases, key=_weight_of)
     kept: list[Phrase] = []
     for one in phrases:
         if main.weight and not one.weight:

@@ -39,6 +39,11 @@ class TraceModel:
         for kind, handler in handlers.items():
             self._handlers[event_class(kind).kind] += (handler,)
 
+    def subscribe_first(self, handlers: Handlers) -> None:
+        """Like `subscribe`, but call these handlers before the state and the ledger have applied the event."""
+        for kind, handler in handlers.items():
+            self._handlers[event_class(kind).kind] = (handler, *self._handlers[kind])
+
     def unsubscribe(self, handlers: Handlers) -> None:
         """Stop calling these handlers."""
         for kind, handler in handlers.items():

@@ -11,6 +11,7 @@ Built-in workloads report their own records. For any other client, the counters 
 
 from __future__ import annotations
 
+from operator import attrgetter
 from typing import Any
 
 from fencepost.analysis.model.event_text import is_routine_error
@@ -26,6 +27,7 @@ from fencepost.base.trace.events import Traced
 from fencepost.base.trace.faults import ClientFaulted
 
 _RECORD_DETAILS = ("key", "size", "headers", "payload", "decoded", "tombstone")
+_details_of = attrgetter(*_RECORD_DETAILS)
 
 
 class ClientFold:
@@ -74,7 +76,7 @@ class ClientFold:
     def _on_sent(self, traced: Traced, event: events.RecordSent) -> None:
         self._put(traced.node, sent=self._cluster.client(traced.node).sent, external=None)
         self._out.include(f"client/{traced.node}/writes", event.topic)
-        details = {name: value for name in _RECORD_DETAILS if (value := getattr(event, name))}
+        details = {name: value for name, value in zip(_RECORD_DETAILS, _details_of(event), strict=True) if value}
         self._out.frame.records.append((f"{event.topic}-{event.partition}", -1, -1, -1, event.value, "send", details))
 
     def _add_row(self, event: Any, action: str, offset: int = -1) -> None:

@@ -141,8 +141,9 @@ class Acknowledgements:
             return 0
         return sum(
             len(offsets.within(max(first, start), end))
-            for start, end, epoch in replica.runs()
             for leader, offsets in account.acknowledged.items()
+            if offsets.end > first
+            for start, end, epoch in replica.runs()
             if leader.epoch == epoch and end > first
         )
 

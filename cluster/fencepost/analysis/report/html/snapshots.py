@@ -70,7 +70,7 @@ class Snapshots:
         self._partitions = dict.fromkeys(partitions)
         self._taken: defaultdict[TopicPartition, list[_Taken]] = defaultdict(list)
         self._due: list[tuple[TopicPartition, _Reason]] = []
-        model.subscribe_ahead(self._before)
+        model.subscribe_first(dict.fromkeys(_KINDS, self._before))
         model.subscribe({**dict.fromkeys(_KINDS, self._after), PhaseBegan.kind: self._on_phase})
 
     def finish(self, key: TopicPartition, end_us: int) -> list[PartitionSnapshot]:
@@ -81,14 +81,18 @@ class Snapshots:
         return [one.expanded() for one in self._taken[key]]
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        self._drop_earlier(traced.time_us)
         self._has_begun |= event.phase == "faults"
 
-    def _before(self, traced: Traced) -> None:
-        if not self._has_begun and traced.time_us != self._start_us:  # the faults may begin in this instant
-            self._start_us = traced.time_us
+    def _drop_earlier(self, now_us: int) -> None:
+        """Until the fault phase, keep only the snapshots of this instant, in which it may still begin."""
+        if not self._has_begun and now_us != self._start_us:
+            self._start_us = now_us
             self._taken.clear()
-        if traced.event.kind in _KINDS:
-            self._due = [(key, reason) for key in self._affected(traced.event) for reason in self._reasons(key, traced)]
+
+    def _before(self, traced: Traced, event: object) -> None:
+        self._drop_earlier(traced.time_us)
+        self._due = [(key, reason) for key in self._affected(event) for reason in self._reasons(key, traced)]
 
     def _after(self, traced: Traced, event: object) -> None:
         for key, reason in self._due:
