@@ -81,7 +81,7 @@ def test_shard_that_failed_to_load_returns_not_coordinator(
     async def run(broker: LoneBroker) -> None:
         await TransactionalClient(broker).prepare()
         monkeypatch.setattr(TransactionShard, "replay", fail)
-        number = broker.context.transactions.topic.partition_for("t", broker.image)
+        number = broker.context.transactions.partition_for("t")
         assert number is not None
         broker.change_partition("__transaction_state", number, leader=-1, leader_epoch=1)
         broker.change_partition("__transaction_state", number, leader=1, leader_epoch=2)

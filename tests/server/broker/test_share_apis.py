@@ -7,6 +7,7 @@ from datetime import timedelta
 from random import Random
 from uuid import UUID
 
+import pytest
 from lone_broker import EPOCH_MS, LoneBroker, batch, error_of, on_broker
 from msgspec.structs import replace
 from share_client import (
@@ -25,6 +26,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.base.request_faults import RequestFaults, RequestRule
 from fencepost.base.trace.clients import ShareRecordsFetched
+from fencepost.base.trace.shares import ShareRecordsAcquired
 from fencepost.protocol.records import EndMarker, build_batch, iterate_headers
 from fencepost.server.metadata import GROUP_RESOURCE
 from fencepost.server.share import ACCEPT, GAP, REJECT, RELEASE, RENEW
@@ -464,3 +466,35 @@ def test_disconnect_releases_what_a_waiting_fetch_acquires_afterwards() -> None:
         assert await second.acquire() == [(0, 1, 2)]
 
     on_share_broker(run)
+
+
+@pytest.mark.parametrize(
+    ("max_records", "acquired", "traced"),
+    [
+        (100, [[(0, 5, 1)], []], [(0, 0), (4, 5)]),
+        (2, [[(0, 1, 1)], [(4, 5, 1)]], [(0, 0), (4, 5)]),
+        (5, [[(0, 4, 1)], [(5, 5, 1)]], [(0, 0), (4, 4), (5, 5)]),
+    ],
+)
+def test_member_acquires_compacted_offsets_between_batches(max_records, acquired, traced):
+    """Kafka: `SharePartition.acquireNewBatchRecords`. The trace has only the offsets that still have a batch."""
+
+    async def run(broker):
+        (member,) = await prepared(broker, "m1")
+        log = broker.partition("orders").log
+        for key in b"abbbbc":
+            write_batch(broker, bytes(build_batch([(bytes([key]), b"value", ())], timestamp_ms=EPOCH_MS)))
+        log.roll()
+        log.finish_flush(log.begin_flush(), 0)
+        list(compact(log, dirty_range(log, 6, 0), 0))
+        member.limits = {"max_records": max_records}
+        assert [await member.acquire(), await member.acquire()] == acquired
+        for kind in (ShareRecordsAcquired, ShareRecordsFetched):
+            events = [event for event in broker.runtime.tracer.events if isinstance(event, kind)]
+            assert [(event.first_offset, event.last_offset) for event in events] == traced
+        for first, last, _ in (each for response in acquired for each in response):
+            assert await member.acknowledge(first, last, ACCEPT) == "NONE"
+        write_batch(broker, bytes(build_batch([(b"d", b"value", ())], timestamp_ms=EPOCH_MS)))
+        assert await member.acquire() == [(6, 6, 1)]
+
+    on_broker(run, {**PROPERTIES, "log.cleanup.policy": "compact"})

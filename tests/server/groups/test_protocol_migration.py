@@ -272,3 +272,15 @@ def test_classic_requests_are_validated_against_epoch_and_protocol() -> None:
     assert groups.responses[wrong].error is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
     incompatible = groups.join(protocols=(("range", subscription()),))
     assert groups.responses[incompatible].error is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
+
+
+def test_classic_heartbeat_does_not_notice_new_partitions():
+    """Kafka: `GroupMetadataManager.classicGroupHeartbeatToConsumerGroup`."""
+    groups = DrivenConsumers()
+    (classic,) = classic_group(groups, 1)
+    new = Consumer(groups, "new")
+    settle_both([classic], [new])
+    groups.set_topics({"orders": 6})
+    assert classic.beat() is ErrorCode.NONE
+    new.beat()
+    assert classic.beat() is ErrorCode.REBALANCE_IN_PROGRESS

@@ -11,9 +11,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fencepost.server.groups import ASSIGNORS, Partitions, TopicIdPartition
-from fencepost.server.groups.assignors import Subscriber, assign_range, assign_uniform
+from fencepost.server.groups.assignors import Subscriber, assign_range, assign_shared, assign_uniform
 
 A, B, C = (UUID(int=number) for number in (1, 2, 3))
+TOPICS = {"a": A, "b": B, "c": C}
 NOTHING: Partitions = frozenset()
 
 # Built once: constructing a strategy costs more than drawing from it.
@@ -113,3 +114,46 @@ def test_range_divides_each_topic_among_its_subscribers() -> None:
     assignment = assign_range([member("m1", A), member("m2", A, B), member("m3", B)], {A: 2, B: 4})
     assert numbers(assignment["m2"], A) == [1] and numbers(assignment["m2"], B) == [0, 1]
     assert numbers(assignment["m3"], B) == [2, 3]
+
+
+# Each row has the partition counts of topics a to c, each member's topics and previous partitions, and the result of
+# the named class in Kafka 4.2.0 for members in this order.
+HETEROGENEOUS = [
+    ("UniformAssignor", (2, 1), ["ab", "a"], ["b0", "a0 a1"]),
+    ("UniformAssignor", (4, 2, 3), ["ab", "a", "ab", "a"], ["b0", "a0 a2", "b1", "a1 a3"]),
+    ("UniformAssignor", (5, 4, 3), ["a", "ac", "abc"], ["a0 a2 a3 a4", "a1 c0 c1 c2", "b0 b1 b2 b3"]),
+    ("UniformAssignor", (1, 2, 3), ["bc", "ac", "ac", "c", "abc", "ab"], ["b0", "c0", "c1", "c2", "b1", "a0"]),
+    ("UniformAssignor", (1, 3), ["ab", "ab a0 b0", "b b1 b2"], ["b2", "a0 b0", "b1"]),
+    ("UniformAssignor", (1, 5, 1), ["ab a0 b0 b2", "bc", "b b1 b3 b4"], ["a0 b0 b2", "b4 c0", "b1 b3"]),
+    ("UniformAssignor", (3, 2, 2), ["abc", "ab a0 a1 a2", "abc b0 b1 c0 c1"], ["c0 c1", "a0 a1 a2", "b0 b1"]),
+    ("UniformAssignor", (3, 6), ["ab b0 b1 b2 b3 b4 b5", "ab", "a a0 a1 a2"], ["b0 b1 b2", "b3 b4 b5", "a0 a1 a2"]),
+    ("SimpleAssignor", (1, 3), ["b b0 b2", "b b1", "ab"], ["b2", "b1", "a0 b0"]),
+    ("SimpleAssignor", (4, 3), ["b", "b b0 b2", "ab a0 a1 a2 a3 b1"], ["b0", "b2", "a0 a1 a2 a3 b1"]),
+    ("SimpleAssignor", (4, 4), ["b", "ab a0 a2 b0 b1 b2 b3", "a a1 a3"], ["b0 b1", "a0 a2 b2 b3", "a1 a3"]),
+    ("SimpleAssignor", (3, 2, 2), ["abc a0 a2 b0 b1 c0", "ac a1 c1", "bc"], ["a0 a2 b1 c0 c1", "a1 c1", "b0 c0"]),
+    ("RangeAssignor", (1, 1), ["a", "b"], ["a0", "b0"]),
+    ("RangeAssignor", (2, 1), ["ab a0 b0", "a"], ["a0 b0", "a1"]),
+]
+
+
+def parsed(names):
+    return frozenset(TopicIdPartition(TOPICS[name[0]], int(name[1:])) for name in names)
+
+
+@pytest.mark.parametrize(("kafka_class", "sizes", "members", "expected"), HETEROGENEOUS)
+def test_members_with_different_subscriptions_get_the_same_partitions_as_on_kafka(
+    kafka_class, sizes, members, expected
+):
+    counts = dict(zip(TOPICS.values(), sizes, strict=False))
+    subscribers = [
+        member(f"m{index}", *map(TOPICS.get, topics), target=parsed(previous))
+        for index, (topics, *previous) in enumerate(map(str.split, members))
+    ]
+    if kafka_class == "SimpleAssignor":
+        partitions = frozenset(TopicIdPartition(topic, number) for topic in counts for number in range(counts[topic]))
+        assignment = assign_shared(subscribers, partitions)
+    else:
+        assignment = {"UniformAssignor": assign_uniform, "RangeAssignor": assign_range}[kafka_class](
+            subscribers, counts
+        )
+    assert [assignment[each.member_id] for each in subscribers] == [parsed(each.split()) for each in expected]

@@ -90,6 +90,7 @@ def test_malformed_value_raises(broken: bytes) -> None:
 def test_written_state_survives_failover() -> None:
     coordinator = DrivenShareShard()
     assert coordinator.read() == ShareState() and not coordinator.records, "a lookup writes nothing"
+    coordinator.begin(-1, 0)
     assert coordinator.read(0).start_offset == -1, "only a write stores a start offset"
     coordinator.write(ShareState(0, 0, 7, (StateBatch(8, 9, RecordState.ACKNOWLEDGED, 1),)))
     found = coordinator.failover().read()
@@ -123,14 +124,12 @@ def test_initialization_with_an_older_state_epoch_is_fenced() -> None:
     assert coordinator.begin(-1, 3).start_offset == -1
 
 
-def test_delete_removes_state_and_fences_later_writes() -> None:
+def test_delete_removes_state_and_rejects_later_writes() -> None:
     coordinator = DrivenShareShard()
     assert coordinator.apply(coordinator.shard.delete(0, KEY)) is ErrorCode.NONE and not coordinator.records
     coordinator.begin(5, 0)
     assert coordinator.apply(coordinator.shard.delete(0, KEY)) is ErrorCode.NONE
-    assert coordinator.write(ShareState(0, 0, 9)) is ErrorCode.FENCED_STATE_EPOCH, (
-        "the leader has not seen the deletion"
-    )
+    assert coordinator.write(ShareState(0, 0, 9)) is ErrorCode.INVALID_REQUEST, "the leader has not seen the deletion"
     assert coordinator.failover().read() == ShareState()
 
 

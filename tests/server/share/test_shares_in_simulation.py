@@ -26,7 +26,7 @@ from fencepost.runtime.sim import Simulation, run_simulation
 from fencepost.server.broker.share_partitions import HostedSharePartition
 from fencepost.server.share import ACCEPT
 
-METADATA, FETCH, ACKNOWLEDGE = 3, 78, 79
+METADATA, FIND_COORDINATOR, HEARTBEAT, FETCH, ACKNOWLEDGE = 3, 10, 76, 78, 79
 RECORDS = 60
 SPEC = replace(
     numbered_cluster(3, 3, combined=True),
@@ -51,6 +51,7 @@ class WireShareMember:
         self.done = done
         self.epoch = 0
         self.topic_id: Any = None
+        self.is_assigned = False
         self.violations: list[str] = []
 
     async def run(self) -> None:
@@ -73,6 +74,9 @@ class WireShareMember:
                     reader, writer, METADATA, 12, {"topics": topics, "allow_auto_topic_creation": False}
                 )
                 self.topic_id = found.topics[0].topic_id
+            if not self.is_assigned:
+                await self.join(reader, writer)
+                return
             while True:
                 acquired = await self.fetch(reader, writer)
                 if acquired is None:
@@ -83,6 +87,13 @@ class WireShareMember:
                         return
         finally:
             writer.close()
+
+    async def join(self, reader: Any, writer: Any) -> None:
+        """Send a heartbeat. Only an assigned partition has a share state that its leader can read."""
+        await exchange(reader, writer, FIND_COORDINATOR, 4, {"key_type": 0, "coordinator_keys": ("g",)})
+        fields = {"group_id": "g", "member_id": self.name, "member_epoch": 0, "subscribed_topic_names": ("orders",)}
+        response = await exchange(reader, writer, HEARTBEAT, 1, fields)
+        self.is_assigned = bool(response.assignment and response.assignment.topic_partitions)
 
     async def fetch(self, reader: Any, writer: Any) -> list[tuple[int, int]] | None:
         part = {"partition_index": 0, "acknowledgement_batches": ()}

@@ -174,12 +174,15 @@ class BrokerContext:
     def tracer(self) -> Tracer:
         return self.runtime.tracer
 
-    def image_changed(self) -> None:
+    def image_changed(self, *, is_catching_up: bool = False) -> None:
         """Apply new metadata to the authorizer, quotas and coordinators, and wake the requests that wait for it."""
         image = self.image()
         if self.access is not None:
             self.access.image_changed(image)
         self.traced_topics.update(image.topic_names)
+        if is_catching_up:
+            for coordinator in (self.groups, self.transactions, self.shares):
+                coordinator.reset_partition_count()
         self.groups.image_changed(image)
         self.quotas.image_changed(image)
         self.transactions.image_changed(image)

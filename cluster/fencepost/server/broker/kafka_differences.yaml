@@ -142,13 +142,21 @@
   fencepost: The lag is unknown, and the start offset is current
   why: Only admin tools see the difference
 
-- kafka: A leader cannot read a share partition that the share coordinator has not initialized
-  fencepost: The read creates its state
-  why: Earlier releases stored no state before the first read
-
 - kafka: A share group's initial offset and isolation level are group configs only
   fencepost: '`group.share.auto.offset.reset` and `group.share.isolation.level` set cluster-wide defaults'
   why: Tests need less setup
+
+- kafka: An internal topic that is created explicitly must have its configured number of partitions, until the brokers restart
+  fencepost: Any number works
+  why: A scenario can place these partitions without repeating their number
+
+- kafka: If the tombstone of an expired transactional ID is not replicated within `request.timeout.ms`, the ID stays until the next check
+  fencepost: The ID expires once the tombstone is replicated
+  why: The ID has been idle for `transactional.id.expiration.ms` in both
+
+- kafka: When a producer's 32,766 epochs are used up, its next and previous producer IDs are kept only in memory
+  fencepost: They are also written to `__transaction_state`
+  why: Only a failover during that one transaction shows the difference
 
 - kafka: Transaction markers and verification use the Kafka protocol
   fencepost: They use gRPC. Clients such as `kafka-transactions` can still send the Kafka requests

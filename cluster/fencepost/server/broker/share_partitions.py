@@ -8,6 +8,7 @@ records stay locked until they time out.
 from __future__ import annotations
 
 import logging
+from collections import deque
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple
@@ -25,6 +26,7 @@ from fencepost.server.replication import READ_COMMITTED, Partition, ReadOutcome
 from fencepost.server.share import (
     Acknowledgement,
     Acquired,
+    Gap,
     ShareLimits,
     SharePartition,
     SharePartitionKey,
@@ -116,6 +118,8 @@ class HostedSharePartition:
         try:
             await self._load()
         except KafkaError as error:
+            if error.code is ErrorCode.INVALID_REQUEST:
+                log.warning("%s has no share state; reset or delete the group's offsets", self.key.text)
             if error.code is not ErrorCode.COORDINATOR_NOT_AVAILABLE:
                 self.failure = _client_error(error.code)
         finally:
@@ -220,7 +224,7 @@ class HostedSharePartition:
         )
         if not acquired:
             return NO_BATCHES
-        self._trace.acquired(member, acquired, share.limits, now_ms, self._isolation())
+        self._trace.acquired(member, _without_gaps(acquired, ranges), share.limits, now_ms, self._isolation())
         self._arm()
         first, last = acquired[0].first_offset, acquired[-1].last_offset
         skipped = max((end for last_offset, end in ends if last_offset < first), default=0)
@@ -281,7 +285,7 @@ class HostedSharePartition:
         except KafkaError as error:
             if self.is_current:
                 log.warning("%s: could not persist acknowledgements: %s", self.key.text, error)
-                if error.code is not ErrorCode.COORDINATOR_NOT_AVAILABLE:
+                if error.code not in (ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.INVALID_REQUEST):
                     self.drop()
             return _client_error(error.code)
         self._trace.stored(stored.start_offset)
@@ -332,18 +336,38 @@ def share_limits(context: ShareHost, group_id: str) -> ShareLimits:
 def readable_ranges(data: memoryview, aborted: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
     """Yield the first and last offset of each batch that is not aborted.
 
-    As in Kafka, that includes transaction markers, which a member acquires and acknowledges as gaps.
+    As in Kafka, that includes transaction markers, which a member acquires and acknowledges as gaps. The same goes for
+    the offsets between two batches, which compaction has removed.
     `aborted` has the producer ID and first offset of each aborted transaction.
     """
     upcoming = sorted(aborted, key=lambda each: each[1], reverse=True)
     aborting: dict[int, None] = {}
+    end = None
     for _, header in iterate_headers(data):
+        if end is not None and end < header.base_offset:
+            yield Gap(end, header.base_offset - 1)
+        end = header.next_offset
         while upcoming and upcoming[-1][1] < header.next_offset:
             aborting[upcoming.pop()[0]] = None
         if header.is_control:
             aborting.pop(header.producer_id, None)
         if not header.is_transactional or header.producer_id not in aborting:
             yield header.base_offset, header.next_offset - 1
+
+
+def _without_gaps(acquired: list[Acquired], ranges: Sequence[tuple[int, int]]) -> list[Acquired]:
+    """Leave out compacted batches, which the trace would otherwise show as deliveries of their records."""
+    gaps, found = deque(each for each in ranges if isinstance(each, Gap)), []
+    for first, last, count in acquired:
+        begin = first
+        while gaps and gaps[0].first <= last:
+            found.append(Acquired(begin, gaps[0].first - 1, count))
+            begin = max(begin, gaps[0].last + 1)
+            if gaps[0].last > last:
+                break
+            gaps.popleft()
+        found.append(Acquired(begin, last, count))
+    return [each for each in found if each.first_offset <= each.last_offset]
 
 
 class SharePartitions:
@@ -395,6 +419,8 @@ class SharePartitions:
 
 
 def _client_error(error: ErrorCode) -> ErrorCode:
-    """Map the share coordinator's fencing errors to NOT_LEADER_OR_FOLLOWER, after which the client fetches again."""
+    """Map the share coordinator's errors (Kafka: `fetchPersisterError`). After fencing, the client fetches again."""
+    if error is ErrorCode.INVALID_REQUEST:  # the state is missing
+        return ErrorCode.UNKNOWN_SERVER_ERROR
     is_fenced = error in (ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.FENCED_STATE_EPOCH)
     return ErrorCode.NOT_LEADER_OR_FOLLOWER if is_fenced else error

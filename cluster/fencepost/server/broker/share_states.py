@@ -19,7 +19,6 @@ from fencepost.server.broker.coordinator import SHARE_GROUP_STATE, CoordinatorHo
 from fencepost.server.broker.peer_queues import Errors, PeerQueues
 from fencepost.server.broker.topic_creation import TopicHost, ensure_topic
 from fencepost.server.broker.transaction_coordinator import PeerPort
-from fencepost.server.metadata import MetadataImage
 from fencepost.server.share import RecordState, SharePartitionKey, ShareShard, ShareState, StateBatch
 
 BACKOFFS_MS = (2_000, 4_000, 8_000, 16_000)
@@ -51,7 +50,8 @@ class ShareCoordinator(CoordinatorRuntime[ShareShard]):
     """The share partitions whose partition of `__share_group_state` this broker leads."""
 
     def __init__(self, host: CoordinatorHost) -> None:
-        super().__init__(host, SHARE_GROUP_STATE, lambda: ShareShard(host.clock.wall_ms))
+        creates = host.configs.flag(SAFEGUARDS)
+        super().__init__(host, SHARE_GROUP_STATE, lambda: ShareShard(host.clock.wall_ms, creates_missing=creates))
 
     def on_topics_deleted(self, topics: Mapping[TopicId, str]) -> None:
         """Delete the share state of deleted topics."""
@@ -121,7 +121,7 @@ async def _call_with_retries(context: ShareHost, key: SharePartitionKey, method:
     lookup_backoffs_ms, call_backoffs_ms = iter(BACKOFFS_MS), iter(BACKOFFS_MS)
     while True:
         await ensure_topic(context, SHARE_GROUP_STATE)
-        broker = _coordinator_of(key, context.image())
+        broker = _coordinator_of(context, key)
         try:
             return await _call_coordinator(context, broker, method, request)
         except KafkaError as error:
@@ -152,12 +152,12 @@ async def _call_coordinator(context: ShareHost, broker: NodeId | None, method: s
     return _state(response.state)
 
 
-def _coordinator_of(key: SharePartitionKey, image: MetadataImage) -> NodeId | None:
+def _coordinator_of(context: ShareHost, key: SharePartitionKey) -> NodeId | None:
     """Return a share partition's coordinator from the metadata; None if there is none."""
-    number = SHARE_GROUP_STATE.partition_for(key.text, image)
+    number = context.shares.partition_for(key.text)
     if number is None:
         return None
-    state = image.topics[SHARE_GROUP_STATE.name].partitions[number]
+    state = context.image().topics[SHARE_GROUP_STATE.name].partitions[number]
     return NodeId(state.leader) if state.has_leader else None
 
 

@@ -114,6 +114,16 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
 
     async def serve(self, hosted: Hosted) -> None:
         """Load a shard, complete its prepared transactions, and check for timeouts and expired IDs periodically."""
+        topic = self._broker.image().topics.get(self.topic.name)
+        if (
+            topic is not None and len(topic.partitions) != self.partition_count()
+        ):  # Kafka: `validateTransactionTopicPartitionCountIsStable`
+            log.error(
+                "%s is not loaded, because the topic has grown to %d partitions; restart all brokers",
+                hosted.partition.topic_partition,
+                len(topic.partitions),
+            )
+            return
         await hosted.load()
         if hosted.state is not ShardState.ACTIVE:
             return
@@ -169,22 +179,24 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
             self._broker.spawn(self._write_markers_and_complete(hosted, transaction))
 
     async def _write_markers_and_complete(self, hosted: Hosted, transaction: Transaction) -> None:
+        clock = self._broker.clock
+        began = Moment(clock.monotonic_ms(), clock.wall_ms())  # as in Kafka, the ID's expiry counts from here
         try:
             if await self._write_markers(hosted, transaction, transaction.partitions):
-                await self._complete(hosted, transaction)
+                await self._complete(hosted, transaction, began)
         except KafkaError as error:  # the write timed out, or the next coordinator takes over
             log.info("completing the transaction of %s is delayed: %s", transaction.transactional_id, error)
         finally:
             del self._ending[transaction.transactional_id, hosted]
 
-    async def _complete(self, hosted: Hosted, transaction: Transaction) -> None:
+    async def _complete(self, hosted: Hosted, transaction: Transaction, began: Moment) -> None:
         """Write the Complete state, retrying while the ISR is too small for the append.
 
         Raises KafkaError if the record was appended but not committed, or if the coordinator has moved.
         """
         while True:
             try:
-                await hosted.submit(lambda shard, token, now: shard.complete(token, transaction, now))
+                await hosted.submit(lambda shard, token, now: shard.complete(token, transaction, began))
                 return
             except KafkaError:
                 is_unwritten = hosted.shard.get(transaction.transactional_id) is transaction  # an append replaces it

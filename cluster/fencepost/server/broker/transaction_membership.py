@@ -98,7 +98,7 @@ async def _call_coordinator(
     context: BrokerContext, request: rpc.AddPartitionsRequest, partitions: Sequence[TopicPartition]
 ) -> Mapping[TopicPartition, ErrorCode]:
     image = context.image()
-    number = TRANSACTION_STATE.partition_for(request.transactional_id, image)
+    number = context.transactions.partition_for(request.transactional_id)
     if number is None:
         return dict.fromkeys(partitions, ErrorCode.COORDINATOR_NOT_AVAILABLE)
     state = image.topics[TRANSACTION_STATE.name].partitions[number]

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from heapq import heapify, heappop, heappush
-from itertools import islice, pairwise
+from itertools import pairwise
 from math import ceil
 
 from msgspec import Struct
@@ -71,8 +70,7 @@ def assign_uniform(subscribers: Sequence[Subscriber], partition_counts: Partitio
         unassigned = [tp for tp in unassigned if tp.topic_id in ordered[0].topics]
         _fill_quotas(assignments_by_member, unassigned)
     else:
-        _assign_to_least_loaded(ordered, assignments_by_member, unassigned)
-        _balance(ordered, assignments_by_member, partition_counts)
+        _balance_topics(ordered, assignments_by_member, unassigned, partition_counts)
     return {member_id: frozenset(partitions) for member_id, partitions in assignments_by_member.items()}
 
 
@@ -95,65 +93,46 @@ def _fill_quotas(assignments_by_member: dict[str, list[TopicIdPartition]], unass
             partitions.append(next(remaining))
 
 
-def _assign_to_least_loaded(
+def _balance_topics(
     subscribers: Sequence[Subscriber],
     assignments_by_member: dict[str, list[TopicIdPartition]],
     unassigned: Iterable[TopicIdPartition],
-) -> None:
-    """Assign each partition to its least loaded subscriber, starting with the topics that have fewest subscribers."""
-    subscribed: dict[TopicId, list[str]] = {}
-    for member in subscribers:
-        for topic_id in sorted(member.topics):
-            subscribed.setdefault(topic_id, []).append(member.member_id)
-    topics: dict[TopicId, list[TopicIdPartition]] = {}
-    for partition in unassigned:
-        topics.setdefault(partition.topic_id, []).append(partition)
-    for topic_id in sorted(topics, key=lambda key: (len(subscribed.get(key, ())), key)):
-        least_loaded = [
-            (len(assignments_by_member[member_id]), member_id) for member_id in subscribed.get(topic_id, ())
-        ]
-        heapify(least_loaded)
-        if least_loaded:
-            for partition in topics[topic_id]:
-                count, member_id = heappop(least_loaded)
-                assignments_by_member[member_id].append(partition)
-                heappush(least_loaded, (count + 1, member_id))
-
-
-def _balance(
-    subscribers: Sequence[Subscriber],
-    assignments_by_member: dict[str, list[TopicIdPartition]],
     partition_counts: PartitionCounts,
 ) -> None:
-    """Move partitions to subscribers that have at least two fewer than the owner, until no such move is left.
+    """Balance members with different subscriptions (Kafka: `UniformHeterogeneousAssignmentBuilder`).
 
-    This terminates because every move makes the counts more even.
+    Topics with the most partitions per subscriber come first. The loop ends because every move evens out the counts.
     """
-    moved = True
-    while moved:
-        moved = False
-        for topic_id in sorted(partition_counts):
-            subscribed = [member.member_id for member in subscribers if topic_id in member.topics]
-            while _move_one(topic_id, subscribed, assignments_by_member):
-                moved = True
+    subscribed: dict[TopicId, list[list[TopicIdPartition]]] = {}
+    for member in subscribers:
+        for topic_id in member.topics & partition_counts.keys():
+            subscribed.setdefault(topic_id, []).append(assignments_by_member[member.member_id])
+    topics = sorted(
+        subscribed, key=lambda key: (-partition_counts[key] / len(subscribed[key]), len(subscribed[key]), key)
+    )
+    numbers = by_topic(unassigned)
+    for topic_id in topics:
+        ranked = sorted(subscribed[topic_id], key=len)
+        for number in numbers.get(topic_id, ()):
+            min(ranked, key=len).append(TopicIdPartition(topic_id, number))
+    while sum(_balance_topic(topic_id, subscribed[topic_id]) for topic_id in topics):
+        pass
 
 
-def _move_one(
-    topic_id: TopicId, subscribed: Sequence[str], assignments_by_member: dict[str, list[TopicIdPartition]]
-) -> bool:
-    holders = [
-        member_id for member_id in subscribed if any(tp.topic_id == topic_id for tp in assignments_by_member[member_id])
-    ]
-    if not holders:
-        return False
-    most_loaded = max(holders, key=lambda member_id: len(assignments_by_member[member_id]))
-    least_loaded = min(subscribed, key=lambda member_id: len(assignments_by_member[member_id]))
-    if len(assignments_by_member[most_loaded]) - len(assignments_by_member[least_loaded]) < 2:
-        return False
-    partition = next(tp for tp in reversed(assignments_by_member[most_loaded]) if tp.topic_id == topic_id)
-    assignments_by_member[most_loaded].remove(partition)
-    assignments_by_member[least_loaded].append(partition)
-    return True
+def _balance_topic(topic_id: TopicId, assignments: Sequence[list[TopicIdPartition]]) -> int:
+    """Move a topic's highest partitions to subscribers that have at least two fewer. Return the number of moves."""
+    ranked = sorted(assignments, key=len)
+    owners = [(each, sorted(tp for tp in each if tp.topic_id == topic_id)) for each in reversed(ranked)]
+    moves = 0
+    while owners := [(each, movable) for each, movable in owners if movable]:
+        most_loaded, movable = max(owners, key=lambda owner: len(owner[0]))
+        least_loaded = min(ranked, key=len)
+        if len(most_loaded) - len(least_loaded) < 2:
+            break
+        most_loaded.remove(movable[-1])
+        least_loaded.append(movable.pop())
+        moves += 1
+    return moves
 
 
 def assign_shared(subscribers: Sequence[Subscriber], assignable: Partitions) -> dict[str, Partitions]:
@@ -183,17 +162,22 @@ def _share(members: Sequence[Subscriber], partitions: Sequence[TopicIdPartition]
     quotas = {member.member_id: end - start for member, (start, end) in zip(members, pairwise(bounds), strict=True)}
     assignments: dict[str, list[TopicIdPartition]] = {member.member_id: [] for member in members}
     vacancies = dict.fromkeys(partitions, sharing)
-    for member in members:
-        kept = [each for each in sorted(member.target) if each in vacancies][: quotas[member.member_id]]
+    for member in reversed(members):  # the first members give up a partition that has too many
+        kept = [each for each in sorted(member.target) if each in vacancies][-quotas[member.member_id] :]
         for partition in filter(vacancies.get, kept):
             assignments[member.member_id].append(partition)
             vacancies[partition] -= 1
     unfilled = deque(member_id for member_id, quota in quotas.items() if len(assignments[member_id]) < quota)
     for partition, vacant in vacancies.items():
-        candidates = (member_id for member_id in unfilled if partition not in assignments[member_id])
-        for member_id in list(islice(candidates, vacant)):
-            assignments[member_id].append(partition)
-            unfilled.remove(member_id)
+        holders = {member_id for member_id in unfilled if partition in assignments[member_id]}
+        for _ in range(vacant):
+            if holders.issuperset(unfilled):
+                break
+            while unfilled[0] in holders:
+                unfilled.rotate(-1)
+            member_id = unfilled.popleft()
+            if partition not in assignments[member_id]:  # as in Kafka, a member's second turn also fills a vacancy
+                assignments[member_id].append(partition)
             if len(assignments[member_id]) < quotas[member_id]:
                 unfilled.append(member_id)
     return assignments

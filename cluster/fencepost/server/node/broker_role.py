@@ -14,7 +14,7 @@ from fencepost.rpc.transactions_pb2_grpc import TransactionsStub, add_Transactio
 from fencepost.server.broker import BrokerContext, KafkaListener
 from fencepost.server.metadata import MetadataDelta, delta_between
 from fencepost.server.node import rpc_types
-from fencepost.server.node.broker_lifecycle import BrokerLifecycle
+from fencepost.server.node.broker_lifecycle import BrokerLifecycle, BrokerState
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.controller_client import ControllerClient
 from fencepost.server.node.metadata_follower import MetadataFollower
@@ -168,4 +168,5 @@ class BrokerRole:
     def _on_delta(self, delta: MetadataDelta) -> None:
         if not self.delays.needs_recovery:
             self._replication.on_delta(delta)
-        self._context.image_changed()
+        is_starting = self.lifecycle.state in (BrokerState.NOT_RUNNING, BrokerState.STARTING, BrokerState.RECOVERY)
+        self._context.image_changed(is_catching_up=is_starting)

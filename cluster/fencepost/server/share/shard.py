@@ -23,7 +23,8 @@ UNKNOWN = ShareState()
 class ShareShard(Shard):
     """The state of each share partition. A response is either a state or an ErrorCode."""
 
-    def __init__(self, wall_ms: Callable[[], int] = int) -> None:
+    def __init__(self, wall_ms: Callable[[], int] = int, *, creates_missing: bool = False) -> None:
+        self._creates_missing = creates_missing
         self._wall_ms = wall_ms
         self._states: dict[SharePartitionKey, ShareState] = {}
 
@@ -56,9 +57,11 @@ class ShareShard(Shard):
     def read(self, token: int, key: SharePartitionKey, leader_epoch: int) -> Decision:
         """Respond with the state, and fence leaders with an older epoch than `leader_epoch`.
 
-        Leader epoch -1 only reads. A stale leader gets FENCED_LEADER_EPOCH. Kafka rejects the read of a missing state.
-        Here it is created, because earlier releases listed a partition as initialized before it had any.
+        Leader epoch -1 only reads. A stale leader gets FENCED_LEADER_EPOCH. A missing state gets INVALID_REQUEST,
+        unless `creates_missing`: groups of earlier releases list partitions that have no state yet.
         """
+        if key not in self._states and leader_epoch >= 0 and not self._creates_missing:
+            return reply_now(token, ErrorCode.INVALID_REQUEST)
         state = self._states.get(key, UNKNOWN)
         if 0 <= leader_epoch < state.leader_epoch:
             return reply_now(token, ErrorCode.FENCED_LEADER_EPOCH)
@@ -69,11 +72,14 @@ class ShareShard(Shard):
     def write(self, token: int, key: SharePartitionKey, state: ShareState) -> Decision:
         """Combine a leader's state with the stored one.
 
-        A stale leader gets FENCED_LEADER_EPOCH or FENCED_STATE_EPOCH, the latter also if the state has been deleted.
+        A stale leader gets FENCED_LEADER_EPOCH or FENCED_STATE_EPOCH. A missing state gets INVALID_REQUEST. With
+        `creates_missing` it gets FENCED_STATE_EPOCH, after which the leader reads again.
         """
         current = self._states.get(key)
         if current is None:
-            return reply_now(token, ErrorCode.FENCED_STATE_EPOCH)
+            return reply_now(
+                token, ErrorCode.FENCED_STATE_EPOCH if self._creates_missing else ErrorCode.INVALID_REQUEST
+            )
         if state.leader_epoch < current.leader_epoch:
             return reply_now(token, ErrorCode.FENCED_LEADER_EPOCH)
         if state.state_epoch < current.state_epoch:

@@ -69,6 +69,13 @@ class Acquired(NamedTuple):
     delivery_count: int
 
 
+class Gap(NamedTuple):
+    """An inclusive range of offsets between two batches. Unlike a batch, it can be acquired in part."""
+
+    first: int
+    last: int
+
+
 class Acknowledgement(NamedTuple):
     """A member's acknowledgement of an inclusive offset range, with one type for all offsets or one for each."""
 
@@ -214,12 +221,15 @@ class SharePartition:
     def _track(self, ranges: Sequence[tuple[int, int]], remaining: int, batch_size: int) -> list[int]:
         """Start tracking new records, in in-flight batches of at least `batch_size`, and return their offsets."""
         batches: list[list[int]] = [[]]
-        for first, last in ranges:
-            remaining -= max(first - self._end, 0) if batches[0] else 0  # Kafka also counts offsets without a record
+        for each in ranges:
+            first, last = each
+            remaining -= max(first - self._end, 0) if batches[0] else 0  # Kafka also counts aborted records
             self._skip_to(first if remaining > 0 else self._end)
             if remaining <= 0 or self._end < first:
                 break
-            if 0 < batch_size <= len(batches[-1]):
+            if isinstance(each, Gap):
+                last = min(last, self._end + remaining - 1)
+            elif 0 < batch_size <= len(batches[-1]):
                 batches.append([])
             offsets = list(range(self._end, last + 1))
             self._end += len(offsets)

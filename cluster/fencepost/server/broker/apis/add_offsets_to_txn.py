@@ -21,7 +21,7 @@ FENCED_SINCE = 2
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
     await ensure_topic(context, CONSUMER_OFFSETS)
-    number = CONSUMER_OFFSETS.partition_for(message.group_id, context.image())
+    number = context.groups.partition_for(message.group_id)
     if number is None:
         return {"error_code": ErrorCode.COORDINATOR_NOT_AVAILABLE}
     partition = TopicPartition(CONSUMER_OFFSETS.name, number)

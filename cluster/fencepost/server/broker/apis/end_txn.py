@@ -45,7 +45,7 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     except KafkaError as error:
         return {"error_code": error.code}
     error_code = response.error
-    partition = context.transactions.topic.partition_for(message.transactional_id, context.image())
+    partition = context.transactions.partition_for(message.transactional_id)
     if error_code is ErrorCode.NONE and partition is not None and context.tracer.enabled:
         context.tracer.emit(
             TransactionAcknowledged(message.transactional_id, message.producer_id, message.committed, partition)

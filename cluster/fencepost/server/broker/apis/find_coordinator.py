@@ -15,11 +15,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.coordinator import CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE, InternalTopic
+from fencepost.server.broker.coordinator import SHARE_GROUP_STATE, CoordinatorRuntime
 from fencepost.server.broker.topic_creation import ensure_topic
 from fencepost.server.metadata import MetadataImage
 
@@ -32,32 +33,36 @@ SHARES_FROM = 6
 
 _SHARE_KEY = re.compile(r".+:[A-Za-z0-9_-]{22}:\d+")
 
-_INTERNAL_TOPIC_OF = {GROUP: CONSUMER_OFFSETS, TRANSACTION: TRANSACTION_STATE, SHARE: SHARE_GROUP_STATE}
-
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
     key_type = getattr(message, "key_type", GROUP)
     keys: Sequence[str] = [message.key] if version < BATCHED_FROM else message.coordinator_keys
-    topic = _INTERNAL_TOPIC_OF.get(key_type)
-    if topic is None or (key_type == SHARE and version < SHARES_FROM):
+    coordinators: dict[int, CoordinatorRuntime[Any]] = {
+        GROUP: context.groups,
+        TRANSACTION: context.transactions,
+        SHARE: context.shares,
+    }
+    coordinator = coordinators.get(key_type)
+    if coordinator is None or (key_type == SHARE and version < SHARES_FROM):
         found = [
             _no_coordinator(ErrorCode.INVALID_REQUEST, f"Key type {key_type} is not supported in this version.")
             for _ in keys
         ]
     else:
-        await ensure_topic(context, topic)
+        await ensure_topic(context, coordinator.topic)
         image = context.image()
-        found = [_coordinator_of(image, topic, key, context.caller.listener) for key in keys]
+        found = [_coordinator_of(image, coordinator, key, context.caller.listener) for key in keys]
     if version < BATCHED_FROM:
         return {"error_message": "NONE", **found[0]}
     named = zip(keys, found, strict=True)
     return {"coordinators": [{"key": key, "error_message": "", **result} for key, result in named]}
 
 
-def _coordinator_of(image: MetadataImage, topic: InternalTopic, key: str, listener: str) -> Fields:
+def _coordinator_of(image: MetadataImage, coordinator: CoordinatorRuntime[Any], key: str, listener: str) -> Fields:
+    topic = coordinator.topic
     if topic is SHARE_GROUP_STATE and not _SHARE_KEY.fullmatch(key):
         return _no_coordinator(ErrorCode.INVALID_REQUEST, "The key of a share partition is group:topic id:partition.")
-    number = topic.partition_for(key, image)
+    number = coordinator.partition_for(key)
     if number is None:
         return _no_coordinator(ErrorCode.COORDINATOR_NOT_AVAILABLE, f"{topic.name} cannot be created yet.")
     broker = image.brokers.get(image.topics[topic.name].partitions[number].leader)

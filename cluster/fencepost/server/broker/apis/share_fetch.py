@@ -341,20 +341,26 @@ def fetched_ranges(context: BrokerContext, client: str, message: Message, respon
                 events += [
                     ShareRecordsFetched(client, *where, offsets[0], offsets[-1], len(offsets), one["delivery_count"])
                     for one in part["acquired_records"]
-                    for offsets in _without_markers(part["records"], one["first_offset"], one["last_offset"] + 1)
+                    for offsets in _with_records(part["records"], one["first_offset"], one["last_offset"] + 1)
                 ]
     return events
 
 
-def _without_markers(records: bytes, first: int, end: int) -> Iterator[range]:
-    """Split acquired offsets at transaction markers, which a client does not pass to its application."""
+def _with_records(records: bytes, first: int, end: int) -> Iterator[range]:
+    """Split acquired offsets at transaction markers and compacted batches, which give an application no record."""
+    run = range(first, first)
     for _, header in iterate_headers(records):
-        if header.is_control and first <= header.last_offset < end:
-            if first < header.last_offset:
-                yield range(first, header.last_offset)
-            first = header.next_offset
-    if first < end:
-        yield range(first, end)
+        batch = range(max(first, header.base_offset), min(end, header.next_offset))
+        if not batch or header.is_control:
+            continue
+        if batch.start == run.stop:
+            run = range(run.start, batch.stop)
+            continue
+        if run:
+            yield run
+        run = batch
+    if run:
+        yield run
 
 
 def leader_fields(leader: tuple[int, int] | None) -> Fields:

@@ -104,7 +104,7 @@ async def _commit(
 
 async def _verify_transaction(context: BrokerContext, version: int, message: Any) -> ErrorCode:
     """Verify the group's partition with the transaction coordinator. After NONE, the caller must write at once."""
-    number = CONSUMER_OFFSETS.partition_for(message.group_id, context.image())
+    number = context.groups.partition_for(message.group_id)
     partition = None
     if number is not None:
         partition = context.replicas.get(TopicPartition(CONSUMER_OFFSETS.name, number))

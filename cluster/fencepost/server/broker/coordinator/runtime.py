@@ -8,6 +8,7 @@ from typing import Any, Generic, Protocol, TypeVar
 from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_EPOCH, TopicId, TopicPartition
+from fencepost.base.key_hash import key_hash
 from fencepost.base.moments import Moment
 from fencepost.base.shard import Shard
 from fencepost.protocol.records import EndMarker
@@ -42,15 +43,35 @@ class CoordinatorRuntime(Generic[S]):
         self._make_shard = make_shard
         self._shards: dict[int, HostedShard[S]] = {}
         self._image: MetadataImage | None = None
+        self._partition_counts: dict[TopicId, int] = {}
 
     def image_changed(self, image: MetadataImage) -> None:
         """Load and unload shards as this broker gains and loses leadership of their partitions."""
         before, self._image = self._image, image
+        if topic := image.topics.get(self.topic.name):
+            self._partition_counts.setdefault(topic.topic_id, len(topic.partitions))
         if before is None or before.topics is not image.topics:
             self._reconcile(image)
             known = {} if before is None else before.topic_names
             if deleted := {topic_id: name for topic_id, name in known.items() if topic_id not in image.topic_names}:
                 self.on_topics_deleted(deleted)
+
+    def reset_partition_count(self) -> None:
+        """Take the partition count from the next image. A starting broker replays earlier counts."""
+        self._partition_counts.clear()
+
+    def partition_count(self) -> int | None:
+        """Return the number of partitions that keys hash to; None if the topic does not exist yet.
+
+        As in Kafka, partitions that are added to the topic count only once this broker has restarted.
+        """
+        topic = self._host.image().topics.get(self.topic.name)
+        return None if topic is None else self._partition_counts.get(topic.topic_id, len(topic.partitions))
+
+    def partition_for(self, key: str) -> int | None:
+        """Return the partition that owns a key; None if the topic does not exist yet."""
+        count = self.partition_count()
+        return None if count is None else key_hash(key) % count
 
     def on_topics_deleted(self, topics: Mapping[TopicId, str]) -> None:
         """Clean up after topics, which may already have been created again with other IDs."""
@@ -108,7 +129,7 @@ class CoordinatorRuntime(Generic[S]):
 
     def hosted_for(self, key: str) -> HostedShard[S] | None:
         """Return the shard that owns a key, in any state; None if another broker leads its partition."""
-        number = self.topic.partition_for(key, self._host.image())
+        number = self.partition_for(key)
         return None if number is None else self._shards.get(number)
 
     def look_up(self, key: str, find: Callable[[S], T]) -> T:

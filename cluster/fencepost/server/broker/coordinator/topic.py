@@ -1,4 +1,4 @@
-"""The internal topics, their creation on first lookup, and the mapping from keys to partitions."""
+"""The internal topics, and their creation on first lookup."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from collections.abc import Mapping
 from msgspec import Struct
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
-from fencepost.base.key_hash import key_hash
 from fencepost.rpc import controller_pb2
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.replication import ACKS_ALL
@@ -24,6 +23,8 @@ class InternalTopic(Struct, frozen=True):
     write_timeout_config: str = "offsets.commit.timeout.ms"
     required_acks: int = 1
     """With 1, records are appended even below `min.insync.replicas`. Responses wait for the commit in either case."""
+    fixed_configs: tuple[tuple[str, str], ...] = (("compression.type", "producer"),)
+    """Topic configs that keep the cluster's defaults from applying."""
 
     def creation(self, configs: Configs, image: MetadataImage) -> controller_pb2.NewTopic:
         """Return the topic's creation request.
@@ -35,6 +36,7 @@ class InternalTopic(Struct, frozen=True):
         if configs.flag(SAFEGUARDS) and self.replication_factor_config not in configs.values:
             replication_factor = max(min(replication_factor, len(image.brokers)), 1)
         settings = {"cleanup.policy": "compact", "segment.bytes": configs.text(self.segment_bytes_config)}
+        settings.update(self.fixed_configs)
         if self.min_isr_config is not None:
             settings["min.insync.replicas"] = configs.text(self.min_isr_config)
         return controller_pb2.NewTopic(
@@ -43,11 +45,6 @@ class InternalTopic(Struct, frozen=True):
             replication_factor=replication_factor,
             configs=[controller_pb2.ConfigEntry(name=name, value=value) for name, value in settings.items()],
         )
-
-    def partition_for(self, key: str, image: MetadataImage) -> int | None:
-        """Return the partition that owns a key; None if the topic does not exist yet."""
-        topic = image.topics.get(self.name)
-        return None if topic is None else key_hash(key) % len(topic.partitions)
 
 
 CONSUMER_OFFSETS = InternalTopic(
@@ -65,6 +62,7 @@ TRANSACTION_STATE = InternalTopic(
     "transaction.state.log.min.isr",
     "transaction.max.timeout.ms",  # for operations that have no transaction, and so no timeout of their own
     ACKS_ALL,
+    (("compression.type", "uncompressed"), ("unclean.leader.election.enable", "false")),
 )
 
 SHARE_GROUP_STATE = InternalTopic(
