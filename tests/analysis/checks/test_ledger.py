@@ -601,6 +601,44 @@ def test_fetches_of_two_readers_that_look_alike_are_no_evidence(steps, outcome, 
     assert (result.checks[0].outcome, [one.cause for one in result.anomalies]) == (outcome, causes)
 
 
+CONNECTED = TWO_READERS[:2]
+SNAPSHOT = [*CONNECTED, ("b1", groups.GroupAssigned("billing", 1, "m1", ("orders-0",))), *stored(0, 10)]
+
+
+@pytest.mark.parametrize(
+    ("steps", "outcome"),
+    [([lookup(-1, 10)], "unknown"), ([lookup(-1, 10, 2)], "holds")],
+    ids=["the member goes to the end", "the member has reconnected"],
+)
+def test_reader_that_continues_at_the_position_of_a_live_member_is_no_evidence(steps, outcome):
+    begun = [*CONNECTED, *join(0), *stored(0, 10), fetch(0, 4), committed(4), fetch(4, 10, 2)]
+    assert evaluate("worked-at-least-once", [*begun, *steps, committed(10)]).checks[0].outcome == outcome
+
+
+@pytest.mark.parametrize(
+    ("steps", "again"),
+    [
+        ([fetch(0, 2), fetch(0, 2, 2), committed(2), fetch(2, 4)], 0),
+        ([fetch(0, 2), committed(2), fetch(2, 4), fetch(2, 4, 2)], 0),
+        ([fetch(0, 2), fetch(2, 4, 2), fetch(2, 4), committed(4), fetch(4, 6)], 0),
+        ([fetch(0, 2), fetch(6, 7, 2), fetch(2, 3), fetch(7, 8, 2), committed(3), fetch(8, 9, 2)], 0),
+        ([fetch(0, 2), committed(2), fetch(2, 6), fetch(3, 6)], 3),
+        ([fetch(0, 2), committed(2), fetch(2, 6), *join(2, "m2"), fetch(2, 6, 2)], 4),
+    ],
+    ids=["before a commit", "after a commit", "in step", "far apart", "own seek", "rebalance"],
+)
+def test_page_does_not_show_the_fetches_of_two_readers_as_one_groups_repeats(steps, again):
+    page = page_of([*SNAPSHOT, *steps])
+    assert (page.get("repeated/orders-0/billing") or {"total": 0})["total"] == again
+    assert not page.get("skipped/orders-0/billing")
+
+
+def test_page_does_not_call_a_member_joining_that_had_its_partitions_before_tracing_began():
+    stable = "b1", groups.GroupStateChanged("billing", "Stable", 1, ("Zx81kQ7w",), "")
+    page = page_of([stable, ("b1", groups.ConsumerAssigned("billing", "Zx81kQ7w", 1, ("orders-0",)))])
+    assert [one["label"] for one in page["group/billing/roster"]] == ["member Zx81kQ"]
+
+
 def test_reset_to_the_end_of_a_former_members_fetches_skips_what_it_had_not_processed():
     steps = [*STARTED, fetch(4, 10), EXPIRED, *join(-1, "m2"), lookup(-1, 10, 2)]
     result = evaluate("worked-at-least-once", steps)

@@ -453,6 +453,43 @@ def test_lost_record_is_not_removed_by_the_deletion_of_its_successor():
     assert reasons(result, "removed") == [contract.DELETE_RECORDS.reason]
 
 
+def test_aborted_record_that_two_consumers_read_is_one_record():
+    text = """
+clients:
+  shop: {produce: orders, rate: 10/s, count: 3, transactional-id: shop, transaction: 1s, abort-every: 1}
+  audit: {consume: orders, config: {auto.offset.reset: earliest}}
+  mail: {consume: orders, config: {auto.offset.reset: earliest}}
+"""
+    (found,) = simulate(text, "duration=2s")[1].result.to_json()["anomalies"]
+    assert found["sentence"].startswith("3 aborted or failed records read, 6 times in all: permitted")
+
+
+ABSENT_FOLLOWER = """
+clients:
+  shop: {produce: orders, rate: 5/s, count: 5, keys: 100000, transactional-id: shop, transaction: 2s, abort-every: 1}
+  other: {produce: orders, rate: 5/s, keys: 100000}
+  next: {produce: orders, rate: 5/s, count: 3, keys: 100000, transactional-id: TXN, transaction: 1s, starts: 6s}
+steps:
+  - {id: away, at: 1500ms, stop: b3, for: 6s}
+  - {id: hand-over, at: 8500ms, reassign: {partition: orders-0, to: [b3]}}
+"""
+COMPACTING = (
+    "duration=10s",
+    f"{BROKER}log.cleaner.backoff.ms=300",
+    *(f"{TOPIC}{one}" for one in ("cleanup.policy=compact", "segment.ms=500", "min.cleanable.dirty.ratio=0.01")),
+)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("successor", "anomaly"), [("next", "blocked"), ("shop", "aborted-read")])
+@pytest.mark.parametrize(("retention_ms", "causes"), [(500, ["marker-expired"]), (60_000, [])])
+def test_leader_that_missed_a_compacted_marker_is_the_cause(successor, anomaly, retention_ms, causes):
+    retention = f"{TOPIC}delete.retention.ms={retention_ms}"
+    result = simulate(ABSENT_FOLLOWER.replace("TXN", successor), *COMPACTING, retention)[1].result.to_json()
+    assert len(reasons(result, anomaly)) == len(causes)
+    assert [one["cause"] for one in result["anomalies"]] == causes
+
+
 def test_json_and_report_refer_to_the_events_of_a_cause():
     case = CASES["acks=1"]
     plan, run = simulate(case.text, *case.broken)

@@ -46,8 +46,12 @@ _NOUNS: Mapping[str, tuple[str, str]] = {
         "aborted records that a share group processed",
     ),
 }
-_REPETITIONS = {"duplicate": "copies", "group-repeat": "repeats"}
-"""The anomalies that can happen to one record several times, and what they count."""
+_REPETITIONS = {
+    "duplicate": "{count:,} copies of {records}",
+    "group-repeat": "{count:,} repeats of {records}",
+    "aborted-read": "{records}, {count:,} times in all",
+}
+"""The anomalies that can happen to one record several times, and how to state both numbers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,8 +78,10 @@ class Judgement:
         one, many = _NOUNS.get(self.anomaly, (self.anomaly, self.anomaly))
         verdict = "permitted" if self.permitted else "NOT PERMITTED"
         records = self.records or self.count
-        times = f"{self.count:,} {_REPETITIONS[self.anomaly]} of " if records < self.count else ""
-        return f"{times}{records:,} {one if records == 1 else many}: {verdict}, {self.reason}"
+        subject = f"{records:,} {one if records == 1 else many}"
+        if records < self.count:
+            subject = _REPETITIONS[self.anomaly].format(count=self.count, records=subject)
+        return f"{subject}: {verdict}, {self.reason}"
 
     def to_json(self) -> dict[str, Any]:
         """Return the object that `--json` prints."""
@@ -93,7 +99,8 @@ def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> t
         count, first, first_cause = groups.get(key, (0, finding, cause))
         groups[key] = (count + finding.count, first, first_cause)
         if finding.anomaly in _REPETITIONS:
-            origin = finding.key, finding.consumer_group, finding.origin or finding.batch or finding.value
+            group = finding.consumer_group if finding.anomaly == "group-repeat" else ""
+            origin = finding.key, group, finding.origin or finding.batch or finding.value
             records[key].update((*origin, offset) for offset in range(finding.offset, finding.offset + finding.count))
     judgements = []
     for key, (count, finding, cause) in groups.items():

@@ -120,7 +120,9 @@ def _roster(group: ObservedGroup, *, has_epochs: bool) -> list[dict[str, str]]:
     for member in group.members:
         if has_epochs:
             if member in group.epoch_members:
-                clients[member] = group.clients.get(member) or "joining"
+                # The trace lacks the client ID of a member that got its partitions before the trace began.
+                unnamed = f"member {member[:6]}" if group.owned.get(member) else "joining"
+                clients[member] = group.clients.get(member) or unnamed
             continue
         stem = member[:-_MEMBER_SUFFIX] or member
         key = stem if stem in group.owned else member

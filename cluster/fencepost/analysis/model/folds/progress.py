@@ -34,8 +34,8 @@ _RANGES_SHOWN = 8
 class _Shown(Struct):
     """What the keys of one cursor show. It is computed again when `basis` changes."""
 
-    basis: tuple[Leadership | None, bool]
-    """The partition's latest leader, and whether the group reports processing."""
+    basis: tuple[Leadership | None, bool, bool]
+    """The partition's latest leader, whether the group reports processing, and whether its cursor is shared."""
     position: int = 0
     highest: int = 0
     undecided: int = END_OF_LOG
@@ -113,7 +113,7 @@ class ProgressFold:
 
     def _read(self, cursor: ReadCursor, first: int, end: int, is_reported: bool) -> None:
         logs = self._ledger.timeline.logs.get(cursor.key)
-        basis = logs[-1].leaders[-1] if logs and logs[-1].leaders else None, is_reported
+        basis = logs[-1].leaders[-1] if logs and logs[-1].leaders else None, is_reported, cursor.is_shared
         shown = self._shown.get(cursor)
         if shown is None or shown.basis != basis:
             highest = 0 if shown is None or shown.basis[1] != is_reported else shown.highest
@@ -133,7 +133,8 @@ class ProgressFold:
             found = progress.outcomes(log, origin, offsets)
             if found.overtaken:
                 shown.undecided = min(shown.undecided, found.overtaken.first)
-            fetched_again = offsets_of(cursor.redeliveries, origin, offsets) & found.done
+            rewound = (run for run in cursor.redeliveries if run.follows_rewind)
+            fetched_again = offsets_of(rewound, origin, offsets) & found.done
             repeated = found.repeated if progress.is_reported else fetched_again
             for name, records in (("skipped", found.skipped), ("repeated", repeated)):
                 known = shown.offsets[name, origin]

@@ -58,7 +58,8 @@ class Move(Struct, frozen=True):
     """A jump of a consumer's position to `offset`, as opposed to advancing by reading.
 
     `previous` is -1 for a group's first position. `lookup` is the timestamp of its ListOffsets request, if it made one.
-    `cause_us` is when the offset was committed, removed or lost.
+    `cause_us` is when the offset was committed, removed or lost. `is_by_other`: the previous fetch came from another
+    instance.
     """
 
     cause: MoveCause
@@ -69,6 +70,7 @@ class Move(Struct, frozen=True):
     lookup: int | None = None
     cause_us: int = 0
     is_new_owner: bool = False
+    is_by_other: bool = False
 
 
 class RecordRange(Struct):
@@ -87,6 +89,14 @@ class RecordRange(Struct):
     def offsets(self) -> range:
         """The offsets of the run's records."""
         return range(self.first, self.end)
+
+    @property
+    def follows_rewind(self) -> bool:
+        """Whether the group went back to these records. Otherwise they may be another reader's, with the same ID."""
+        move = self.move
+        if move is None or not move.offset <= self.first < move.previous:
+            return False
+        return move.is_new_owner or not move.is_by_other or move.cause not in ("seek", "refetch")
 
 
 class Owner(Struct, frozen=True):
@@ -237,7 +247,7 @@ class ReadCursor(Struct, eq=False):
         self.positions, self.first_move, self.start = other.positions, other.first_move, other.start
         self.delivered, self.deliveries, self.redeliveries = other.delivered, other.deliveries, other.redeliveries
         self.moves, self.fetched_us, self.is_resuming = other.moves, other.fetched_us, False
-        self.fetched_compacted = other.fetched_compacted
+        self.fetched_compacted, self.is_shared = other.fetched_compacted, other.is_shared
         self.clients |= other.clients
 
     def continue_with(self, other: ReadCursor) -> None:

@@ -5,8 +5,9 @@ group only if they continue its position: at the offset that the client had just
 group's previous connection ended, and if they come from a member's host. All others go to a cursor without a group,
 and are no evidence for any.
 
-That can still take another reader on the same host for a member. It shows when both connections fetch in turns.
-The cursor then `is_shared`, and whatever depends on its fetches is unknown.
+That can still take another reader on the same host for a member. It shows when both connections fetch in turns,
+or when the first one looks up an offset after the second has taken over. The cursor then `is_shared`, and whatever
+depends on its fetches is unknown.
 """
 
 from __future__ import annotations
@@ -206,7 +207,7 @@ class LedgerReads:
             if stream is None or stream.cursor is not cursor:
                 stream = self._streams[connection, key] = _Stream(cursor, end, time_us, time_us)
             stream.position, stream.fetched_us, stream.bypassed = end, time_us, offer if is_bypassed else None
-        if cursor.connection is not connection and cursor.group and stream.began_us < time_us:
+        if cursor.connection is not connection and stream.began_us < time_us:
             self._on_turn(stream, connection)
         self._listings.pop((connection, key), None)
         if first < log.compacted_below:
@@ -222,7 +223,14 @@ class LedgerReads:
         cursor = stream.cursor
         other = stream.resumed_after = cursor.connection
         rival = None if other is None else self._streams.get((other, cursor.key))
-        if other is None or rival is None or rival.resumed_after is not connection:
+        if rival is not None and rival.resumed_after is connection:
+            self._compare_readers(stream, connection)
+
+    def _compare_readers(self, stream: _Stream, connection: ObservedConnection) -> None:
+        """Mark a cursor as shared if a connection that is still in use looks like the one that fetched last."""
+        cursor, other = stream.cursor, stream.cursor.connection
+        rival = None if other is None else self._streams.get((other, cursor.key))
+        if other is None or rival is None:
             return
         is_alike = (other.client, other.machine) == (connection.client, connection.machine)
         has_former_owner = (cursor.replaced_us or -1) >= min(stream.began_us, rival.began_us)
@@ -275,6 +283,7 @@ class LedgerReads:
             if not is_resumed:  # it may have resumed, and moved on before its first record
                 self._settle(cursor, log)
             move = Move("seek", time_us, client, cursor.position, offset, is_new_owner=cursor.has_new_owner)
+            move = replace(move, is_by_other=cursor.is_read_by_other(connection))
             lookup = offer or self._followed_by_other(cursor, connection, offset)
             move = explain_move(move, cursor, log, lookup, listing, was_rejected=was_rejected)
             if move.cause == "seek" and move.lookup is None and has_dropped_buffer(cursor, connection, offset):
@@ -348,6 +357,8 @@ class LedgerReads:
         others = [one for one in self._listings[connection, key] if one.timestamp != event.timestamp]
         self._listings[connection, key] = [*others[-1:], listing]
         self.listed[event.client, key].add(event.offset)
+        if stream := self._streams.get((connection, key)):
+            self._compare_readers(stream, connection)
         if event.timestamp not in (EARLIEST, LATEST):
             return
         self._reset_invalid_position(key, listing)
