@@ -14,7 +14,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Mapping
-from functools import cached_property
+from functools import cache, cached_property
 
 from fencepost.analysis.checks import contract, facts
 from fencepost.analysis.checks.accounts.workloads import batches_of
@@ -28,11 +28,11 @@ from fencepost.analysis.checks.producer_causes import ProducerCauses
 from fencepost.analysis.checks.share_causes import ShareCauses
 from fencepost.analysis.model.ledger import LedgerBatch
 from fencepost.analysis.model.ledger.batch import Attempt, Rejection
-from fencepost.analysis.model.ledger.timeline import DiskFault
+from fencepost.analysis.model.ledger.timeline import DiskFault, Leadership
 from fencepost.analysis.model.setting import TopicSetting
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.trace.clients import ProduceCompleted
-from fencepost.base.trace.events import KeylessRecordsCompacted, RecordSent, StepFired
+from fencepost.base.trace.events import BatchAppended, KeylessRecordsCompacted, MarkersCompacted, RecordSent, StepFired
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionDecided, TransactionEnded, TransactionStateChanged
@@ -51,6 +51,7 @@ class Causes:
         self._losses = losses
         self._consumers = consumers = ConsumerCauses(evidence, versions, losses)
         self._producers = ProducerCauses(evidence, versions, losses)
+        self._missed_marker = cache(self._find_missed_marker)  # one transaction can block thousands of records
         shares = ShareCauses(evidence, losses)
         self._explainers: dict[str, Callable[[Finding], PermittedAnomaly | None]] = {
             **dict.fromkeys(("lost-write", "unseen", "vanished", "removed"), self._lost),
@@ -210,9 +211,44 @@ class Causes:
         return (
             first_permission(map(self._aborted_by_operator, own))
             or first_permission(map(self._ended_early, own))
+            or first_permission(map(self._missed_marker, suspects))
             or self._losses.state_lost({*state, finding.partition}, since_us)
             or (contract.UNVERIFIED_TRANSACTION.unproven() if is_unverified else None)
         )
+
+    def _find_missed_marker(self, batch: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain a transaction whose marker was compacted while a later leader had only its records."""
+        marker, log = self._transactions.marker(batch), batch.log
+        if marker is None or not log.survives(marker.leader, marker.event.offset):
+            return None
+        offset = marker.event.offset
+        removals = {
+            one.node: one.time_us
+            for one in select(self._evidence.trace, MarkersCompacted)
+            if (one.event.topic, one.event.partition) == log.key and offset in one.event.offsets
+        }
+        if not removals:
+            return None
+        for leader in log.leaders:
+            had_batch_us = self._copied_us(leader, log.key, batch.event.base_offset)
+            copied_us = self._copied_us(leader, log.key, offset)
+            source = next((one.node for one in reversed(log.leaders) if one.began_us <= copied_us), "")
+            if source in removals and 0 <= had_batch_us < removals[source] < copied_us:
+                when = self._losses.at(removals[source], MarkersCompacted, node=source, **log.key._asdict())
+                removed = facts.MarkerRemoved(when, log.key, offset, leader.node)
+                return contract.MARKER_EXPIRED.because(removed, self._losses.took_over(log.key, leader, offset))
+        return None
+
+    def _copied_us(self, leader: Leadership, key: TopicPartition, offset: int) -> int:
+        """Return when a leader's log last grew past an offset before it took over, or -1."""
+        found, end = -1, 0
+        for one in select(self._evidence.trace, BatchAppended):
+            event = one.event
+            if one.node == leader.node and (event.topic, event.partition) == key and one.time_us <= leader.began_us:
+                if min(end, event.base_offset) <= offset <= event.last_offset:  # a compacted log has gaps
+                    found = one.time_us
+                end = event.last_offset + 1
+        return found
 
     def _is_outside_transaction(self, batch: LedgerBatch) -> bool:
         """Whether a batch was created before its producer's last transaction ended, and appended afterwards."""

@@ -264,6 +264,12 @@ KEYLESS_COMPACTED = PermittedAnomaly(
     "cleanup.policy=compact: compaction removes the records without a key that the topic had before",
     "Kafka documentation, log compaction",
 )
+MARKER_EXPIRED = PermittedAnomaly(
+    "marker-expired",
+    "cleanup.policy=compact: a replica that is behind for longer than delete.retention.ms can miss a transaction's "
+    "marker, so the transaction stays open there or gets the outcome of its producer's next one",
+    "Kafka documentation, topic config delete.retention.ms; Kafka's Cleaner.cleanInto",
+)
 UNVERIFIED_TRANSACTION = PermittedAnomaly(
     "legacy",
     "legacy transaction-verification: a late record opens a transaction that never ends, or joins the next one",

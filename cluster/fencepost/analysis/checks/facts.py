@@ -242,6 +242,19 @@ class AbortedByOperator(Fact, frozen=True):
         return f"{self.when.node} wrote the operator's abort marker at {self.partition}@{self.offset} {self.when}"
 
 
+class MarkerRemoved(Fact, frozen=True):
+    """A compaction removed a transaction's marker that another replica had not copied."""
+
+    partition: TopicPartition
+    offset: int
+    replica: str
+
+    @property
+    def text(self) -> str:
+        marker = f"the marker at {self.partition}@{self.offset}"
+        return f"{self.when.node} removed {marker} {self.when}, before {self.replica} had copied it"
+
+
 class Compacted(Fact, frozen=True):
     """A replica compacted its log below an offset."""
 

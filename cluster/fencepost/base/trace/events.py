@@ -275,6 +275,14 @@ class KeylessRecordsCompacted(TraceEvent, frozen=True):
     offsets: tuple[int, ...]
 
 
+class MarkersCompacted(TraceEvent, frozen=True):
+    """A compaction leaves out the expired transaction markers at some offsets. It may still be abandoned."""
+
+    topic: str
+    partition: int
+    offsets: tuple[int, ...]
+
+
 class LogCompacted(TraceEvent, frozen=True):
     """A replica compacted its log, which was dirty from `first_dirty_offset` on, up to `end_offset`.
 

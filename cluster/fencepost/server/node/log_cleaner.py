@@ -17,6 +17,7 @@ from fencepost.base.trace.events import (
     CompactionBegan,
     KeylessRecordsCompacted,
     LogCompacted,
+    MarkersCompacted,
     TraceEvent,
 )
 from fencepost.server.node.runtime import Runtime
@@ -94,6 +95,9 @@ class LogCleaner:
                 if kept.keyless:
                     self._trace(KeylessRecordsCompacted(*partition.topic_partition, tuple(kept.keyless)))
                     kept.keyless.clear()
+                if kept.expired_markers:
+                    self._trace(MarkersCompacted(*partition.topic_partition, tuple(kept.expired_markers)))
+                    kept.expired_markers.clear()
                 if path is _DONE:
                     break
                 if path is not None:

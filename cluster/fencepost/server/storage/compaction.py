@@ -60,6 +60,8 @@ class KeptOffsets:
         self.complete_from = 0
         self.keyless: list[int] = []
         """The offsets that were left out for having no key. The caller empties it between steps."""
+        self.expired_markers: list[int] = []
+        """The same for transaction markers."""
 
     def add(self, offset: int) -> None:
         """Add an offset above all earlier ones."""
@@ -263,6 +265,8 @@ class _SegmentCleaner:
             if marker is not None:
                 self._kept.add(header.base_offset)
                 return marker
+            if header.record_count:
+                self._kept.expired_markers.append(header.base_offset)
             is_producers_last = self._marker_only_epochs.get(header.producer_id) == header.producer_epoch
             return self._filter_empty(batch, header, is_last=is_last, is_producers_last=is_producers_last)
         if header.is_transactional:
