@@ -92,3 +92,10 @@ def test_single_replica_recovers_from_a_rolling_restart_but_not_from_a_lasting_s
     (restarted,) = run(text.replace("STEP", "restart: leader(orders-0)"), *single).topics
     assert (restarted.writable, restarted.unwritable_until_healed) == (False, False)
     assert (stopped.unwritable_until_healed, stopped.unreadable_until_healed) == (True, True)
+
+
+def test_normal_step_of_joining_does_not_hide_the_error_of_a_stalled_client():
+    joins = [ReceivedError("MEMBER_ID_REQUIRED", "JoinGroup", 3.0)] * 2
+    commits = [ReceivedError("UNKNOWN_MEMBER_ID", "OffsetCommit", 2.0)] * 2
+    assert Stall("billing", joins, False).describe("stuck") == "stuck"
+    assert "UNKNOWN_MEMBER_ID from OffsetCommit" in Stall("billing", [*commits, *joins], False).describe("stuck")

@@ -55,7 +55,8 @@ class Stall(Struct, frozen=True):
         """Return the workload's own symptom, with the latest error that it got more than once."""
         counts = Counter((one.error, one.api) for one in self.errors)
         for error, api, at_s in reversed(self.errors):
-            if (times := counts[error, api]) > 1:
+            is_routine = error == ErrorCode.MEMBER_ID_REQUIRED.name  # every new member gets it
+            if (times := counts[error, api]) > 1 and not is_routine:
                 return f"{symptom}; its last repeated error was {error} from {api} ({times:,} times until {at_s:.1f}s)"
         return symptom
 
