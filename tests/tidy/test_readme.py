@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import tomllib
 from pathlib import Path
 
 import generate_cli_page
@@ -26,12 +27,15 @@ def test_the_table_of_scenarios_has_every_scenario() -> None:
     assert sorted(listed) == sorted(path.stem for path in (ROOT / "scenarios").glob("*.yaml"))
 
 
-def test_the_architecture_lists_every_package() -> None:
+def test_the_architecture_shows_the_layers_that_import_linter_enforces() -> None:
+    """That contract is exhaustive, so it has every package."""
     architecture = (ROOT / "docs" / "architecture.md").read_text()
     picture = architecture.split("## Packages")[1].split("```text")[1].split("```")[0]
-    named = {word for line in picture.splitlines() for word in re.findall(r"[a-z]+", line.split("  ")[0])}
-    folders = {path.name for path in (ROOT / "cluster" / "fencepost").iterdir() if (path / "__init__.py").exists()}
-    assert folders <= named
+    shown = [line.split("  ")[0] for line in picture.strip().splitlines()]
+    contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]["contracts"]
+    (packages,) = (contract for contract in contracts if contract["id"] == "packages")
+    assert packages["exhaustive"]
+    assert ["__main__", *shown] == packages["layers"]
 
 
 def test_the_manual_lists_every_invariant_and_every_client_key() -> None:
