@@ -58,8 +58,8 @@ class ConsumerConfig(FetchConfig):
         is_classic = given.get("group_protocol", "classic").lower() == "classic"
         if is_classic and "group_remote_assignor" in given:
             raise ValueError("group.remote.assignor: needs group.protocol: consumer")
-        for name in () if is_classic else _CLASSIC_ONLY:
-            if name in given:
+        for name in _CLASSIC_ONLY:
+            if name in given and not is_classic:
                 raise ValueError(f"{name.replace('_', '.')}: the broker sets this when group.protocol is consumer")
         if given.get("enable_auto_commit") and "group_id" not in given:
             raise ValueError("enable.auto.commit: needs a consumer group")
