@@ -179,9 +179,9 @@ def test_a_compressed_run_opens_like_a_plain_one(finished, tmp_path, monkeypatch
 
 
 @pytest.mark.parametrize(("excess", "name"), [(0, "events.jsonl"), (1, "events.jsonl.gz")])
-def test_messages_count_towards_the_limit_of_plain_files(finished, tmp_path, monkeypatch, excess, name):
+def test_messages_do_not_count_towards_the_limit_of_plain_files(finished, tmp_path, monkeypatch, excess, name):
     plan, run, messages = finished
-    monkeypatch.setattr(run_folder, "PLAIN_EVENTS_MAX", len(run.trace) + len(messages) - excess)
+    monkeypatch.setattr(run_folder, "PLAIN_EVENTS_MAX", len(run.trace) - excess)
     RunFolder(tmp_path, has_variants=False, may_compress=True).add(plan, run, messages)
     assert [path.name for path in tmp_path.glob("events.*")] == [name]
 

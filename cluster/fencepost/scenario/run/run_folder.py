@@ -43,7 +43,7 @@ REPORT = "report.html"
 MESSAGES_FILE = "messages.jsonl"
 PLAYED_FILE = "played.jsonl.gz"
 PLAIN_EVENTS_MAX = 200_000
-"""A run with more events, including those of its messages, may be compressed. Its plain files exceed 30 MB."""
+"""A longer trace may be compressed. Scripts read the plain files of shorter ones, so the limit must not fall."""
 
 _JSON_LINES_FILES = ("events.jsonl", "operations.jsonl", MESSAGES_FILE)
 
@@ -124,7 +124,7 @@ class RunFolder:
         resolved = resolved_document(plan, result.seed)
         (place / "scenario.yaml").write_text(_yaml(resolved), encoding="utf-8")
         (place / "result.json").write_text(json.dumps(result.to_json(), indent=2) + "\n", encoding="utf-8")
-        compress = self._may_compress and len(done.trace) + len(messages) > PLAIN_EVENTS_MAX
+        compress = self._may_compress and len(done.trace) > PLAIN_EVENTS_MAX
         write_events(place / "events.jsonl", done.trace, compress=compress)
         if messages:
             write_events(place / MESSAGES_FILE, messages, compress=compress)
