@@ -121,3 +121,18 @@ def test_leader_cannot_use_a_missing_share_state_until_it_is_reset(has_safeguard
         assert await member.acquire() == [(1, 1, 1)]
 
     on_broker(run, PROPERTIES | {"group.share.auto.offset.reset": "earliest", SAFEGUARDS: has_safeguards})
+
+
+def test_failed_load_is_reported_only_to_the_fetch_that_started_it():
+    async def run(broker):
+        (member,) = await prepared(broker, "m1")
+        await delete_state(broker.context, SharePartitionKey("g", member.topic_id, 0))
+        await new_partition_leader(broker)
+        for _ in range(2):
+            assert not (await member.fetch(wait_ms=0)).responses
+            await asyncio.sleep(0.1)
+        began_ms = broker.context.clock.monotonic_ms()
+        assert error_of((await member.fetch(wait_ms=500)).responses[0].partitions[0]) == "UNKNOWN_SERVER_ERROR"
+        assert broker.context.clock.monotonic_ms() - began_ms == pytest.approx(500, abs=10)
+
+    on_broker(run, PROPERTIES | {SAFEGUARDS: "false"})

@@ -34,13 +34,14 @@ def test_failed_load_does_not_unload_newer_instance(monkeypatch: pytest.MonkeyPa
     async def test() -> None:
         shares = SharePartitions(context)
         older = shares.get_or_create(key)
-        older.load_in_background()
+        failures = []
+        older.load_in_background(failures.append)
         await asyncio.sleep(0)
         partition.leader_epoch = 1
         newer = shares.get_or_create(key)
         may_fail.set()
         await asyncio.gather(*tasks)
-        assert older.failure is ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert failures == [ErrorCode.NOT_LEADER_OR_FOLLOWER]
         assert shares.get_or_create(key) is newer
 
     monkeypatch.setattr(share_partitions.HostedSharePartition, "_load", load)

@@ -67,9 +67,6 @@ class HostedSharePartition:
         self.leader_epoch = partition.leader_epoch
         self._latest_epoch = partition.leader_epoch
         self.is_closed = False
-        self.failure = ErrorCode.NONE
-        """The error that prevented loading."""
-
         self._is_loading = False
         self._context = context
         self._trace = ShareTrace(context, key, partition)
@@ -108,20 +105,24 @@ class HostedSharePartition:
         """Whether the state is loaded."""
         return self._share is not None
 
-    def load_in_background(self) -> None:
-        """Start loading the state, unless that is in progress. Waiting fetches wake up afterwards."""
+    def load_in_background(self, on_failure: Callable[[ErrorCode], None]) -> None:
+        """Start loading the state, unless that is in progress. Waiting fetches wake up afterwards.
+
+        As in Kafka, only the caller that started the load learns of its failure, and the next fetch loads again.
+        """
         if not self._is_loading:
             self._is_loading = True
-            self._context.spawn(self._load_and_wake())
+            self._context.spawn(self._load_and_wake(on_failure))
 
-    async def _load_and_wake(self) -> None:
+    async def _load_and_wake(self, on_failure: Callable[[ErrorCode], None]) -> None:
         try:
             await self._load()
         except KafkaError as error:
             if error.code is ErrorCode.INVALID_REQUEST:
                 log.warning("%s has no share state; reset or delete the group's offsets", self.key.text)
             if error.code is not ErrorCode.COORDINATOR_NOT_AVAILABLE:
-                self.failure = _client_error(error.code)
+                on_failure(_client_error(error.code))
+                self.drop()
         finally:
             self._is_loading = False
         self._wake()
@@ -407,9 +408,6 @@ class SharePartitions:
             if hosted is not None:
                 hosted.drop()
             self._hosted[key] = hosted = HostedSharePartition(self._context, key, partition)
-        if hosted.failure is not ErrorCode.NONE:
-            self._hosted.pop(key).drop()
-            return hosted.failure
         return hosted
 
     def get(self, key: SharePartitionKey) -> HostedSharePartition | None:

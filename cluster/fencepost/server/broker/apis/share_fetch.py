@@ -212,13 +212,15 @@ async def _fetch(context: BrokerContext, session: ShareSession, message: Message
     """Wait until there are enough bytes, an error or the deadline. Nothing is locked while the request waits.
 
     Kafka tries to respond whenever one partition has loaded, so the first that has records is returned alone.
+    A partition that fails to load does not end the wait.
     """
+    failed: FetchResults = {}
     loading: list[SharedPartition] = []
     deadline_ms = context.clock.monotonic_ms() + milliseconds(message.max_wait)
     while session.partitions:
         changed = asyncio.Event()
         with ExitStack() as watches:
-            errors, ready = _watch(context, session, changed, watches)
+            errors, ready = _watch(context, session, changed, watches, failed)
             postponed = [partition for partition in loading if partition in ready][1:]
             ready = {partition: hosted for partition, hosted in ready.items() if partition not in postponed}
             loading = [partition for partition in session.partitions if partition not in ready]
@@ -231,7 +233,7 @@ async def _fetch(context: BrokerContext, session: ShareSession, message: Message
             if errors or left_ms <= 0 or has_enough or any(hosted.is_in_older_segment for hosted in ready.values()):
                 found = errors | _acquire(session, message, max_bytes, ready)
                 if found or left_ms <= 0 or min(message.min_bytes, message.max_records) <= 0:
-                    return found
+                    return failed | found
             try:
                 async with asyncio.timeout(left_ms / 1000):
                     await changed.wait()
@@ -241,12 +243,17 @@ async def _fetch(context: BrokerContext, session: ShareSession, message: Message
 
 
 def _watch(
-    context: BrokerContext, session: ShareSession, changed: asyncio.Event, watches: ExitStack
+    context: BrokerContext, session: ShareSession, changed: asyncio.Event, watches: ExitStack, failed: FetchResults
 ) -> tuple[FetchResults, dict[SharedPartition, HostedSharePartition]]:
-    """Watch the session's partitions. Return those that have an error, and those whose state is loaded."""
+    """Watch the session's partitions. Return those that have an error, and those whose state is loaded.
+
+    If a load that starts here fails, its error is added to `failed`.
+    """
     errors: FetchResults = {}
     ready = {}
     for partition in session.partitions:
+        if partition in failed:
+            continue
         hosted = _share_partition(context, session, partition)
         if isinstance(hosted, ErrorCode):
             errors[partition] = hosted
@@ -256,7 +263,7 @@ def _watch(
             watches.callback(context.replicas.watch([hosted.partition.topic_partition], changed.set).cancel)
             ready[partition] = hosted
         else:
-            hosted.load_in_background()
+            hosted.load_in_background(partial(failed.__setitem__, partition))
     return errors, ready
 
 
