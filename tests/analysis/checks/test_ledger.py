@@ -10,6 +10,7 @@ from fencepost.analysis.checks.accounts.groups import account_for_workloads
 from fencepost.analysis.checks.history import check_trace
 from fencepost.analysis.checks.scope import CheckScope
 from fencepost.analysis.model import ClusterState, Frames
+from fencepost.analysis.model.event_text import phrase
 from fencepost.analysis.model.setting import ClientSetting, Setting
 from fencepost.analysis.report import terminal_text
 from fencepost.base.own_clients import PROBE
@@ -344,6 +345,15 @@ def page_of(steps):
     started = [(f"b{number}", NodeStarted(number, ("broker",))) for number in (1, 2, 3)]
     frames.take(Traced(time_us, node, event) for time_us, (node, event) in enumerate([*started, *BEGUN, *steps]))
     return frames.state
+
+
+def test_page_does_not_show_an_abort_as_a_failure():
+    transactional = {"node": "b2", "epoch": 1, "transactional_id": "shop", "producer_id": 0}
+    ended = marker(2, is_commit=False)
+    aborted = [transaction("Ongoing"), *write(0, 2, **transactional), transaction("PrepareAbort"), *ended]
+    page = page_of([*FAILOVER, *aborted, transaction("Ongoing"), *write(3, 4, **transactional)])
+    assert (page["client/shop/failed"], page.get("client/shop/aborted")) == (2, 2)
+    assert phrase(ended[1][1], str).tone == ""
 
 
 def lost_on_page(steps):

@@ -186,7 +186,7 @@ def _assigned(event: groups.ConsumerAssigned | shares.ShareMemberAssigned, name:
 
 
 def _marker(event: transactions.TransactionEnded, name: Name) -> Phrase:
-    kind, tone = ("a commit", "good") if event.is_commit else ("an abort", "bad")
+    kind, tone = ("a commit", "good") if event.is_commit else ("an abort", "")  # it may be deliberate
     return Phrase(f"writes {kind} marker at", NOTABLE, tone, _partition(event), event.offset, event.offset + 1)
 
 

@@ -3,6 +3,7 @@
     clients                 all names; an external client's name is its client ID
     client/p1/...           state, external, brokers, writes, reads, acks, isolation, error,
                             and the counters sent, acked, failed, unknown and read
+    client/p1/aborted       the part of an external client's `failed` that was in aborted transactions
     route/orders-0/p1       the broker that last appended the client's records, or returned records to it
     position/orders-0/r1    the next offset that a consumer processes or, if it is external, fetches
 
@@ -176,6 +177,8 @@ class ClientFold:
         if self._out.is_external(event.client):
             seen = self._cluster.observed[event.client]
             self._put(event.client, sent=seen.sent, acked=seen.acked, failed=seen.failed, unknown=seen.unknown)
+            if seen.aborted or f"client/{event.client}/aborted" in self._out.state:
+                self._put(event.client, aborted=seen.aborted)
             self._out.include(f"client/{event.client}/writes", event.topic)
 
     def _on_fetched(self, traced: Traced, event: clients.RecordsFetched) -> None:

@@ -134,10 +134,12 @@ function clientLines({ get, player }, partition, client) {
       problem,
     };
   }
+  const aborted = Number(get(`client/${name}/aborted`) ?? 0);
   const waiting = client.external ? 0 : sent - acked - failed - unknown;
   const figures = [
     client.acks === "0" ? `${number(sent)} sent` : `${number(acked)} acked`,
-    failed && `${failed} failed`,
+    failed > aborted && `${failed - aborted} failed`,
+    aborted && `${aborted} aborted`,
     unknown && `${unknown} unknown`,
     waiting > 1 && `${waiting} waiting`,
   ];
