@@ -281,6 +281,14 @@ def test_rejected_retry_shows_that_an_acknowledgement_did_not_arrive(is_after_el
     assert evaluate("no-lost-acks", steps).lost == lost_on_page(steps) == lost
 
 
+def test_request_that_reaches_a_former_leader_after_its_retry_does_not_hide_a_loss():
+    rejected = clients.ProduceCompleted("shop", "orders", 0, -1, 1, -1, 1, 7, error="NOT_LEADER_OR_FOLLOWER")
+    steps = [*FAILOVER, *write(0, 1, node="b2", epoch=1, checksum=7, connection=1), ("b1", rejected)]
+    steps += [metadata("b1", 1, 2, (1,), at=3), role("b1", "leader", 2, 0)]
+    result = evaluate("no-lost-acks", steps)
+    assert (result.checks[0].outcome, result.lost, lost_on_page(steps)) == ("violated", 1, 1)
+
+
 def test_retry_that_is_acknowledged_after_a_rejection_is_lost_with_its_first_attempt():
     rejected = clients.ProduceCompleted("shop", "orders", 0, -1, 1, -1, 1, 7, error="NOT_ENOUGH_REPLICAS", connection=2)
     accepted = replace(rejected, base_offset=0, leader_epoch=0, error="NONE", duplicate=True)
@@ -454,10 +462,19 @@ def test_reader_that_reconnects_at_the_position_of_a_group_causes_no_repeat(host
     steps += [*write(8, 9, node="b2", epoch=1), *write(9, 12, node="b2", epoch=1), commit("b2", 12, 1)]
     steps += [connect("b2", 1, reader), fetch(10, 12, 1, "b2", 1), connect("b2", 2, member), fetch(8, 9, 2, "b2", 1)]
     steps += [fetch(9, 12, 2, "b2", 1), *processed(8, 9, 10, 11)]
-    assert (
-        str(evaluate("worked-at-most-once", steps).groups[0])
-        == "billing: 12 processed, 0 skipped, 0 repeated, 0 pending"
-    )
+    (group,) = evaluate("worked-at-most-once", steps).groups
+    unknown = 0 if member == "billing-1" else 2  # an IP address does not tell whose fetch reached the reused offsets
+    assert (group.processed, group.unknown) == (12 - unknown, unknown)
+    assert (group.skipped, group.repeated, group.pending) == (0, 0, 0)
+
+
+def test_report_that_may_be_for_a_queued_lost_record_does_not_prove_a_repeat():
+    steps = [*STARTED[:-6], fetch(0, 10), *processed(*range(9))]
+    steps += [append("b2", "follower", 0, 8), metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 9)]
+    steps += [*write(9, 10, node="b2", epoch=1), commit("b2", 10, 1)]
+    steps += [fetch(9, 10, 2, "b2", 1), *processed(9)] * 2
+    result = evaluate("worked-at-most-once", steps)
+    assert (result.checks[0].outcome, result.groups[0].repeated, result.groups[0].unknown) == ("unknown", 0, 1)
 
 
 @pytest.mark.parametrize(("host", "delivered"), [("billing-1", 10), ("reader", 4)])

@@ -194,12 +194,13 @@ class _Account:
         unfetched = self._unfetched(origin)
         if unfetched:
             self._doubt_report(unfetched.first, "no client had fetched it")
-        once = found.done - found.repeated - unfetched
+        uncertain = (found.done & unfetched) | ((found.done - found.repeated) & cursor.possible_repeats)
+        once = found.done - found.repeated - uncertain
         self._counts["processed" if self._progress.is_reported else "delivered"] += len(once)
         self._counts["repeated"] += len(found.repeated - unfetched)
         self._counts["before_subscription"] += len(found.before_subscription)
         self._counts["skipped"] += len(found.skipped)
-        self._counts["unknown"] += len(found.unknown) + len(found.done & unfetched)
+        self._counts["unknown"] += len(found.unknown) + len(uncertain)
         self._counts["pending"] += len(found.pending)
         self._report_skips(log, origin, found.skipped, found.done)
 
@@ -325,8 +326,10 @@ class _Account:
     def _doubt_reused_offsets(self) -> None:
         """Add a doubt if an outcome depends on which of two records at one offset a report was for."""
         cursor, members = self._cursor, self._ledger.reads.members
-        if cursor.possible_repeat is not None:
-            reason = f"processed {cursor.key}@{cursor.possible_repeat} twice, or two records that had that offset"
+        if cursor.possible_repeats:
+            reason = (
+                f"processed {cursor.key}@{cursor.possible_repeats.first} twice, or two records that had that offset"
+            )
             self._doubt(reason, anomaly="group-repeat")
         for offset, reported_us in cursor.possible_skips.items():
             is_committed = cursor.commit is not None and offset < cursor.commit.offset

@@ -155,6 +155,8 @@ def unanswered(retry: Attempt) -> list[LedgerBatch]:
 
     def is_earlier(one: LedgerBatch) -> bool:
         if isinstance(retry, Rejection):
+            if retry.led_epoch is not None and retry.led_epoch < one.event.leader_epoch:
+                return False  # a request to a former leader can arrive after its own retry
             return one.connection is not retry.connection and one.appended_us <= retry.arrived_us
         return one.route != retry.route and one.event.leader_epoch <= retry.event.leader_epoch
 

@@ -29,6 +29,8 @@ class Rejection(_Linked):
     event: ProduceCompleted
     arrived_us: int
     connection: ObservedConnection
+    led_epoch: int | None
+    """The last epoch in which this broker had led the partition, if any."""
 
 
 @dataclass(slots=True, eq=False)

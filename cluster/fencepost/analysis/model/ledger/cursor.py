@@ -156,8 +156,8 @@ class ReadCursor(Struct, eq=False):
     """The first report of each record, in the order of processing. Built-in workloads process in the log's order."""
     unwritten_report: int | None = None
     """An offset that was reported as processed when no record had it. Such a report is ignored."""
-    possible_repeat: int | None = None
-    """A reused offset whose second report was attributed to another record, and may be for the same one."""
+    possible_repeats: Ranges = field(default_factory=Ranges)
+    """The reused offsets whose second report was attributed to another record, and may be for the same one."""
     possible_skips: dict[int, int] = field(default_factory=dict)
     """The reused offsets whose only report may be for the lost record, with the time of that report."""
     is_shared: bool = False
@@ -192,7 +192,7 @@ class ReadCursor(Struct, eq=False):
         self.deliveries, self.redeliveries, self.repeats, self.moves, self.commits = [], [], [], [], []
         self.is_active = self.has_plain_commit = self.has_transactional_commit = False
         self.first_commit_us = self.replaced_us = self.vanished_us = None
-        self.unwritten_report, self.possible_repeat, self.possible_skips = None, None, {}
+        self.unwritten_report, self.possible_repeats, self.possible_skips = None, Ranges(), {}
         self.first_reports, self.is_shared, self.fetched_compacted = [], False, Ranges()
 
     def move(self, move: Move, log: PartitionLog) -> None:
@@ -225,9 +225,15 @@ class ReadCursor(Struct, eq=False):
         return None
 
     def unprocessed_predecessor(self, run: RecordRange, offset: int) -> RecordRange | None:
-        """Return the fetch of an unprocessed, lost record at an offset, if its successor was fetched only once."""
+        """Return the fetch of an unprocessed, lost record at an offset.
+
+        If its successor was fetched twice, that explains two reports, unless the first may have been for the lost one.
+        """
         others = [one for one, offsets in self.delivered.items() if one is not run.origin and offset in offsets]
-        if not others or any(one.origin is run.origin and offset in one.offsets for one in self.redeliveries):
+        if not others:
+            return None
+        is_fetched_again = any(one.origin is run.origin and offset in one.offsets for one in self.redeliveries)
+        if is_fetched_again and offset not in self.possible_skips:
             return None
         fetches = (one for one in reversed(self.deliveries) if one.origin in others and offset in one.offsets)
         return next((one for one in fetches if offset not in self.processed[one.origin]), None)

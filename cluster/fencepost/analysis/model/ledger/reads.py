@@ -454,9 +454,9 @@ class LedgerReads:
 
     def _attribute_second_report(self, cursor: ReadCursor, run: RecordRange, offset: int) -> RecordRange:
         """Return the fetch that a report is for, if the latest one at its offset has been reported already."""
-        cursor.possible_skips.pop(offset, None)
         if other := self._replacement(cursor, run, offset) or cursor.unprocessed_predecessor(run, offset):
-            cursor.possible_repeat = offset
+            cursor.possible_repeats.add(offset, offset + 1)
+        cursor.possible_skips.pop(offset, None)
         return other or run
 
     def _update_possible_skips(self, cursor: ReadCursor, run: RecordRange, offset: int, time_us: int) -> None:

@@ -186,7 +186,9 @@ class Writes:
     def _on_rejected(self, traced: Traced, event: ProduceCompleted) -> None:
         if self._keeps_history or self._attempts.repeats_acknowledged(event):
             connection = self._connections.get(traced.node, event.connection, event.client)
-            rejection = Rejection(event, traced.time_us - event.latency_us, connection)
+            log = self._timeline.current(partition_key(event.topic, event.partition))
+            led = (one.epoch for one in reversed(() if log is None else log.leaders) if one.node == traced.node)
+            rejection = Rejection(event, traced.time_us - event.latency_us, connection, next(led, None))
             self.rejections += [rejection] if self._keeps_history else []
             self._link_retry(rejection)
 
