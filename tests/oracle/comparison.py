@@ -21,7 +21,7 @@ class Disagreement(NamedTuple):
 def disagreements(design, facts, truth, result):
     yield from _verdicts(design, facts, truth, result)
     yield from _counts(design, truth, result)
-    yield from _aborted_count(design.consumer.reports, facts.processed, truth, _row(result, GROUP))
+    yield from _aborted_count(design.consumer.reports, facts.processed, facts.sends, truth, _row(result, GROUP))
     if design.share:
         yield from _share_counts(design.share, facts.share, truth, _row(result, SHARE_GROUP))
     for anomaly in result["anomalies"]:
@@ -113,9 +113,11 @@ def _row(result, group):
     return row
 
 
-def _aborted_count(reports, processed, truth, row):
+def _aborted_count(reports, processed, sends, truth, row):
     certain, possible = _aborted(processed if reports else (), truth)
-    if not len(certain) <= row["aborted"] <= len(possible) and not _reuses_offsets(truth, processed):
+    sent = [(send.partition, send.offset, send.value) for send in sends if send.offset is not None]
+    is_too_low = row["aborted"] < len(certain) and not _reuses_offsets(truth, [*processed, *sent])
+    if is_too_low or (row["aborted"] > len(possible) and not _reuses_offsets(truth, processed)):
         yield Disagreement("wrong-count", f"{row['group']} aborted", f"{len(certain)} to {len(possible)}", str(row))
 
 
@@ -149,7 +151,7 @@ def _share_counts(design, share, truth, row):
         if not len(low) - ignored <= counts[name] <= len(high):
             yield Disagreement("wrong-count", f"share group {name}", f"{len(low)} to {len(high)}", str(row))
     if design.reports:
-        yield from _aborted_count(True, share.processed, truth, row)
+        yield from _aborted_count(True, share.processed, (), truth, row)
 
 
 def _counts(design, truth, result):

@@ -274,7 +274,10 @@ class _Experiment:
             shop.on_response = None
         self._archive()
         await asyncio.sleep(0.1)
-        for number, start in (await self._log_starts()).items():
+        for number, leaders_start in (await self._log_starts()).items():
+            # A follower applies retention by itself, so it may have deleted more than the leader that it replaces.
+            disks = (self._lab.target.files(broker.name) for broker in self._lab.target.spec.brokers)
+            start = max(leaders_start, *(min(read_log(disk, f"{TOPIC}-{number}"), default=0) for disk in disks))
             self._facts.deleted[number] |= {offset: one for offset, one in self._seen[number].items() if offset < start}
         await self._sim.heal()
 

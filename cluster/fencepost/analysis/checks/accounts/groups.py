@@ -194,7 +194,8 @@ class _Account:
         unfetched = self._unfetched(origin)
         if unfetched:
             self._doubt_report(unfetched.first, "no client had fetched it")
-        uncertain = (found.done & unfetched) | ((found.done - found.repeated) & cursor.possible_repeats)
+        reused = cursor.possible_repeats | self._possible_skips()
+        uncertain = (found.done & unfetched) | ((found.done - found.repeated) & reused)
         once = found.done - found.repeated - uncertain
         self._counts["processed" if self._progress.is_reported else "delivered"] += len(once)
         self._counts["repeated"] += len(found.repeated - unfetched)
@@ -325,17 +326,21 @@ class _Account:
 
     def _doubt_reused_offsets(self) -> None:
         """Add a doubt if an outcome depends on which of two records at one offset a report was for."""
-        cursor, members = self._cursor, self._ledger.reads.members
+        cursor = self._cursor
         if cursor.possible_repeats:
             reason = (
                 f"processed {cursor.key}@{cursor.possible_repeats.first} twice, or two records that had that offset"
             )
             self._doubt(reason, anomaly="group-repeat")
-        for offset, reported_us in cursor.possible_skips.items():
-            is_committed = cursor.commit is not None and offset < cursor.commit.offset
-            if is_committed and members.was_interrupted(cursor, reported_us):
-                self._doubt(f"may have processed only a lost record at {cursor.key}@{offset}, and not its successor")
-                return
+        if skips := self._possible_skips():
+            self._doubt(f"may have processed only a lost record at {cursor.key}@{skips.first}, and not its successor")
+
+    def _possible_skips(self) -> Ranges:
+        """Return the committed offsets whose only report may be for a lost record, by a member that then ended."""
+        cursor, members = self._cursor, self._ledger.reads.members
+        end = 0 if cursor.commit is None else cursor.commit.offset
+        reports = sorted(cursor.possible_skips.items())
+        return Ranges.of(offset for offset, at in reports if offset < end and members.was_interrupted(cursor, at))
 
     def _doubt_processing(self) -> None:
         """Add a doubt for each event after which a delivered record may not have been processed exactly once."""

@@ -48,8 +48,8 @@ class LedgerTransactions:
         """By producer ID and transaction number: the epoch of its commit markers."""
         self._unwritten_commits: set[tuple[int, int]] = set()
         """By producer ID and transaction number: commits that a coordinator confirmed without writing any marker."""
-        self._confirmed_aborts: set[tuple[int, int]] = set()
-        """The aborts that a coordinator confirmed. It writes no marker in a partition that it has forgotten."""
+        self._confirmed: set[tuple[int, int]] = set()
+        """The decisions that a coordinator confirmed. It writes no marker in a partition that it has forgotten."""
         self._ongoing: set[int] = set()
         self._initialized_us: defaultdict[str, list[int]] = defaultdict(list)
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
@@ -71,14 +71,16 @@ class LedgerTransactions:
         if not batch.event.transactional_id or self._is_unwritten_commit(batch):
             return True
         marker = self.marker(batch)
+        if (batch.event.producer_id, batch.transaction) in self._confirmed:
+            is_commit = self._prepared_as(batch)
+            if not batch.survives or (is_commit and marker is not None):
+                return is_commit  # the next marker may belong to a later transaction
         if not batch.survives:
             # A coordinator that lost the transaction writes no marker for it. Its producer ends it by starting over.
             restarts_us = self._initialized_us[batch.event.transactional_id]
             later = bisect_right(restarts_us, batch.appended_us)
             if later < len(restarts_us) and (marker is None or restarts_us[later] < marker.time_us):
                 return False
-            if (batch.event.producer_id, batch.transaction) in self._confirmed_aborts:
-                return False  # the next marker may belong to a later transaction
             if marker is None and self._prepared_as(batch) is False:
                 return False
         if marker is None:
@@ -160,7 +162,7 @@ class LedgerTransactions:
         transactions = {(one.event.producer_id, one.transaction) for one in batches}
         self._prepared = {key: value for key, value in self._prepared.items() if key in transactions}
         self._commit_epochs = {key: value for key, value in self._commit_epochs.items() if key in transactions}
-        self._confirmed_aborts &= transactions
+        self._confirmed &= transactions
         needed: defaultdict[tuple[PartitionLog, int], set[Marker]] = defaultdict(set)
         for batch in batches:
             markers = filter(None, (self.marker(batch), self._surviving_marker(batch)))
@@ -193,8 +195,8 @@ class LedgerTransactions:
                 self._unwritten_commits.add((event.producer_id, self._decided[event.producer_id]))
             self._decide(event.producer_id, is_commit=event.is_commit)
         latest = event.producer_id, self._decided[event.producer_id] - 1
-        if not event.is_commit and self._prepared.get(latest) is False:
-            self._confirmed_aborts.add(latest)
+        if self._prepared.get(latest) is event.is_commit:
+            self._confirmed.add(latest)
 
     def _decide(self, producer_id: int, *, is_commit: bool) -> None:
         self._prepared[producer_id, self._decided[producer_id]] = is_commit
