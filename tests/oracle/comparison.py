@@ -1,5 +1,6 @@
 """Compares Fencepost's result, as JSON, with the oracle's truth."""
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -115,9 +116,10 @@ def _row(result, group):
 
 def _aborted_count(reports, processed, sends, truth, row):
     certain, possible = _aborted(processed if reports else (), truth)
-    sent = [(send.partition, send.offset, send.value) for send in sends if send.offset is not None]
-    is_too_low = row["aborted"] < len(certain) and not _reuses_offsets(truth, [*processed, *sent])
-    if is_too_low or (row["aborted"] > len(possible) and not _reuses_offsets(truth, processed)):
+    # The group may have fetched a lost record at the same offset, and a report does not say which one it is for.
+    sent = Counter((send.partition, send.offset) for send in sends)
+    certain = [record for record in certain if sent[record[:2]] <= 1]
+    if not len(certain) <= row["aborted"] <= len(possible) and not _reuses_offsets(truth, processed):
         yield Disagreement("wrong-count", f"{row['group']} aborted", f"{len(certain)} to {len(possible)}", str(row))
 
 

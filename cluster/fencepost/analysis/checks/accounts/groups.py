@@ -239,11 +239,13 @@ class _Account:
                 self._counts["aborted"] += len(offsets) if is_aborted else 0
             elif not is_aborted:
                 self._doubt(f"processed {place}, whose transaction is open", anomaly="aborted-read", is_pending=True)
-            elif reused.within(offsets.start, offsets.stop):
-                self._doubt(f"processed the aborted {place}, or another record at that offset", anomaly="aborted-read")
             else:
-                self._counts["aborted"] += len(offsets)
-                self._report_aborted(batch, offsets)
+                for run in reused.within(offsets.start, offsets.stop):
+                    reason = f"processed the aborted {cursor.key}@{span(run.start, run.stop)}"
+                    self._doubt(f"{reason}, or another record at that offset", anomaly="aborted-read")
+                for run in Ranges(offsets) - reused:
+                    self._counts["aborted"] += len(run)
+                    self._report_aborted(batch, run)
 
     # --- findings and doubts -----------------------------------------------------------------------
 
