@@ -30,6 +30,8 @@ def disagreements(design, facts, truth, result):
         if (needs_proof and not anomaly["proof"]) or not all(fact["events"] for fact in anomaly["proof"]):
             yield Disagreement("false-cause", "proof", "events for every fact", anomaly["sentence"])
         causes = truth.share_causes if anomaly["name"].startswith("share-") else truth.causes
+        if anomaly["name"] == "unseen":
+            causes = causes - {"retention", "delete-records"}  # a record that they delete is removed, not lost
         if anomaly["cause"] not in causes:
             yield Disagreement("false-cause", anomaly["cause"], f"one of {sorted(causes)}", anomaly["sentence"])
 

@@ -108,8 +108,9 @@ def _group_outcome(design, facts, record):
     if is_backlog and design.consumer.reset == "latest" and not is_wanted:
         return "before_subscription"
     frontier = facts.frontiers[partition]
-    if frontier > max(facts.logs[partition], default=-1) + 1 and not facts.has_drained:
-        frontier = 0  # the next member finds its offset out of range, and resets to the earliest
+    end = max(facts.logs[partition], default=-1) + 1
+    if not facts.has_drained and not facts.log_starts[partition] <= frontier <= end:
+        frontier = end if design.consumer.reset == "latest" else 0  # the next member finds its offset out of range
     if _is_seek_undone(facts, partition, offset):
         frontier = facts.committed[partition]
     is_gone = offset < facts.log_starts[partition] or offset not in facts.logs[partition]
@@ -170,7 +171,9 @@ def _causes(design, facts, lost, serials_by_value):
     may_truncate = leader_failed or happened("lose-unreplicated", "unclean-election", "power-loss")
     deletes = any(facts.deleted.values())
     may_reassign = may_truncate or happened("reassignment", "pause-consumer", "add-partition", "reject-commits")
-    commits_early = design.consumer.commit == "before" or design.consumer.queues
+    # aiokafka's auto-commit runs in the background, while the records of the last poll are still being processed.
+    commits_in_background = (design.consumer.commit, design.consumer.library) == ("auto", "aiokafka")
+    commits_early = design.consumer.commit == "before" or design.consumer.queues or commits_in_background
     # If nothing was processed after a seek, the brokers see only the commit that made the skip permanent.
     ends_with_seek = any(
         all(number != partition or offset < left for number, offset, _ in facts.processed)

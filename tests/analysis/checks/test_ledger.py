@@ -723,3 +723,51 @@ def test_late_retry_is_in_order_if_its_first_attempt_is_stored(is_stored, outcom
     steps = [*first, rejected, *write(1, 2, connection=2, first_record=8, first_timestamp=6)]
     steps += [*write(2, 3, checksum=7, connection=2, **tea), commit("b1", 3)]
     assert evaluate("per-partition-order", steps, client="shop").checks[0].outcome == outcome
+
+
+def test_batch_that_a_leader_takes_for_a_retry_of_another_producers_is_lost():
+    """The coordinator has lost the latest producer epoch, and gives it to a new producer."""
+    kept = [append("b2", "follower", 0, 1), metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 2)]
+    response = clients.ProduceCompleted("shop", "orders", 0, 0, 2, 0, 1, 99, duplicate=True, producer_id=0)
+    steps = [*OPEN, transaction("PrepareCommit"), *kept, transaction("Empty"), transaction("Ongoing"), ("b2", response)]
+    steps += [transaction("PrepareCommit"), *marker(2, is_commit=True)]
+    result = evaluate("no-lost-acks", steps)
+    assert (result.checks[0].outcome, str(result.records[0])) == ("violated", "orders: 2 stored, 2 lost")
+    assert lost_on_page(steps) == 2
+
+
+def test_deletion_does_not_excuse_records_whose_commit_marker_was_lost():
+    ended = transactions.TransactionEnded("orders", 0, 2, 0, 0, True, 0)
+    steps = [*OPEN, transaction("PrepareCommit"), append("b1", "leader", 2, 2), ("b1", ended), commit("b1", 3)]
+    steps += [append("b2", "follower", 0, 1), metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 2)]
+    steps += [("b2", LogStartMoved("orders", 0, "leader", 2, "delete-records")), ("lab", PhaseBegan("read-back"))]
+    assert lost_on_page(steps) == check_invariant("no-lost-acks", [*BEGUN, *steps]).count == 2
+
+
+OUT_OF_RANGE = "b1", clients.RequestFailed("app", "Fetch", "OFFSET_OUT_OF_RANGE")
+
+
+def test_reset_is_recognized_although_the_log_has_grown_back_to_the_rejected_position():
+    steps = [*STARTED, fetch(4, 10), *processed(*range(4, 10)), committed(10), append("b2", "follower", 0, 7)]
+    steps += [metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 8), OUT_OF_RANGE]
+    steps += [*write(8, 13, node="b2", epoch=1), commit("b2", 13, 1), lookup(-1, 13, node="b2")]
+    (group,) = evaluate("worked-at-least-once", steps).groups
+    assert (group.skipped, group.pending) == (5, 0)
+
+
+def test_rejected_resumption_does_not_undo_a_reset():
+    deleted = "b1", LogStartMoved("orders", 0, "leader", 6, "delete-records")
+    steps = [*STARTED, deleted, OUT_OF_RANGE, lookup(-1, 10), *join(4, "m2"), OUT_OF_RANGE]
+    (group,) = evaluate("worked-at-least-once", steps).groups
+    assert (group.skipped, group.pending) == (6, 0)
+
+
+@pytest.mark.parametrize(("connection", "outcome"), [(1, "violated"), (2, "unknown")], ids=["connected", "reconnected"])
+def test_record_ahead_of_a_resend_may_have_failed_while_its_producer_was_disconnected(connection, outcome):
+    def sent(offset, record):
+        return write(offset, offset + 1, connection=connection, first_record=record, first_timestamp=10 + offset)
+
+    tea = {"connection": connection, "first_record": 9, "first_timestamp": 5}
+    rejected = "b1", clients.ProduceCompleted("shop", "orders", 0, -1, 1, -1, 1, 77, error="NOT_ENOUGH_REPLICAS", **tea)
+    steps = [*write(0, 1, connection=1, first_record=7, first_timestamp=1), rejected, *sent(1, 8), *sent(2, 9)]
+    assert evaluate("per-partition-order", [*steps, commit("b1", 3)], client="shop").checks[0].outcome == outcome

@@ -144,8 +144,11 @@ class Causes:
             if not batch.survives:
                 found = self._producers.dropped(batch, offset)
             else:
-                found = self._losses.deleted(batch, offset, self._evidence.time_us)
-                found = found or self._compacted_without_key(batch, offset)
+                lacks_marker = self._transactions.decision(batch) and not self._transactions.is_visible(batch)
+                found = None
+                if finding.anomaly == "removed" or not lacks_marker:  # or else it is lost even without a deletion
+                    found = self._losses.deleted(batch, offset, self._evidence.time_us)
+                    found = found or self._compacted_without_key(batch, offset)
                 is_blocked = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
                 if found is None and (is_blocked or not self._transactions.is_visible(batch)):
                     may_be_earlier = is_blocked or self._transactions.missed_commit_marker(batch)

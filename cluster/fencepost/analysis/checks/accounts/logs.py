@@ -125,6 +125,9 @@ class LogAccounts:
             if own := offsets[counted_elsewhere(batch, lambda one: one.log is batch.log and one.survives) :]:
                 yield gone if absence == "gone" else "unknown" if absence == "undecided" else "aborted", own
             return
+        if self._has_lost_marker(batch):
+            yield "lost", offsets
+            return
         is_visible = transactions.is_visible(batch)
         log = batch.log
         rest = Ranges(offsets)
@@ -159,12 +162,14 @@ class LogAccounts:
         unstable = self._model.partitions[key].transactions.unstable
         return bool(unstable) and batch.event.base_offset >= unstable[0].first_offset
 
+    def _has_lost_marker(self, batch: LedgerBatch) -> bool:
+        """Whether a committed batch can no longer get its marker. A deleted topic may only have lacked the time."""
+        is_settled = self._evidence.read_back and batch.log.removal is None
+        return is_settled and batch.acknowledged_us is not None and self._transactions.has_lost_marker(batch)
+
     def _state(self, batch: LedgerBatch, is_visible: bool | None) -> LogOutcome:
         """Return the outcome of records that are in the log according to the trace."""
-        if is_visible is None:
-            has_lost_marker = self._evidence.read_back and self._transactions.has_lost_marker(batch)
-            return "lost" if has_lost_marker and batch.acknowledged_us is not None else "blocked"
-        if not self._has_leader(batch.log.key):
+        if is_visible is None or not self._has_leader(batch.log.key):
             return "blocked"
         if self._uncertainty(batch):
             return "unknown"

@@ -5,13 +5,14 @@ records, so a record can be overtaken only after an attempt that failed. Its ret
 differently, and is recognized by its content. Two batches are of one producer if they share a connection.
 
 The trace has only the first record of a failed batch. A library retries the others right behind it, but an application
-may resend them in any order, or never. So after such a failure, a record that seems new may be a resend.
+may resend them in any order, or never. So after such a failure, a record that seems new may be a resend. The same holds
+after a reconnection, because records that failed while their producer was disconnected have reached no broker.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from msgspec import Struct
@@ -109,7 +110,8 @@ def overtaken_records(evidence: Evidence) -> Iterator[Overtaken]:
         copies = StoredCopies(batches if failed[key] else (), evidence.records)
         found = {attempt: copies.find(attempt) for attempt in sorted(failed[key], key=_rank)}
         parts = _parts(batches, filter(None, found.values()))
-        retried = list(_by_attempt(parts, [one for one, copy in found.items() if _has_untraced_records(one, copy)]))
+        untraced = [one for one, copy in found.items() if _has_untraced_records(one, copy)]
+        retried = list(_by_attempt(parts, untraced, _after_reconnection(found, batches, first_used_us[key])))
         yield from retried
         known = {(one.batch, one.offsets) for one in retried}
         yield from (one for one in _by_timestamp(parts, first_used_us[key]) if (one.batch, one.offsets) not in known)
@@ -130,6 +132,16 @@ def _by_sequence(batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
 def _has_untraced_records(failed: Attempt, copy: StoredCopy | None) -> bool:
     """Whether a failed batch has records whose copies cannot be recognized, because no library retried it."""
     return failed.event.count > 1 and (copy is None or copy.repetition.kind == "resend")
+
+
+def _after_reconnection(
+    failed: Iterable[Attempt], stored: Sequence[LedgerBatch], first_used_us: Mapping[ObservedConnection, int]
+) -> set[Attempt]:
+    """Return the failed attempts that came over a later connection, before any of its batches was stored."""
+    began_us = min(first_used_us.values())
+    first_stored_us = {batch.connection: batch.arrived_us for batch in reversed(stored)}
+    later = (one for one in failed if first_used_us[one.connection] > began_us)
+    return {one for one in later if one.arrived_us <= first_stored_us.get(one.connection, one.arrived_us)}
 
 
 def _parts(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> list[_BatchSlice]:
@@ -165,7 +177,9 @@ def _positions(batches: Sequence[LedgerBatch], copy: StoredCopy) -> Iterator[tup
             return
 
 
-def _by_attempt(parts: Sequence[_BatchSlice], untraced: Sequence[Attempt]) -> Iterator[Overtaken]:
+def _by_attempt(
+    parts: Sequence[_BatchSlice], untraced: Sequence[Attempt], after_reconnection: Container[Attempt]
+) -> Iterator[Overtaken]:
     """Find the records that overtook a failed attempt. `untraced` are the attempts with unrecognizable records."""
     for number, late in enumerate(parts):
         failed, stored = late.first.event, late.batch.event
@@ -182,6 +196,7 @@ def _by_attempt(parts: Sequence[_BatchSlice], untraced: Sequence[Attempt]) -> It
             is_older = 0 <= ahead.first.event.first_timestamp < failed.first_timestamp
             if ahead.batch.log is late.batch.log and _rank(ahead.first) > _rank(late.first) and not is_older:
                 may_be_resend = follows_untraced and (ahead.repetition is None or ahead.is_assumed)
+                may_be_resend |= late.is_resend and late.first in after_reconnection
                 yield from _of_one_producer(late, ahead, may_be_resend=may_be_resend)
 
 

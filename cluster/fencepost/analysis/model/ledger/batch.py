@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import KW_ONLY, dataclass, field
 
 from fencepost.analysis.model.ledger.connections import ObservedConnection
 from fencepost.analysis.model.ledger.timeline import Deletion, Leadership, PartitionLog
@@ -43,6 +43,7 @@ class LedgerBatch(_Linked):
     leader: Leadership
     connection: ObservedConnection
     transaction: int
+    _: KW_ONLY
     acknowledged_us: int | None = None
     deduplicated_us: int = -1
     """When a leader last acknowledged an idempotent retry of it."""

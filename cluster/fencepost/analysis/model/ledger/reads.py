@@ -146,7 +146,12 @@ class LedgerReads:
     def moves(self, cursor: ReadCursor) -> list[Move]:
         """Return a cursor's moves since the mark."""
         move = self._unfetched_move(cursor)
-        return cursor.moves if move is None else [*cursor.moves, move]
+        return cursor.moves if move is None or self._was_rejected(cursor, move) else [*cursor.moves, move]
+
+    def _was_rejected(self, cursor: ReadCursor, move: Move) -> bool:
+        """Whether a consumer could not go back to an offset, because the log no longer has it."""
+        log, rejected_us = self._log(cursor.key), self._out_of_range_us.get(move.client, -1)
+        return log is not None and rejected_us >= move.time_us and move.offset < min(move.previous, log.start_offset)
 
     def _unfetched_move(self, cursor: ReadCursor) -> Move | None:
         """Return where a consumer has resumed without receiving a record since. An empty fetch is not traced."""
@@ -378,13 +383,15 @@ class LedgerReads:
         client, log = listing.connection.client, self._log(key, listing.connection.node)
         if log is None or not log.leaders or client not in self._out_of_range_us:
             return
+        rejected_us, leader = self._out_of_range_us[client], log.leaders[-1]
+        end = leader.end_before(rejected_us + 1) if leader.began_us <= rejected_us else leader.end  # it may have grown
         for cursor in self.cursors[key].values():
             is_candidate = client in cursor.clients and cursor.may_be_member(listing.connection)
-            if not is_candidate or cursor.fetched_us > self._out_of_range_us[client]:
+            if not is_candidate or cursor.fetched_us > rejected_us:
                 continue
             offer = self._offers[client, key].get(cursor) if cursor.is_resuming else None
             position = cursor.position if offer is None else offer.offset
-            if position >= 0 and not log.start_offset <= position <= log.leaders[-1].end:
+            if position >= 0 and not log.start_offset <= position <= end:
                 self._settle(cursor, log)
                 self._offers[client, key].pop(cursor, None)
                 move = Move("out-of-range", listing.time_us, client, position, listing.offset, listing.timestamp)

@@ -208,7 +208,10 @@ class Writes:
         sent = replace(original.event, client=event.client, checksum=event.checksum, key="", value="", first_record=-1)
         connection = self._connections.get(traced.node, event.connection, event.client)
         transaction, now_us = self._transactions.number(event.producer_id), traced.time_us
-        batch = LedgerBatch(sent, now_us, original.log, original.leader, connection, transaction, now_us, True)
+        log, leader = original.log, original.leader
+        batch = LedgerBatch(
+            sent, now_us, log, leader, connection, transaction, acknowledged_us=now_us, is_discarded=True
+        )
         self.batches += [batch] if self._keeps_history else []
         self.discarded.append(batch)
         self.on_acknowledgement(batch)
