@@ -13,7 +13,7 @@ from uuid import UUID
 
 from fencepost.base.errors import KafkaError
 from fencepost.protocol.records import iterate_headers, read_batch_records
-from fencepost.protocol.records.header import HEADER, BatchHeader
+from fencepost.protocol.records.header import HEADER, BatchHeader, HeaderFields
 
 DAY_MS = 86_400_000
 ABSENT = "absent"
@@ -130,7 +130,7 @@ class NormalForm:
             {
                 **{
                     name: self._plain(api, name, getattr(header, name))
-                    for name in BatchHeader.__struct_fields__
+                    for name in HeaderFields.__struct_fields__
                     if name != "crc"
                 },
                 "records": self._records_of(api, content, position, header),

@@ -9,7 +9,7 @@ from conversation import Probe
 from msgspec.structs import astuple, replace
 
 from fencepost.protocol.records import build_batch
-from fencepost.protocol.records.header import CRC_OFFSET, HEADER, BatchHeader, compute_crc
+from fencepost.protocol.records.header import CRC_OFFSET, HEADER, HeaderFields, compute_crc
 
 TIME_MS = 1_700_000_000_000
 """The timestamp of all records: in the past, and the same for both clusters."""
@@ -23,7 +23,7 @@ def batch(*values: bytes | Records, updates_crc: bool = True, **header: Any) -> 
     records = [each if isinstance(each, tuple) else (None, each, ()) for each in values]
     made = build_batch(records, **{"timestamp_ms": TIME_MS, **built})
     if header:
-        first = BatchHeader(*HEADER.unpack_from(made))
+        first = HeaderFields(*HEADER.unpack_from(made))
         HEADER.pack_into(made, 0, *astuple(replace(first, **header)))
         if updates_crc:
             made[CRC_OFFSET : CRC_OFFSET + 4] = compute_crc(memoryview(made), 0, len(made)).to_bytes(4, "big")

@@ -5,6 +5,7 @@ from fencepost.protocol.records.compression import Compression, compress, decomp
 from fencepost.protocol.records.control import EndMarker, build_marker, read_marker
 from fencepost.protocol.records.header import (
     BatchHeader,
+    HeaderFields,
     advance_sequence,
     iterate_headers,
     read_header,
@@ -28,6 +29,7 @@ __all__ = [
     "BatchHeader",
     "Compression",
     "EndMarker",
+    "HeaderFields",
     "RebuiltBatch",
     "Record",
     "RecordRules",

@@ -60,8 +60,8 @@ _MAX_TIMESTAMP_OFFSET = 35
 assert HEADER.size == RECORD_BATCH_OVERHEAD_BYTES
 
 
-class BatchHeader(msgspec.Struct, frozen=True, gc=False):
-    """A decoded batch header."""
+class HeaderFields(msgspec.Struct, frozen=True, gc=False):
+    """The fields that a batch header stores."""
 
     base_offset: int
     size_bytes: int
@@ -77,6 +77,10 @@ class BatchHeader(msgspec.Struct, frozen=True, gc=False):
     producer_epoch: int
     base_sequence: int
     record_count: int
+
+
+class BatchHeader(HeaderFields, frozen=True, gc=False):
+    """A decoded batch header."""
 
     @property
     def last_offset(self) -> int:

@@ -8,9 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import chain
+from operator import attrgetter
 
 from msgspec import Struct
-from msgspec.structs import astuple, replace
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.long_work import LongWork, finish
@@ -27,6 +28,7 @@ from fencepost.protocol.records.header import (
     MAGIC,
     TRANSACTIONAL_FLAG,
     BatchHeader,
+    HeaderFields,
     compute_crc,
     iterate_headers,
 )
@@ -36,6 +38,8 @@ NO_TIMESTAMP = -1
 RecordHeaders = Sequence[tuple[str, bytes | None]]
 
 _VARINT_BYTES_MAX = 10
+
+_fields_after_length = attrgetter(*HeaderFields.__struct_fields__[2:])
 
 
 class Record(Struct, frozen=True):
@@ -122,7 +126,7 @@ def build_batch(
     attributes = compression | (TRANSACTIONAL_FLAG if transactional else 0) | (CONTROL_FLAG if control else 0)
     position = (base_offset, 0, leader_epoch, MAGIC, 0, attributes, len(records) - 1)
     times_and_producer = (timestamp_ms, timestamp_ms, producer_id, producer_epoch, base_sequence, len(records))
-    return pack_batch(BatchHeader(*position, *times_and_producer), compress(compression, body))
+    return pack_batch(HeaderFields(*position, *times_and_producer), compress(compression, body))
 
 
 def rebuild_batch(header: BatchHeader, records: Sequence[Record], delete_horizon_ms: int | None = None) -> bytearray:
@@ -186,10 +190,10 @@ def recompress_batch(
     return pack_batch(replace(header, attributes=header.attributes & ~COMPRESSION_MASK | codec), packer.finish())
 
 
-def pack_batch(header: BatchHeader, packed: bytes) -> bytearray:
+def pack_batch(header: HeaderFields, packed: bytes) -> bytearray:
     """Assemble a batch, computing its length and checksum."""
     size_bytes = HEADER.size + len(packed)
-    batch = bytearray(HEADER.pack(header.base_offset, size_bytes - LENGTH_OFFSET, *astuple(header)[2:]))
+    batch = bytearray(HEADER.pack(header.base_offset, size_bytes - LENGTH_OFFSET, *_fields_after_length(header)))
     batch += packed
     crc = compute_crc(memoryview(batch), 0, size_bytes)
     batch[CRC_OFFSET : CRC_OFFSET + 4] = crc.to_bytes(4, "big")
