@@ -8,7 +8,7 @@ from msgspec import Struct
 
 from fencepost.base.ids import NO_EPOCH, NO_OFFSET, TopicPartition
 from fencepost.client.errors import ClientError
-from fencepost.protocol.records import BatchHeader, Compression, advance_sequence, compress
+from fencepost.protocol.records import Compression, HeaderFields, advance_sequence, compress
 from fencepost.protocol.records.header import HEADER, MAGIC, TRANSACTIONAL_FLAG
 from fencepost.protocol.records.record import RecordHeaders, encode_record, pack_batch
 
@@ -131,7 +131,7 @@ class ProducerBatch:
         count = self.record_count
         attributes = codec | (TRANSACTIONAL_FLAG if is_transactional else 0)
         times = (self.records[0].timestamp_ms, self._max_timestamp_ms)
-        header = BatchHeader(
+        header = HeaderFields(
             0, 0, NO_EPOCH, MAGIC, 0, attributes, count - 1, *times, *self.producer, self.sequence, count
         )
         return pack_batch(header, self._compressed)
