@@ -83,6 +83,12 @@ def test_sequence_wraps_around_to_zero() -> None:
     assert advance_sequence(-1, 4) == -1, "NO_SEQUENCE is unchanged"
 
 
+def test_header_is_quoted_with_only_its_stored_fields() -> None:
+    text = f"{read_header(build_batch([RECORD], base_offset=4, timestamp_ms=0))}"
+    assert text.startswith("BatchHeader(base_offset=4, size_bytes=76, ")
+    assert text.endswith(", base_sequence=-1, record_count=1)")
+
+
 def test_headers_compare_by_value() -> None:
     header = read_header(build_batch([RECORD], timestamp_ms=0))
     assert header == BatchHeader(*astuple(header))

@@ -10,13 +10,12 @@ from fencepost.base.checksum import crc32c
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_EPOCH
 from fencepost.base.ports import Buffer
-from fencepost.protocol.records.header import CHECKED_OFFSET, CONTROL_FLAG, HEADER, LENGTH_OFFSET, MAGIC, BatchHeader
+from fencepost.protocol.records.header import CHECKED_OFFSET, HEADER, LENGTH_OFFSET, MAGIC, BatchHeader, read_header
 
 _COMPRESSION_MAX = 4
 _MAGIC_OFFSET = 16
 _RECORD_BYTES_MIN = 14
 """The minimum size of a batch in any format, after its length field."""
-_unpack_from = HEADER.unpack_from
 _unpack_checked_from = Struct(">qiibIhi").unpack_from
 """The first fields of the header, up to the last offset delta."""
 
@@ -38,15 +37,15 @@ def check_batches(
                 f"the batch at byte {position} has {header.size_bytes} bytes, max.message.bytes allows "
                 f"{max_batch_bytes}",
             )
-        attributes, count = header.attributes, header.record_count
+        count = header.record_count
         if (
             count <= 0
             or header.last_offset_delta != count - 1
-            or attributes & CONTROL_FLAG
-            or attributes & 7 > _COMPRESSION_MAX
+            or header.is_control
+            or header.compression > _COMPRESSION_MAX
         ):
             _raise_invalid(position, header)
-        if header.producer_id >= 0 and header.base_sequence < 0 and not by_coordinator:
+        if header.has_producer_id and header.base_sequence < 0 and not by_coordinator:
             _raise_invalid(position, header)
     return checked
 
@@ -61,19 +60,19 @@ def check_copied_batches(view: memoryview) -> list[tuple[int, BatchHeader]]:
     while position < end:
         if end - position < HEADER.size:
             _raise_corrupt(position, f"{end - position} bytes remain, but a header needs {HEADER.size}")
-        fields = _unpack_from(view, position)
-        size_bytes = fields[1] + LENGTH_OFFSET
-        if fields[3] != MAGIC:
-            code = ErrorCode.INVALID_RECORD if 0 <= fields[3] < MAGIC else ErrorCode.CORRUPT_MESSAGE
-            raise KafkaError(code, f"the batch at byte {position} has magic {fields[3]}, not 2")
+        header = read_header(view, position)
+        size_bytes = header.size_bytes
+        if header.magic != MAGIC:
+            code = ErrorCode.INVALID_RECORD if 0 <= header.magic < MAGIC else ErrorCode.CORRUPT_MESSAGE
+            raise KafkaError(code, f"the batch at byte {position} has magic {header.magic}, not 2")
         if size_bytes < HEADER.size or position + size_bytes > end:
             _raise_corrupt(position, f"it declares {size_bytes} bytes, but {end - position} remain")
         crc = crc32c(view[position + CHECKED_OFFSET : position + size_bytes])
-        if crc != fields[4]:
-            _raise_corrupt(position, f"its stored checksum is {fields[4]:#010x}, but the computed one is {crc:#010x}")
-        if fields[6] < 0:
-            _raise_corrupt(position, f"its last offset delta is {fields[6]}")
-        checked.append((position, BatchHeader(fields[0], size_bytes, *fields[2:])))
+        if crc != header.crc:
+            _raise_corrupt(position, f"its stored checksum is {header.crc:#010x}, but the computed one is {crc:#010x}")
+        if header.last_offset_delta < 0:
+            _raise_corrupt(position, f"its last offset delta is {header.last_offset_delta}")
+        checked.append((position, header))
         position += size_bytes
     return checked
 

@@ -24,7 +24,6 @@ from struct import Struct
 from struct import error as struct_error
 
 import msgspec
-from msgspec.structs import replace
 
 from fencepost.base.checksum import crc32c
 from fencepost.base.limits import RECORD_BATCH_OVERHEAD_BYTES
@@ -80,17 +79,30 @@ class HeaderFields(msgspec.Struct, frozen=True, gc=False):
 
 
 class BatchHeader(HeaderFields, frozen=True, gc=False):
-    """A decoded batch header."""
+    """A decoded batch header, with the values that follow from its fields.
 
-    @property
-    def last_offset(self) -> int:
-        """The offset of the last record."""
-        return self.base_offset + self.last_offset_delta
+    Only `read_header` computes them, so read the header again after patching a batch.
+    """
 
-    @property
-    def next_offset(self) -> int:
-        """The offset after the last record."""
-        return self.base_offset + self.last_offset_delta + 1
+    last_offset: int
+    """The offset of the last record."""
+    next_offset: int
+    """The offset after the last record."""
+    compression: int
+    """The codec ID: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."""
+    uses_log_append_time: bool
+    """Whether the timestamp type is LogAppendTime, in which case every record has `max_timestamp`."""
+    is_transactional: bool
+    """Whether the batch is part of a transaction."""
+    is_control: bool
+    """Whether this is a control batch, such as a transaction marker."""
+    has_producer_id: bool
+    """Whether the producer is idempotent."""
+
+    def __repr__(self) -> str:
+        """Show only the stored fields, because error messages quote headers."""
+        stored = ", ".join(f"{name}={getattr(self, name)}" for name in HeaderFields.__struct_fields__)
+        return f"BatchHeader({stored})"
 
     @property
     def last_sequence(self) -> int:
@@ -98,34 +110,9 @@ class BatchHeader(HeaderFields, frozen=True, gc=False):
         return advance_sequence(self.base_sequence, self.last_offset_delta)
 
     @property
-    def compression(self) -> int:
-        """The codec ID: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."""
-        return self.attributes & COMPRESSION_MASK
-
-    @property
-    def uses_log_append_time(self) -> bool:
-        """Whether the timestamp type is LogAppendTime, in which case every record has `max_timestamp`."""
-        return bool(self.attributes & LOG_APPEND_TIME_FLAG)
-
-    @property
-    def is_transactional(self) -> bool:
-        """Whether the batch is part of a transaction."""
-        return bool(self.attributes & TRANSACTIONAL_FLAG)
-
-    @property
-    def is_control(self) -> bool:
-        """Whether this is a control batch, such as a transaction marker."""
-        return bool(self.attributes & CONTROL_FLAG)
-
-    @property
     def delete_horizon_ms(self) -> int | None:
         """The time from which compaction may remove the tombstones, or None if it is not set yet (KIP-534)."""
         return self.base_timestamp if self.attributes & DELETE_HORIZON_FLAG else None
-
-    @property
-    def has_producer_id(self) -> bool:
-        """Whether the producer is idempotent."""
-        return self.producer_id >= 0
 
 
 def advance_sequence(sequence: int, step: int) -> int:
@@ -136,10 +123,46 @@ def advance_sequence(sequence: int, step: int) -> int:
 def read_header(view: Buffer, position: int = 0) -> BatchHeader:
     """Read the header at `position`. Raises ValueError if it is truncated."""
     try:
-        fields = HEADER.unpack_from(view, position)
+        (
+            base_offset,
+            length,
+            leader_epoch,
+            magic,
+            crc,
+            attributes,
+            last_offset_delta,
+            base_timestamp,
+            max_timestamp,
+            producer_id,
+            producer_epoch,
+            base_sequence,
+            record_count,
+        ) = HEADER.unpack_from(view, position)
     except struct_error as error:
         raise ValueError(f"a batch header needs {HEADER.size} bytes, there are {len(view) - position}") from error
-    return BatchHeader(fields[0], fields[1] + LENGTH_OFFSET, *fields[2:])
+    last_offset = base_offset + last_offset_delta
+    return BatchHeader(
+        base_offset,
+        length + LENGTH_OFFSET,
+        leader_epoch,
+        magic,
+        crc,
+        attributes,
+        last_offset_delta,
+        base_timestamp,
+        max_timestamp,
+        producer_id,
+        producer_epoch,
+        base_sequence,
+        record_count,
+        last_offset,
+        last_offset + 1,
+        attributes & COMPRESSION_MASK,
+        attributes & LOG_APPEND_TIME_FLAG != 0,
+        attributes & TRANSACTIONAL_FLAG != 0,
+        attributes & CONTROL_FLAG != 0,
+        producer_id >= 0,
+    )
 
 
 def iterate_headers(view: Buffer) -> Iterator[tuple[int, BatchHeader]]:
@@ -178,9 +201,8 @@ def _stamp_times(
 ) -> BatchHeader:
     _ATTRIBUTES.pack_into(view, position + CHECKED_OFFSET, attributes)
     _LONG.pack_into(view, position + _MAX_TIMESTAMP_OFFSET, max_timestamp)
-    crc = compute_crc(view, position, header.size_bytes)
-    _CRC.pack_into(view, position + CRC_OFFSET, crc)
-    return replace(header, attributes=attributes, max_timestamp=max_timestamp, crc=crc)
+    _CRC.pack_into(view, position + CRC_OFFSET, compute_crc(view, position, header.size_bytes))
+    return read_header(view, position)
 
 
 def compute_crc(view: memoryview, position: int, size_bytes: int) -> int:

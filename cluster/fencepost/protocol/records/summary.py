@@ -7,11 +7,11 @@ from zlib import crc32
 
 from fencepost.base.errors import KafkaError
 from fencepost.base.ports import Buffer
-from fencepost.protocol.records.header import HEADER, MAGIC, BatchHeader, iterate_headers, read_header
+from fencepost.protocol.records.header import HEADER, LENGTH_OFFSET, MAGIC, BatchHeader, iterate_headers, read_header
 from fencepost.protocol.records.record import read_batch_records, read_varint
 
 _PREVIEW_BYTES = 40
-_UNREADABLE = BatchHeader(-1, 0, -1, MAGIC, 0, 0, -1, -1, -1, -1, -1, -1, 0)
+_UNREADABLE = read_header(HEADER.pack(-1, -LENGTH_OFFSET, -1, MAGIC, 0, 0, -1, -1, -1, -1, -1, -1, 0))
 
 
 def claimed_header(records: Buffer | None) -> BatchHeader:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from msgspec.structs import replace
-
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.long_work import LongWork
 from fencepost.base.ports import Buffer
@@ -13,6 +11,7 @@ from fencepost.protocol.records import (
     BatchHeader,
     check_batches,
     check_records,
+    read_header,
     recompress_batch,
     stamp_append_time,
     stamp_create_time,
@@ -84,10 +83,9 @@ def stamp_produced(
     """
     stamped = []
     for position, header in checked:
-        fields = header
         if settings.record_rules.stamps_append_time:
-            fields = stamp_append_time(batches, position, header, now_ms)
+            stamp_append_time(batches, position, header, now_ms)
         STAMP.pack_into(batches, position, offset, header.size_bytes - LENGTH_OFFSET, leader_epoch)
-        stamped.append(replace(fields, base_offset=offset, leader_epoch=leader_epoch))
+        stamped.append(read_header(batches, position))
         offset += header.last_offset_delta + 1
     return stamped

@@ -27,7 +27,6 @@ from fencepost.protocol.records import (
     stamp_batch,
     valid_prefix_size,
 )
-from fencepost.protocol.records.header import CONTROL_FLAG
 from fencepost.server.storage.admission import Admitted, check_produced, stamp_produced
 from fencepost.server.storage.epochs import EpochEndOffset, EpochStart
 from fencepost.server.storage.log_checkpoints import (
@@ -267,7 +266,7 @@ class Log:
     def _check_producers(self, checked: list[tuple[int, BatchHeader]]) -> BatchSequence | None:
         """Return the original batch if this is a duplicate, or None if it is new. Raises KafkaError."""
         for _, header in checked:
-            if header.producer_id >= 0:
+            if header.has_producer_id:
                 if len(checked) > 1:
                     raise KafkaError(ErrorCode.INVALID_RECORD, "an idempotent producer appends one batch at a time")
                 return self.producers.check(header)
@@ -295,8 +294,8 @@ class Log:
         active.modified_ms = now_ms
         self.log_end_offset = active.next_offset
         for header in headers:
-            if header.producer_id >= 0:
-                if header.attributes & CONTROL_FLAG:
+            if header.has_producer_id:
+                if header.is_control:
                     self._apply_marker(chunk, header)
                 else:
                     self.producers.update(header)
@@ -305,7 +304,7 @@ class Log:
                 # If the epoch's first records were compacted away, Kafka starts it late and can miss a divergence.
                 start_offset = end_offset if self._settings.has_safeguards else header.base_offset
                 self._epochs.assign(header.leader_epoch, start_offset)
-            end_offset = header.base_offset + header.last_offset_delta + 1
+            end_offset = header.next_offset
 
     def _apply_marker(self, chunk: memoryview, header: BatchHeader) -> None:
         position = next(at for at, found in iterate_headers(chunk) if found.base_offset == header.base_offset)

@@ -23,7 +23,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_EPOCH, NO_OFFSET
 from fencepost.base.limits import PRODUCER_BATCHES_REMEMBERED
 from fencepost.protocol.records import BatchHeader, EndMarker
-from fencepost.protocol.records.header import SEQUENCE_MAX, TRANSACTIONAL_FLAG
+from fencepost.protocol.records.header import SEQUENCE_MAX
 from fencepost.server.storage.transaction_index import AbortedTransaction
 
 NO_SEQUENCE = -1
@@ -147,7 +147,7 @@ class ProducerStates:
         state.last_timestamp = header.max_timestamp
         if header.is_control or header.producer_epoch < state.epoch:
             return
-        if header.attributes & TRANSACTIONAL_FLAG and state.transaction_start < 0:
+        if header.is_transactional and state.transaction_start < 0:
             state.transaction_start = header.base_offset
             self._clear_verification(header.producer_id)
             self._ongoing[header.base_offset] = header.producer_id

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ports import Buffer, Disk, DiskError
-from fencepost.protocol.records import BatchHeader, iterate_headers, valid_prefix_size
+from fencepost.protocol.records import BatchHeader, iterate_headers, read_header, valid_prefix_size
 from fencepost.protocol.records.header import HEADER, LENGTH_OFFSET
 from fencepost.server.storage.epochs import EpochStart, LeaderEpochs
 from fencepost.server.storage.indexes import OFFSET_ENTRY, TIME_ENTRY, SparseIndex
@@ -153,19 +153,18 @@ class Segment:
     def _index_batch(self, header: BatchHeader) -> None:
         """Account for a batch at the end of the file, adding index entries every `index_interval_bytes`."""
         size_bytes = header.size_bytes
-        last_offset = header.base_offset + header.last_offset_delta
         if header.max_timestamp > self.max_timestamp:
             self.max_timestamp = header.max_timestamp
-            self._max_timestamp_offset = last_offset
+            self._max_timestamp_offset = header.last_offset
         if self.size_bytes == 0:
             self.first_timestamp = header.max_timestamp
         if self._unindexed_bytes > self.index_interval_bytes:
-            self._index.append(last_offset - self.base_offset, self.size_bytes)
+            self._index.append(header.last_offset - self.base_offset, self.size_bytes)
             self._index_timestamp()
             self._unindexed_bytes = 0
         self._unindexed_bytes += size_bytes
         self.size_bytes += size_bytes
-        self.next_offset = last_offset + 1
+        self.next_offset = header.next_offset
 
     def _index_timestamp(self) -> None:
         keys = self._time_index.keys
@@ -214,7 +213,7 @@ class Segment:
         start = self._index.values[entry] if entry >= 0 else 0
         if entry >= 0 and self._index.keys[entry] == offset - self.base_offset:
             return start
-        for found, (base_offset, length, delta) in self._walk(start, _HEAD):
+        for found, (base_offset, length, delta), _ in self._walk(start, _HEAD.size):
             if base_offset + delta >= offset:
                 return found
             if base_offset + delta + 1 == offset:  # do not read the next header, which may be corrupt
@@ -223,8 +222,8 @@ class Segment:
 
     def headers(self, position: int) -> Iterator[tuple[int, BatchHeader]]:
         """Yield the position and header of each batch from `position` on. Raises KafkaError(CORRUPT_MESSAGE)."""
-        for found, fields in self._walk(position, HEADER):
-            yield found, BatchHeader(fields[0], fields[1] + LENGTH_OFFSET, *fields[2:])
+        for found, _, head in self._walk(position, HEADER.size):
+            yield found, read_header(head)
 
     def read_batch(self, position: int, header: BatchHeader) -> bytes:
         """Read the batch at `position`."""
@@ -247,7 +246,7 @@ class Segment:
             end, next_offset = self._index.values[entry], self.base_offset + self._index.keys[entry]
         wants_one = at_least_one and end == start
         try:
-            for position, (base_offset, length, last_offset_delta) in self._walk(end, _HEAD):
+            for position, (base_offset, length, last_offset_delta), _ in self._walk(end, _HEAD.size):
                 batch_end = position + length + LENGTH_OFFSET
                 if batch_end > limit and not (wants_one and position == start):
                     return position, base_offset
@@ -257,24 +256,25 @@ class Segment:
                 raise
         return end, next_offset
 
-    def _walk(self, position: int, layout: Struct) -> Iterator[tuple[int, tuple[int, ...]]]:
-        """Yield the position and header fields of each batch from `position` to the end of the file.
+    def _walk(self, position: int, head_bytes: int) -> Iterator[tuple[int, tuple[int, ...], bytes]]:
+        """Yield the position, the `_HEAD` fields and the first `head_bytes` of each batch from `position` on.
 
         The bodies of large batches are not read. Raises KafkaError(CORRUPT_MESSAGE) at an invalid header.
         """
         block = b""
-        block_start = position
+        block_start = block_end = position
         while position < self.size_bytes:
-            if position + layout.size > block_start + len(block):
+            if position + head_bytes > block_end:
                 block = self._disk.read(self.path, position, _WALK_BLOCK_BYTES)
-                block_start = position
-                if len(block) < layout.size:
+                block_start, block_end = position, position + len(block)
+                if position + head_bytes > block_end:
                     raise self._corruption_error(f"no batch begins at byte {position}")
-            fields = layout.unpack_from(block, position - block_start)
+            head = block[position - block_start : position - block_start + head_bytes]
+            fields = _HEAD.unpack_from(head)
             size_bytes = fields[1] + LENGTH_OFFSET
             if size_bytes < HEADER.size or position + size_bytes > self.size_bytes:
                 raise self._corruption_error(f"no batch of {size_bytes} bytes begins at byte {position}")
-            yield position, fields
+            yield position, fields, head
             position += size_bytes
 
     def _corruption_error(self, reason: str) -> KafkaError:
