@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import chain
 from operator import attrgetter
+from typing import TypeVar
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -16,7 +17,7 @@ from msgspec.structs import replace
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.long_work import LongWork, finish
 from fencepost.base.ports import Buffer
-from fencepost.protocol.records.chunks import CHUNK_BYTES, record_chunks, unpack
+from fencepost.protocol.records.chunks import CHUNK_BYTES, RecordChunk, record_chunks, unpack
 from fencepost.protocol.records.compression import StreamCompressor, compress
 from fencepost.protocol.records.header import (
     COMPRESSION_MASK,
@@ -36,6 +37,8 @@ from fencepost.protocol.records.header import (
 NO_TIMESTAMP = -1
 
 RecordHeaders = Sequence[tuple[str, bytes | None]]
+
+_Bytes = TypeVar("_Bytes", bytes, memoryview)
 
 _VARINT_BYTES_MAX = 10
 
@@ -64,16 +67,24 @@ def read_records(view: Buffer) -> Iterator[Record]:
 
 def read_batch_records(view: Buffer, position: int, header: BatchHeader) -> Iterator[Record]:
     """Iterate over the records of one data or control batch. Raises KafkaError(CORRUPT_MESSAGE)."""
-    return chain.from_iterable(read_in_chunks(view, position, header))
+    match record_chunks(view, position, header):
+        case (whole,):
+            return _read_chunk(whole.plain, header.record_count, header)
+        case pieces:
+            return chain.from_iterable(_read_chunks(pieces, header))
 
 
 def read_in_chunks(view: Buffer, position: int, header: BatchHeader) -> Iterator[Iterator[Record]]:
-    """Yield the records of one batch in chunks, so that the caller can let other tasks run in between.
+    """Return the records of one batch in chunks, so that the caller can let other tasks run in between.
 
     Each chunk must be consumed before the next is requested. Raises KafkaError(CORRUPT_MESSAGE).
     """
+    return _read_chunks(record_chunks(view, position, header), header)
+
+
+def _read_chunks(pieces: Iterable[RecordChunk], header: BatchHeader) -> Iterator[Iterator[Record]]:
     missing = header.record_count
-    for piece in record_chunks(view, position, header):
+    for piece in pieces:
         if missing <= 0:
             return
         yield _read_chunk(piece.plain, min(piece.record_count, missing), header)
@@ -92,10 +103,8 @@ def _read_chunk(plain: bytes, count: int, header: BatchHeader) -> Iterator[Recor
             record_end = cursor + size_bytes
             if record_end > end:
                 raise ValueError(f"a record of {size_bytes} bytes is truncated")
-            timestamp_delta, cursor = read_varint(plain, cursor + 1)  # skip the attributes, which are unused in v2
-            offset_delta, cursor = read_varint(plain, cursor)
-            key, cursor = _read_bytes(plain, cursor)
-            value, cursor = _read_bytes(plain, cursor)
+            timestamp_delta, offset_delta, key, cursor = read_deltas_and_key(plain, cursor)
+            value, cursor = read_bytes(plain, cursor)
             headers, cursor = _read_headers(plain, cursor) if plain[cursor] else ((), cursor + 1)
             if cursor != record_end:
                 raise ValueError(f"a record declares {size_bytes} bytes, but its size differs by {cursor - record_end}")
@@ -204,8 +213,8 @@ def _read_headers(plain: bytes, cursor: int) -> tuple[tuple[tuple[str, bytes | N
     count, cursor = read_varint(plain, cursor)
     headers = []
     for _ in range(count):
-        name, cursor = _read_bytes(plain, cursor)
-        content, cursor = _read_bytes(plain, cursor)
+        name, cursor = read_bytes(plain, cursor)
+        content, cursor = read_bytes(plain, cursor)
         if name is None:
             raise ValueError("a record header has no name")
         headers.append((name.decode(), content))
@@ -224,9 +233,23 @@ def encode_record(
     return _varint(len(record)) + record
 
 
-def _read_bytes(plain: bytes, cursor: int) -> tuple[bytes | None, int]:
-    """A truncated field leaves the cursor beyond the end of its record, which the caller rejects."""
-    size_bytes, cursor = read_varint(plain, cursor)
+def read_deltas_and_key(plain: _Bytes, cursor: int) -> tuple[int, int, _Bytes | None, int]:
+    """Read what follows a record's length. Return the timestamp delta, the offset delta, the key and the cursor."""
+    cursor += 1  # skip the attributes, which are unused in v2
+    first, second = plain[cursor], plain[cursor + 1]
+    if first | second < 0x80:  # the common case: both deltas are small
+        timestamp_delta, offset_delta, cursor = _SHORT_VARINTS[first], _SHORT_VARINTS[second], cursor + 2
+    else:
+        timestamp_delta, cursor = read_varint(plain, cursor)
+        offset_delta, cursor = read_varint(plain, cursor)
+    key, cursor = read_bytes(plain, cursor)
+    return timestamp_delta, offset_delta, key, cursor
+
+
+def read_bytes(plain: _Bytes, cursor: int) -> tuple[_Bytes | None, int]:
+    """Read a key, a value or part of a header. A truncated one leaves the cursor beyond the end of its record."""
+    first = plain[cursor]
+    size_bytes, cursor = (_SHORT_VARINTS[first], cursor + 1) if first < 0x80 else read_varint(plain, cursor)
     if size_bytes < 0:
         return None, cursor
     return plain[cursor : cursor + size_bytes], cursor + size_bytes
@@ -248,6 +271,10 @@ def read_varint(plain: Buffer, cursor: int) -> tuple[int, int]:
         if byte < 0x80:
             return (raw >> 1) ^ -(raw & 1), cursor + index + 1
     raise ValueError("a varint has more than 10 bytes")
+
+
+_SHORT_VARINTS = tuple(read_varint(bytes((byte,)), 0)[0] for byte in range(0x80))
+"""The value of each varint of one byte."""
 
 
 @lru_cache(maxsize=16384)  # lengths and deltas are small, and repeat in every batch

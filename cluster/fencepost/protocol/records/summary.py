@@ -8,7 +8,7 @@ from zlib import crc32
 from fencepost.base.errors import KafkaError
 from fencepost.base.ports import Buffer
 from fencepost.protocol.records.header import HEADER, LENGTH_OFFSET, MAGIC, BatchHeader, iterate_headers, read_header
-from fencepost.protocol.records.record import read_batch_records, read_varint
+from fencepost.protocol.records.record import read_batch_records, read_bytes, read_deltas_and_key, read_varint
 
 _PREVIEW_BYTES = 40
 _UNREADABLE = read_header(HEADER.pack(-1, -LENGTH_OFFSET, -1, MAGIC, 0, 0, -1, -1, -1, -1, -1, -1, 0))
@@ -26,19 +26,17 @@ def first_record_preview(batch: Buffer, header: BatchHeader) -> tuple[str, str, 
     """Return the start of the first key and value, and their CRC-32; nothing for a compressed or malformed batch."""
     if header.compression:
         return "", "", -1
+    view = memoryview(batch)
     try:
-        cursor = read_varint(batch, HEADER.size)[1] + 1  # length, attributes
-        cursor = read_varint(batch, read_varint(batch, cursor)[1])[1]  # timestamp delta, offset delta
-        key_bytes, key_at = read_varint(batch, cursor)
-        key_end = key_at + max(key_bytes, 0)
-        value_bytes, value_at = read_varint(batch, key_end)
+        _, cursor = read_varint(view, HEADER.size)
+        _, _, key, cursor = read_deltas_and_key(view, cursor)
+        value, _ = read_bytes(view, cursor)
     except (IndexError, ValueError):
         return "", "", -1
-    key, value = batch[key_at:key_end], batch[value_at : value_at + max(value_bytes, 0)]
-    return _preview(key), _preview(value), crc32(value, crc32(key))
+    return _preview(key), _preview(value), crc32(value or b"", crc32(key or b""))
 
 
-def _preview(content: Buffer) -> str:
+def _preview(content: Buffer | None) -> str:
     if not content:
         return ""
     shown = bytes(content[:_PREVIEW_BYTES])

@@ -17,7 +17,7 @@ from fencepost.base.long_work import LongWork
 from fencepost.base.ports import Buffer
 from fencepost.protocol.records.chunks import RecordChunk, record_chunks
 from fencepost.protocol.records.header import BatchHeader
-from fencepost.protocol.records.record import read_varint
+from fencepost.protocol.records.record import read_deltas_and_key, read_varint
 
 NO_TIMESTAMP = -1
 
@@ -127,9 +127,7 @@ def _times_and_keys(piece: RecordChunk, header: BatchHeader) -> Iterator[tuple[i
         for _ in range(piece.record_count):
             length, start = read_varint(plain, position)
             position = start + length
-            delta, cursor = read_varint(plain, start + 1)  # skip the attributes
-            _, cursor = read_varint(plain, cursor)
-            key_bytes, _ = read_varint(plain, cursor)
-            yield (NO_TIMESTAMP if header.base_timestamp < 0 else header.base_timestamp + delta), key_bytes >= 0
+            delta, _, key, _ = read_deltas_and_key(plain, start)
+            yield (NO_TIMESTAMP if header.base_timestamp < 0 else header.base_timestamp + delta), key is not None
     except (IndexError, ValueError) as error:
         raise KafkaError(ErrorCode.INVALID_RECORD, f"a record of the batch cannot be read: {error}") from error
