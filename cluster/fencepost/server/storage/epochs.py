@@ -109,6 +109,8 @@ class LeaderEpochs:
 
     def epoch_at(self, offset: int) -> int:
         """Return the epoch that contains an offset, or -1 if the offset precedes all known epochs."""
+        if self._entries and offset >= self._entries[-1].start_offset:  # most reads are near the end of the log
+            return self.latest
         index = bisect_right(self._entries, offset, key=_start_offset_of)
         return self._entries[index - 1].epoch if index > 0 else NO_EPOCH
 

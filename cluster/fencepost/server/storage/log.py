@@ -6,7 +6,7 @@ package, `now_ms` is wall-clock time.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
 
 from msgspec import Struct
@@ -72,6 +72,8 @@ class Log:
         self._settings = settings
         self._index_bytes_max = settings.index_bytes_max  # of the active segment
         self._segments = LogSegments(disk, directory, recovered.segments)
+        self.segments = self._segments.all
+        """The segments, oldest first. The last one is active."""
         for segment in recovered.segments:
             segment.created_ms = segment.modified_ms = now_ms
             if segment.size_bytes and segment.max_timestamp <= NO_TIMESTAMP:
@@ -151,11 +153,6 @@ class Log:
         """The configs in effect."""
         return self._settings
 
-    @property
-    def segments(self) -> Sequence[Segment]:
-        """The segments, oldest first. The last one is active."""
-        return self._segments.all
-
     def reconfigure(self, configs: Configs, *, is_opening: bool = False) -> None:
         """Apply new configs. Existing segments are not rewritten.
 
@@ -202,7 +199,8 @@ class Log:
         self._expire_producers(now_ms)
         original = self._check_producers(checked)
         if original is not None:
-            if not self._has_room([checked[0][1]]):  # Kafka rolls before it looks for duplicates
+            # Kafka rolls before it looks for duplicates.
+            if not self._segments.active.has_room([checked[0][1]], settings.segment_bytes, self._index_bytes_max):
                 self.roll()
             return Appended(original.first_offset, original.last_offset, original.timestamp, True, ())
         first_offset = self.log_end_offset
@@ -277,7 +275,8 @@ class Log:
         try:
             # Kafka rolls at most once for each append, so a follower's backlog is never split.
             active, settings = self._segments.active, self._settings
-            if active.age_ms(headers[-1].max_timestamp, now_ms) > settings.roll_ms or not self._has_room(headers):
+            is_old = active.age_ms(headers[-1].max_timestamp, now_ms) > settings.roll_ms
+            if is_old or not active.has_room(headers, settings.segment_bytes, self._index_bytes_max):
                 self.roll()
             self._append(batches, headers, now_ms)
         except DiskError as error:
@@ -293,12 +292,14 @@ class Log:
         active.append(chunk, headers)
         active.modified_ms = now_ms
         self.log_end_offset = active.next_offset
+        position = 0
         for header in headers:
             if header.has_producer_id:
                 if header.is_control:
-                    self._apply_marker(chunk, header)
+                    self._apply_marker(chunk, position, header)
                 else:
                     self.producers.update(header)
+            position += header.size_bytes
         for header in headers:
             if header.leader_epoch > self._epochs.latest:
                 # If the epoch's first records were compacted away, Kafka starts it late and can miss a divergence.
@@ -306,15 +307,11 @@ class Log:
                 self._epochs.assign(header.leader_epoch, start_offset)
             end_offset = header.next_offset
 
-    def _apply_marker(self, chunk: memoryview, header: BatchHeader) -> None:
-        position = next(at for at, found in iterate_headers(chunk) if found.base_offset == header.base_offset)
+    def _apply_marker(self, chunk: memoryview, position: int, header: BatchHeader) -> None:
         marker = read_marker(chunk, position, header)
         aborted = None if marker is None else self.producers.end(header, marker)
         if aborted is not None:
             self._segments.active.aborted.append(aborted)
-
-    def _has_room(self, headers: list[BatchHeader]) -> bool:
-        return self._segments.active.has_room(headers, self._settings.segment_bytes, self._index_bytes_max)
 
     def roll(self) -> None:
         """Roll a new segment at the log end offset, unless the active one is empty. Raises DiskError."""
@@ -395,7 +392,7 @@ class Log:
 
     def aborted_transactions(self, records: bytes) -> list[tuple[int, int]]:
         """Return the producer ID and first offset of each aborted transaction that overlaps the fetched batches."""
-        if not records or not any(len(segment.aborted) for segment in self._segments.all):
+        if not records or not any(segment.aborted.entries for segment in self._segments.all):
             return []
         ends = [(header.base_offset, header.next_offset) for _, header in iterate_headers(records)]
         return find_aborted(self._segments.all, ends[0][0], ends[-1][1])

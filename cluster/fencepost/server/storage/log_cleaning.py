@@ -31,7 +31,11 @@ class LogCleaning:
         self._disk = disk
         self._directory = directory
         self._segments = segments
-        self._cleaned_offset = cleaned_offset
+        self.cleaned_offset = cleaned_offset
+        """The offset at which compaction resumes. Change it only with `set_cleaned_offset`.
+
+        None if the log was never compacted, so that a gap means data loss.
+        """
         self._unfinished: str | None = None
         self.invalidations = 0
         """Counts truncations and segment deletions, each of which invalidates a compaction in progress."""
@@ -41,24 +45,16 @@ class LogCleaning:
         """All segments except the active one, oldest first."""
         return self._segments.closed
 
-    @property
-    def cleaned_offset(self) -> int | None:
-        """The offset at which compaction resumes.
-
-        None if the log was never compacted, so that a gap means data loss.
-        """
-        return self._cleaned_offset
-
     def allow_gaps(self) -> None:
         """Durably mark the log as compacted. Must be called before the first batch after a gap is written."""
-        if self._cleaned_offset is None:
+        if self.cleaned_offset is None:
             self.set_cleaned_offset(self._segments.base_offset)
 
     def set_cleaned_offset(self, offset: int) -> None:
         """Checkpoint the first dirty offset."""
-        if offset != self._cleaned_offset:
+        if offset != self.cleaned_offset:
             write_cleaned_offset(self._disk, self._directory, offset)
-            self._cleaned_offset = offset
+            self.cleaned_offset = offset
             self._write_checkpoints()
 
     def on_segments_deleted(self) -> None:
@@ -68,14 +64,14 @@ class LogCleaning:
     def on_truncated(self, offset: int) -> None:
         """Invalidate any compaction in progress, and mark the log as dirty from `offset` on."""
         self.invalidations += 1
-        if self._cleaned_offset is not None and self._cleaned_offset > offset:
+        if self.cleaned_offset is not None and self.cleaned_offset > offset:
             self.set_cleaned_offset(offset)
 
     def find_dirty_range(
         self, settings: LogSettings, limit_offset: int, now_ms: int, log_start_offset: int = 0
     ) -> DirtyRange:
         """Return the range that has not been compacted yet and is eligible, up to `limit_offset`."""
-        cleaned_offset = max(self._cleaned_offset or 0, self._segments.base_offset, log_start_offset)
+        cleaned_offset = max(self.cleaned_offset or 0, self._segments.base_offset, log_start_offset)
         return find_dirty_range(self.closed_segments, cleaned_offset, limit_offset, now_ms, settings.cleaning)
 
     def begin_segment(self, base_offset: int, settings: LogSettings) -> Segment:

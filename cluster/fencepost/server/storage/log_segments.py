@@ -18,15 +18,12 @@ class LogSegments:
         self._disk = disk
         self._directory = directory
         self._segments = list(segments)
+        self.all: Sequence[Segment] = self._segments
+        """Every segment, oldest first. This view stays current, because the list is only changed in place."""
         self._base_offsets = [segment.base_offset for segment in segments]
         self.active = self._segments[-1]
         """The segment that receives appends."""
         self.deleted_files = DeletedFiles()
-
-    @property
-    def all(self) -> Sequence[Segment]:
-        """Every segment, oldest first."""
-        return self._segments
 
     @property
     def closed(self) -> Sequence[Segment]:

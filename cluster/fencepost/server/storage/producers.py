@@ -22,7 +22,7 @@ from msgspec.structs import replace
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_EPOCH, NO_OFFSET
 from fencepost.base.limits import PRODUCER_BATCHES_REMEMBERED
-from fencepost.protocol.records import BatchHeader, EndMarker
+from fencepost.protocol.records import BatchHeader, EndMarker, advance_sequence
 from fencepost.protocol.records.header import SEQUENCE_MAX
 from fencepost.server.storage.transaction_index import AbortedTransaction
 
@@ -33,10 +33,14 @@ class BatchSequence(Struct, frozen=True):
     """The sequence numbers and offsets of an appended batch. Both ranges are inclusive."""
 
     first_sequence: int
-    last_sequence: int
     first_offset: int
     last_offset: int
     timestamp: int
+
+    @property
+    def last_sequence(self) -> int:
+        """The sequence number of the last record."""
+        return advance_sequence(self.first_sequence, self.last_offset - self.first_offset)
 
 
 class ProducerState:
@@ -153,10 +157,9 @@ class ProducerStates:
             self._ongoing[header.base_offset] = header.producer_id
         if header.base_sequence == NO_SEQUENCE:
             return
-        offsets = (header.base_offset, header.last_offset, header.max_timestamp)
-        state.batches.append(BatchSequence(header.base_sequence, header.last_sequence, *offsets))
-        if len(state.batches) > PRODUCER_BATCHES_REMEMBERED:
-            del state.batches[0]
+        batch = BatchSequence(header.base_sequence, header.base_offset, header.last_offset, header.max_timestamp)
+        state.batches.append(batch)
+        del state.batches[:-PRODUCER_BATCHES_REMEMBERED]
 
     def restore(self, producer_id: int, state: ProducerState) -> None:
         """Load a producer's state from a snapshot."""
@@ -199,9 +202,10 @@ class ProducerStates:
     def stable_offset(self, high_watermark: int) -> int:
         """Return the last stable offset. Every transaction that starts below it has a replicated marker."""
         self.on_high_watermark_updated(high_watermark)
-        starts = [high_watermark, *(first for first, _ in self._unreplicated)]
-        starts.append(next(iter(self._ongoing), high_watermark))
-        return min(starts)
+        stable = min(high_watermark, next(iter(self._ongoing))) if self._ongoing else high_watermark
+        for first_offset, _ in self._unreplicated:
+            stable = min(stable, first_offset)
+        return stable
 
     def on_high_watermark_updated(self, high_watermark: int) -> None:
         """Remove the unreplicated transactions whose markers are now below the high watermark."""

@@ -28,18 +28,18 @@ def walk_batches(disk: Disk, path: str) -> Iterator[tuple[BatchHeader, bool]]:
     file_bytes = disk.size(path)
     position = 0
     block = memoryview(b"")
-    block_start = 0
+    block_start = block_end = 0
     while file_bytes - position >= HEADER.size:
         start = position - block_start
         size_bytes = HEADER.size
-        if len(block) - start >= HEADER.size:
+        if position + HEADER.size <= block_end:
             size_bytes = LENGTH_OFFSET + int.from_bytes(block[start + 8 : start + 12], "big", signed=True)
             if size_bytes < HEADER.size or position + size_bytes > file_bytes:
                 return
         # The batch crosses the end of the block, so read a block that starts at it.
-        if len(block) - start < size_bytes:
+        if position + size_bytes > block_end:
             block = memoryview(disk.read(path, position, max(size_bytes, _BLOCK_BYTES)))
-            block_start = position
+            block_start, block_end = position, position + len(block)
             if len(block) < size_bytes:
                 return
             continue

@@ -6,6 +6,7 @@ The end positions of recent reads are cached, so sequential fetches need no inde
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections import OrderedDict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from struct import Struct
@@ -77,7 +78,7 @@ class Segment:
         self.created_ms = self.modified_ms = 0
         """The time of the first append or of loading, and the file's modification time. They replace timestamps."""
         self._unindexed_bytes = 0
-        self._positions: dict[int, int] = {}
+        self._positions: OrderedDict[int, int] = OrderedDict()
 
     @property
     def paths(self) -> tuple[str, ...]:
@@ -305,7 +306,7 @@ class Segment:
     def _cache_position(self, offset: int, position: int) -> None:
         positions = self._positions
         if len(positions) >= _POSITION_CACHE_SIZE:
-            del positions[next(iter(positions))]
+            positions.popitem(last=False)
         positions[offset] = position
 
     # Truncation and recovery

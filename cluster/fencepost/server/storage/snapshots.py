@@ -35,7 +35,7 @@ def write_snapshot(disk: Disk, directory: str, offset: int, producers: ProducerS
     """Write the producer state as of `offset`, without syncing it."""
     entries = bytearray()
     for producer_id, state in producers:
-        no_batch = BatchSequence(NO_SEQUENCE, NO_SEQUENCE, _NONE, _NONE, state.last_timestamp)
+        no_batch = BatchSequence(NO_SEQUENCE, _NONE, _NONE, state.last_timestamp)
         transaction = (state.coordinator_epoch, state.transaction_start)
         batch = state.batches[-1] if state.batches else no_batch
         delta = batch.last_offset - batch.first_offset
@@ -67,8 +67,7 @@ def read_snapshot(disk: Disk, directory: str, offset: int) -> ProducerStates | N
         state.coordinator_epoch, state.transaction_start = entry[6:]
         if last_sequence != NO_SEQUENCE:
             first_sequence = advance_sequence(last_sequence, -delta)
-            offsets = (last_offset - delta, last_offset, timestamp)
-            state.batches = [BatchSequence(first_sequence, last_sequence, *offsets)]
+            state.batches = [BatchSequence(first_sequence, last_offset - delta, last_offset, timestamp)]
     producers = ProducerStates()
     for producer_id, state in states.items():
         producers.restore(producer_id, state)
