@@ -37,6 +37,7 @@ from fencepost.protocol.wire import (
     encode_produce_response,
     encode_response,
 )
+from fencepost.protocol.wire.fetch import empty_result
 from fencepost.protocol.wire.schema import without_none
 from fencepost.server.broker.registry import APIS
 
@@ -332,3 +333,12 @@ def test_random_bytes_raise_only_malformed_message(api: Any, body: bytes) -> Non
     }.get(api_key, lambda: decode_request(api_key, version, body))
     with contextlib.suppress(MalformedMessage):
         decode()
+
+
+@pytest.mark.parametrize("version", [4, 11, 12])
+def test_shared_empty_result_is_encoded_like_any_other(version: int) -> None:
+    shared = empty_result(version, 3, 10, 2, read_committed=True)
+    fresh = FetchResult(3, ErrorCode.NONE, 10, 10, 2, aborted=())
+    responses = [encode_fetch_response(version, ErrorCode.NONE, 0, [("t", [one])]) for one in (shared, shared, fresh)]
+    assert responses[0] == responses[1] == responses[2]
+    assert shared.encoded and not fresh.encoded

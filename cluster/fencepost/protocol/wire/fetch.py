@@ -66,16 +66,18 @@ class FetchResult(msgspec.Struct):
     """The producer ID and first offset of each aborted transaction. None for read_uncommitted."""
     preferred_read_replica: int = -1
     """The replica that the consumer should fetch from next (KIP-392), or -1 to stay with this one."""
+    reused_in_version: int = -1
+    """The version of the responses that share this result, which must then not change. Set only by `empty_result`."""
     encoded: bytes = b""
-    """The pre-encoded entry, set only by `empty_result`."""
+    """The entry of a shared result, from the first response that included it."""
 
 
 def empty_result(version: int, partition: int, end_offset: int, start_offset: int, read_committed: bool) -> FetchResult:
     """Return a reusable result for a consumer at the end of a log that has no open transactions."""
-    result = FetchResult(partition, NO_ERROR, end_offset, end_offset, start_offset)
-    result.aborted = () if read_committed else None
-    result.encoded = _before_records(version, result) + _after_records(version, result)
-    return result
+    aborted = () if read_committed else None
+    return FetchResult(
+        partition, NO_ERROR, end_offset, end_offset, start_offset, aborted=aborted, reused_in_version=version
+    )
 
 
 def decode_fetch_request(version: int, body: memoryview) -> FetchRequest:
@@ -179,13 +181,21 @@ def encode_fetch_response(
                 chunks += (b"".join(head) + _before_records(version, result), result.records)
                 head = [_after_records(version, result)]
             else:
-                head.append(result.encoded or _before_records(version, result) + _after_records(version, result))
+                head.append(result.encoded or _without_records(version, result))
         if flexible:
             head.append(NO_TAGS)
     if flexible:
         named = version >= NODE_ENDPOINTS_FROM and node_endpoints
         head.append(tagged([(0, encode_endpoints(node_endpoints))]) if named else NO_TAGS)
     return [*chunks, b"".join(head)]
+
+
+def _without_records(version: int, result: FetchResult) -> bytes:
+    """Encode the entry of a partition that has no records."""
+    encoded = _before_records(version, result) + _after_records(version, result)
+    if result.reused_in_version == version:
+        result.encoded = encoded
+    return encoded
 
 
 def _before_records(version: int, result: FetchResult) -> bytes:

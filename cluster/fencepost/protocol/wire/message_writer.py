@@ -148,7 +148,7 @@ _FIXED: dict[str, Write] = {
     "uint16": lambda value: int(value).to_bytes(2, "big"),
     "float64": FLOAT64.pack,
     "error_code": INT16.pack,
-    "uuid": lambda value: (value or _NO_ID).bytes,
+    "uuid": lru_cache(maxsize=4096)(lambda value: (value or _NO_ID).bytes),
     "timedelta_i32": _duration_writer(INT32),
     "timedelta_i64": _duration_writer(INT64),
     "datetime_i64": _time,

@@ -113,15 +113,12 @@ class Cursor:
         size_bytes = self.unsigned_varint() - 1 if flexible else self.number(INT32)
         return None if size_bytes == -1 else self.take(size_bytes)
 
-    def elements(self, flexible: bool) -> range:
-        """Read the number of elements of an array that must not be null."""
-        number = self.count(flexible)
-        if number < 0:
-            raise MalformedMessage(f"null before byte {self.position}, where an array is required")
-        return range(number)
-
     def count(self, flexible: bool) -> int:
         """Read the length of a nullable array, which is -1 for null."""
+        return self.elements(flexible, nullable=True).stop
+
+    def elements(self, flexible: bool, *, nullable: bool = False) -> range:
+        """Read the length of an array, and return its indexes. For a null array, they stop at -1."""
         if not flexible:
             number = self.number(INT32)
         elif self.position < self.end and (byte := self.buffer[self.position]) < 0x80:  # nearly all arrays are short
@@ -131,12 +128,14 @@ class Cursor:
             number = self.unsigned_varint() - 1
         if number < -1:
             raise MalformedMessage(f"invalid length {number} at byte {self.position}")
+        if number < 0 and not nullable:
+            raise MalformedMessage(f"null before byte {self.position}, where an array is required")
         if number > self.end - self.position:
             raise MalformedMessage(f"an array of {number} at byte {self.position} is longer than the message")
         self.elements_left -= number
         if self.elements_left < 0:
             raise MalformedMessage(f"its lists have more than {REQUEST_ELEMENTS_MAX} entries: split the request")
-        return number
+        return range(number)
 
     def topic_id(self) -> TopicId:
         """Read a topic ID. The zero ID is not converted to None."""

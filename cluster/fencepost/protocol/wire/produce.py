@@ -7,6 +7,7 @@ and 13 topic IDs (KIP-516).
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import lru_cache
 from struct import Struct
 
 import msgspec
@@ -125,8 +126,9 @@ def _encode_result(version: int, result: ProduceResult) -> bytes:
     return encoded + (no_tags if leader is None else tagged([(0, encode_leader(leader))]))
 
 
+@lru_cache(maxsize=256)
 def topic_key(key: TopicKey, flexible: bool) -> bytes:
-    """Encode a topic name or ID."""
+    """Encode a topic name or ID. Cached, because responses repeat the same topics."""
     return string(key, flexible) if isinstance(key, str) else key.bytes
 
 

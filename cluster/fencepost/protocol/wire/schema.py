@@ -11,6 +11,7 @@ from dataclasses import MISSING, Field, fields, is_dataclass
 from datetime import timedelta
 from functools import lru_cache
 from itertools import groupby, repeat
+from operator import methodcaller
 from struct import Struct
 from types import NoneType, UnionType
 from typing import Any, get_args, get_origin
@@ -86,7 +87,7 @@ def _field_reader(entity: type[Any], field: Field[Any]) -> Read:
     read_element = _value_reader(field, element, False, flexible)
 
     def read_array(cursor: Cursor) -> tuple[Any, ...] | None:
-        count = cursor.count(flexible)
+        count = cursor.elements(flexible, nullable=True).stop
         if count < 0:
             if optional:
                 return None
@@ -108,6 +109,8 @@ def _value_reader(field: Field[Any], kind: Any, optional: bool, flexible: bool) 
         return lambda cursor: convert(cursor.numbers(layout)[0])
     assert name in ("string", "bytes", "records"), name
     is_text = name == "string"
+    if is_text and optional:
+        return methodcaller("string", flexible)
 
     def read(cursor: Cursor) -> str | bytes | None:
         value: Any = cursor.string(flexible) if is_text else cursor.data(flexible)
