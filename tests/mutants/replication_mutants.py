@@ -56,24 +56,23 @@ def commit_over_a_silent_member(patch: pytest.MonkeyPatch) -> None:
 
 def commit_below_min_isr(patch: pytest.MonkeyPatch) -> None:
     """`min.insync.replicas` is ignored."""
-    patch.setattr(LeaderState, "is_under_min_isr", lambda leadership, configured: False)
-    original = ReplicationRules.high_watermark
-    patch.setattr(ReplicationRules, "high_watermark", lambda *arguments: original(*arguments[:-1], 1))
+    patch.setattr("fencepost.server.replication.leadership.effective_min_insync_replicas", lambda configured, count: 1)
 
 
 def shrink_the_isr_unconfirmed(patch: pytest.MonkeyPatch) -> None:
     """A leader stops waiting for a follower before the controller confirms its removal from the ISR (KIP-497)."""
     original = LeaderState.high_watermark
 
-    def high_watermark(leadership: LeaderState, current: int, end: int, now_ms: int, min_isr: int, *args: Any) -> int:
-        if leadership.pending is None or leadership.is_under_min_isr(min_isr):
-            return original(leadership, current, end, now_ms, min_isr, *args)
-        confirmed = leadership.isr, leadership.maximal_isr
+    def high_watermark(leadership: LeaderState, *args: Any) -> int:
+        if leadership.pending is None or leadership.is_under_min_isr:
+            return original(leadership, *args)
+        confirmed = leadership.isr, leadership.maximal_isr, leadership.min_isr
         leadership.isr = leadership.maximal_isr = leadership.pending.isr
+        leadership.min_isr = 1
         try:
-            return original(leadership, current, end, now_ms, 1, *args)
+            return original(leadership, *args)
         finally:
-            leadership.isr, leadership.maximal_isr = confirmed
+            leadership.isr, leadership.maximal_isr, leadership.min_isr = confirmed
 
     patch.setattr(LeaderState, "high_watermark", high_watermark)
 
@@ -90,7 +89,8 @@ def forget_the_flush(patch: pytest.MonkeyPatch) -> None:
 
 def forget_the_flush_of_a_follower(patch: pytest.MonkeyPatch) -> None:
     """With `flush.messages`, a follower sends its next fetch before it has synced the previous one."""
-    patch.setattr("fencepost.server.replication.fetcher_state._must_sync", lambda partition: False)
+    original = Partition.flush_needed
+    patch.setattr(Partition, "flush_needed", lambda replica: replica.is_leader and original(replica))
 
 
 # --- reading --------------------------------------------------------------------------------------------

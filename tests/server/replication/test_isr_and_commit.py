@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from replica_cluster import LAG_MS, ReplicaCluster
 
+from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.base.trace.events import HighWatermarkAdvanced, IsrChangeAnswered, IsrChangeRequested
@@ -42,6 +43,18 @@ def test_only_acks_all_checks_min_isr_before_append(acks: int, isr: tuple[int, .
     cluster.publish(1)
     assert cluster.produce(1, "a", acks=acks).error is expected
     assert cluster.values(1) == (["a"] if expected is ErrorCode.NONE else [])
+
+
+def test_changed_min_isr_applies_to_a_running_leader() -> None:
+    cluster = ReplicaCluster(3, min_insync_replicas="2")
+    cluster.elect(1, isr=(1,))
+    cluster.publish(1)
+    assert cluster.produce(1, "a", acks=-1).error is ErrorCode.NOT_ENOUGH_REPLICAS
+    cluster[1].reconfigure(Configs.of({"min.insync.replicas": "1"}))
+    assert (cluster.produce(1, "b", acks=-1).error, cluster[1].high_watermark) == (ErrorCode.NONE, 1)
+    cluster[1].reconfigure(Configs.of({"min.insync.replicas": "2"}))
+    assert cluster.produce(1, "c", acks=-1).error is ErrorCode.NOT_ENOUGH_REPLICAS
+    assert (cluster.produce(1, "d", acks=1).error, cluster[1].high_watermark) == (ErrorCode.NONE, 1)
 
 
 def test_acks_all_completes_when_whole_isr_has_fetched_past_the_batch() -> None:

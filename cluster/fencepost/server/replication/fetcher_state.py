@@ -128,7 +128,7 @@ class FetcherState:
 
     def unsynced(self) -> list[Partition]:
         """Return the partitions that must be flushed before the next request can include them."""
-        return [partition for partition in self._changed.values() if _must_sync(partition)]
+        return [partition for partition in self._changed.values() if partition.flush_needed()]
 
     def request(self, broker_epoch: int, max_wait_ms: int, max_bytes: int, now_ms: int) -> FetchRequest:
         """Build the next request. Each fetch offset acknowledges all records below it.
@@ -160,7 +160,7 @@ class FetcherState:
         for key, partition in changed.items():
             if partition.role is not PartitionRole.FOLLOWER:
                 continue  # its role just changed, and it is about to be removed from this fetcher
-            if _must_sync(partition):
+            if partition.flush_needed():
                 self._changed[key] = partition
                 continue
             position = _fetch_position(partition)
@@ -190,7 +190,7 @@ class FetcherState:
             error = self._apply(partition, data, wall_ms)
             if error is NO_ERROR:
                 self._delayed.pop(key, None)
-                if self._is_throttled(partition, data, now_ms):
+                if partition.is_throttled_as_follower and self._must_delay(partition, data, now_ms):
                     self._delay_partition(key, _Delay(now_ms + THROTTLED_MS, is_throttled=True))
                 else:
                     self._changed[key] = partition
@@ -224,9 +224,9 @@ class FetcherState:
         self._changed.pop(key, None)
         self._remove_from_session(key)
 
-    def _is_throttled(self, partition: Partition, data: PartitionData, now_ms: int) -> bool:
+    def _must_delay(self, partition: Partition, data: PartitionData, now_ms: int) -> bool:
         """Record a throttled replica's fetched bytes, and return whether its next fetch must be delayed (KIP-73)."""
-        if self._throttle is None or not partition.is_throttled_as_follower:
+        if self._throttle is None:
             return False
         self._throttle.record(len(data.records), now_ms)
         is_behind = partition.log_end_offset < data.high_watermark
@@ -235,10 +235,6 @@ class FetcherState:
     def _exceeds_quota(self, partition: Partition, now_ms: int) -> bool:
         """Whether a replica that is behind must wait (Kafka: `RemoteLeaderEndPoint.shouldFollowerThrottle`)."""
         return self._throttle is not None and partition.is_throttled_as_follower and self._throttle.is_exceeded(now_ms)
-
-
-def _must_sync(partition: Partition) -> bool:
-    return partition.flush_needed()
 
 
 def _matches_position(partition: Partition, data: PartitionData) -> bool:

@@ -17,10 +17,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from uuid import UUID
 
 from fencepost.base.errors import NO_ERROR, ErrorCode
-from fencepost.base.ids import NodeId
+from fencepost.base.ids import NodeId, topic_id_of
 from fencepost.rpc.replication_pb2 import FetchPartition, FetchRequest, FetchResponse
 from fencepost.server.replication.follower_progress import LastFetchTime
 from fencepost.server.replication.outcomes import VALID_FETCH, FetchValidation, FollowerFetch, PartitionKey
@@ -41,9 +40,6 @@ class _CachedPartition:
         self.high_watermark = -1
         self.log_start_offset = -1  # as last reported by, or sent to, the follower
         self.validation = VALID_FETCH
-
-    def has_error_or_divergence(self) -> bool:
-        return self.validation.error is not NO_ERROR or self.validation.diverging is not None
 
     def has_current_offsets(self, partition: Partition) -> bool:
         """Whether the follower has the current high watermark and log start offset."""
@@ -100,10 +96,11 @@ class FollowerSession:
         for row in request.partitions:
             self._update_position(row, now_ms)
         self._fetch_time.notify()
-        waiting = {**self._in_flight, **self._throttled}
-        self._in_flight, self._throttled = {}, {}
-        for position in waiting.values():  # not in this request, so the position is unchanged
-            self._queue_if_changed(position)
+        if self._in_flight or self._throttled:
+            waiting = {**self._in_flight, **self._throttled}
+            self._in_flight, self._throttled = {}, {}
+            for position in waiting.values():  # not in this request, so the position is unchanged
+                self._queue_if_changed(position)
 
     def _update_position(self, row: FetchPartition, now_ms: int) -> None:
         key = (row.topic_id, row.partition)
@@ -113,7 +110,7 @@ class FollowerSession:
         position = self._positions.get(key)
         partition = None if position is None else position.partition
         if partition is None or not partition.is_online:
-            partition = self._replicas.by_id(UUID(bytes=row.topic_id), row.partition)
+            partition = self._replicas.by_id(topic_id_of(row.topic_id), row.partition)
         if position is None or position.partition is not partition:
             self._remove(key)
             position = self._attach(key, partition)
@@ -162,7 +159,7 @@ class FollowerSession:
         """Mark a partition as pending if it has records, an error or new offsets for the follower."""
         fetch, partition = position.fetch, position.partition
         assert fetch is not None, "the position has no fetch"
-        if position.has_error_or_divergence() or partition is None or not partition.is_leader:
+        if position.validation is not VALID_FETCH or partition is None or not partition.is_leader:
             has_data = True
         else:
             has_data = fetch.fetch_offset < partition.log.log_end_offset

@@ -36,6 +36,7 @@ class LeaderState:
         waiters: CommitWaiters,
         now_ms: int,
         lag_time_max_ms: int,
+        min_insync_replicas: int,
         rules: ReplicationRules,
     ) -> None:
         self.node_id = node_id
@@ -48,6 +49,7 @@ class LeaderState:
         self.pending: IsrProposal | None = None
         self.followers: dict[NodeId, FollowerProgress] = {}
         self._lag_time_max_ms = lag_time_max_ms
+        self._configured_min_isr = min_insync_replicas
         self._rules = rules
         self.apply_metadata(state, now_ms)
 
@@ -64,6 +66,11 @@ class LeaderState:
                 self.followers[node] = previous.get(node) or FollowerProgress(node, node in state.isr, now_ms)
         self._set_committed_isr(tuple(NodeId(node) for node in state.isr))
 
+    def set_min_isr(self, configured: int) -> None:
+        """Apply a changed `min.insync.replicas`."""
+        self._configured_min_isr = configured
+        self._update_min_isr()
+
     def keep_positions(self, previous: LeaderState) -> None:
         """Keep the followers' offsets if only the epoch has changed (Kafka: `Replica.resetReplicaState`).
 
@@ -75,14 +82,7 @@ class LeaderState:
                     follower.log_start_offset, follower.log_end_offset = known.log_start_offset, known.log_end_offset
                     follower.broker_epoch = known.broker_epoch
 
-    def is_under_min_isr(self, configured: int) -> bool:
-        """Whether the committed ISR is smaller than the effective `min.insync.replicas`."""
-        in_sync = len(self.isr)  # the first comparison is a fast path for the common case
-        return in_sync < configured and in_sync < effective_min_insync_replicas(configured, len(self.followers) + 1)
-
-    def high_watermark(
-        self, current: int, log_end_offset: int, now_ms: int, configured_min_isr: int, is_isr_eligible: IsrEligibility
-    ) -> int:
+    def high_watermark(self, current: int, log_end_offset: int, now_ms: int, is_isr_eligible: IsrEligibility) -> int:
         """Return the high watermark that the followers' progress allows. O(replicas).
 
         A caught-up follower that is eligible for the ISR counts as joining even before it is proposed. It might
@@ -96,8 +96,7 @@ class LeaderState:
                 node in self.maximal_isr or self._is_about_to_join(follower, log_end_offset, now_ms, is_isr_eligible)
             ):
                 joining.append(node)
-        min_isr = effective_min_insync_replicas(configured_min_isr, len(log_ends))
-        return self._rules.high_watermark(current, log_ends, self.isr, joining, min_isr)
+        return self._rules.high_watermark(current, log_ends, self.isr, joining, self.min_isr)
 
     def _is_about_to_join(
         self, follower: FollowerProgress, log_end_offset: int, now_ms: int, is_isr_eligible: IsrEligibility
@@ -152,3 +151,9 @@ class LeaderState:
         self.isr = isr
         self.pending = None
         self.maximal_isr = maximal_isr(isr, None)
+        self._update_min_isr()
+
+    def _update_min_isr(self) -> None:
+        """Derive the effective minimum after the replicas, the committed ISR or the config changed."""
+        self.min_isr = effective_min_insync_replicas(self._configured_min_isr, len(self.followers) + 1)
+        self.is_under_min_isr = len(self.isr) < self.min_isr

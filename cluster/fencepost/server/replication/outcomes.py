@@ -87,7 +87,7 @@ class FetchValidation(Struct, frozen=True):
 
 
 VALID_FETCH = FetchValidation()
-"""The common result, shared to avoid an allocation per fetch."""
+"""The result for every valid fetch, shared to avoid an allocation per fetch."""
 
 
 class IsrProposal(Struct, frozen=True):

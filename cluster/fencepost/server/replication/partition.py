@@ -109,7 +109,7 @@ class Partition:
         self.idle_fetch: Any = None
         """The Fetch handler's result for a consumer at the end of the log. It is cleared when anything changes."""
         self._host = host
-        self._leadership: LeaderState | None = None
+        self._set_leadership(None)
         self._streams: dict[NodeId, StreamListener] = {}
         self._flush_needed = log.flush_due()  # a killed process may have left unflushed records
         self._validates_epochs = True
@@ -124,19 +124,9 @@ class Partition:
     # --- state ---------------------------------------------------------------------------------------
 
     @property
-    def is_leader(self) -> bool:
-        """Whether this replica is the leader according to its own, possibly stale, metadata."""
-        return self._leadership is not None
-
-    @property
-    def leadership(self) -> LeaderState | None:
-        """The leader state, for reports and tests. None if this replica is not the leader."""
-        return self._leadership
-
-    @property
     def pending_isr_change(self) -> IsrProposal | None:
         """The proposed ISR that the controller has not yet confirmed or rejected."""
-        return None if self._leadership is None else self._leadership.pending
+        return None if self.leadership is None else self.leadership.pending
 
     @property
     def last_stable_offset(self) -> int:
@@ -177,12 +167,14 @@ class Partition:
     def flushed(self, now_ms: int) -> None:
         """Advance the high watermark after a flush. Records appended during the flush may need another one."""
         self._flush_needed = self.is_online and self.log.flush_due()
-        if self._leadership is not None:
-            self._maybe_advance_high_watermark(self._leadership, now_ms)
+        if self.leadership is not None:
+            self._maybe_advance_high_watermark(self.leadership, now_ms)
 
     def reconfigure(self, configs: Configs) -> None:
         """Apply changed topic configs."""
         self._apply_configs(configs)
+        if self.leadership is not None:
+            self.leadership.set_min_isr(self._min_insync_replicas)
         self.log.reconfigure(configs)
 
     def replace_log(self, log: Log) -> None:
@@ -212,9 +204,9 @@ class Partition:
         """Become the leader, or update the replicas and ISR if already the leader in this epoch."""
         if not self._is_newer(state):
             return
-        if self._leadership is not None and state.leader_epoch == self.leader_epoch:
-            self._leadership.apply_metadata(state, now_ms)
-            self._on_isr_committed(self._leadership, now_ms)
+        if self.leadership is not None and state.leader_epoch == self.leader_epoch:
+            self.leadership.apply_metadata(state, now_ms)
+            self._on_isr_committed(self.leadership, now_ms)
         else:
             self._begin_leadership(state, now_ms)
 
@@ -227,21 +219,23 @@ class Partition:
             return
         self._accept_data_loss()
         # Requests from this leader's previous epoch keep waiting, because their records are still in the log.
-        previous = self._leadership
+        previous = self.leadership
         waiters = CommitWaiters() if previous is None else previous.waiters
         self._transition(RoleEvent.LEAD, state)
-        self._leadership = LeaderState(
+        leadership = LeaderState(
             self._host.node_id,
             state,
             epoch_start_offset=self.log.log_end_offset,
             waiters=waiters,
             now_ms=now_ms,
             lag_time_max_ms=self._host.lag_time_max_ms,
+            min_insync_replicas=self._min_insync_replicas,
             rules=self._rules,
         )
+        self._set_leadership(leadership)
         if previous is not None:
-            self._leadership.keep_positions(previous)
-        self._on_isr_committed(self._leadership, now_ms)
+            leadership.keep_positions(previous)
+        self._on_isr_committed(leadership, now_ms)
         self._notify(urgent=True)
 
     def become_follower(self, state: PartitionState) -> None:
@@ -249,7 +243,8 @@ class Partition:
         if not self._is_newer(state):
             return
         changed = self.role is not PartitionRole.FOLLOWER or state.leader_epoch != self.leader_epoch
-        leadership, self._leadership = self._leadership, None
+        leadership = self.leadership
+        self._set_leadership(None)
         if changed:
             self._transition(RoleEvent.FOLLOW, state)
             if state.has_leader:
@@ -267,7 +262,8 @@ class Partition:
         if not self.is_online:
             return
         self._set_role(next_role(self.role, RoleEvent.FAIL))
-        leadership, self._leadership = self._leadership, None
+        leadership = self.leadership
+        self._set_leadership(None)
         self._flush_needed = False
         self.trace_role()
         if leadership is not None:
@@ -282,6 +278,10 @@ class Partition:
         self.role = role
         self.role_name = role.value
         self.is_online = role is not PartitionRole.OFFLINE  # whether the log is usable
+
+    def _set_leadership(self, leadership: LeaderState | None) -> None:
+        self.leadership = leadership
+        self.is_leader = leadership is not None  # according to this broker's own, possibly stale, metadata
 
     def _transition(self, event: RoleEvent, state: PartitionState) -> None:
         assert state.leader_epoch >= self.leader_epoch, "the leader epoch must not decrease"
@@ -316,17 +316,15 @@ class Partition:
         NOT_ENOUGH_REPLICAS is returned before anything is written. Offsets and the epoch are assigned in place in
         `batches`. `by_coordinator` marks a write on a producer's behalf, such as a transactional offset commit.
         """
-        epoch = self.leader_epoch
-        return self._append(
-            lambda log: log.append_as_leader(batches, epoch, wall_ms, by_coordinator), required_acks, now_ms
-        )
+        write = partial(self.log.append_as_leader, batches, self.leader_epoch, wall_ms, by_coordinator)
+        return self._append(write, required_acks, now_ms)
 
     def append_marker(
         self, marker: EndMarker, is_strict: bool, now_ms: int, wall_ms: int, required_acks: int = ACKS_ALL
     ) -> AppendOutcome:
         """Append a transaction marker, like `append`."""
-        epoch = self.leader_epoch
-        outcome = self._append(lambda log: log.append_marker(marker, epoch, wall_ms, is_strict), required_acks, now_ms)
+        write = partial(self.log.append_marker, marker, self.leader_epoch, wall_ms, is_strict)
+        outcome = self._append(write, required_acks, now_ms)
         if outcome.error is NO_ERROR and self._host.tracer.enabled:
             topic, number = self.topic_partition
             self._host.tracer.emit(
@@ -334,11 +332,11 @@ class Partition:
             )
         return outcome
 
-    def _append(self, write: Callable[[Log], Appended], required_acks: int, now_ms: int) -> AppendOutcome:
-        leadership = self._leadership
+    def _append(self, write: Callable[[], Appended], required_acks: int, now_ms: int) -> AppendOutcome:
+        leadership = self.leadership
         if leadership is None:
             return AppendOutcome(self._not_leader_error())
-        if required_acks == ACKS_ALL and leadership.is_under_min_isr(self._min_insync_replicas):
+        if required_acks == ACKS_ALL and leadership.is_under_min_isr:
             text = f"{self.topic_partition} has {len(leadership.isr)} replicas in sync"
             return AppendOutcome(
                 ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -347,7 +345,7 @@ class Partition:
             )
         end_before = self.log.log_end_offset
         try:
-            appended = write(self.log)
+            appended = write()
         except KafkaError as error:
             if error.code is ErrorCode.KAFKA_STORAGE_ERROR:
                 self.disk_failed(error)
@@ -362,7 +360,9 @@ class Partition:
             self._flush_needed = self.log.flush_due()
             for follower in leadership.followers.values():
                 follower.on_leader_append(end_before)
-            appended_bytes = sum(header.size_bytes for header in appended.batches)
+            appended_bytes = 0
+            for header in appended.batches:
+                appended_bytes += header.size_bytes
             for listener in self._streams.values():
                 listener(True, appended_bytes)
         self._maybe_advance_high_watermark(leadership, now_ms)
@@ -388,12 +388,12 @@ class Partition:
 
         Call this right after the append, without yielding: after a truncation the offset may belong to another record.
         """
-        leadership = self._leadership
+        leadership = self.leadership
         if leadership is None:
             error = self._not_leader_error()
         elif self.high_watermark < required_offset:
             return leadership.waiters.add(required_offset, callback)
-        elif leadership.is_under_min_isr(self._min_insync_replicas):
+        elif leadership.is_under_min_isr:
             error = ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
         else:
             error = NO_ERROR
@@ -409,7 +409,7 @@ class Partition:
         Fails with OFFSET_OUT_OF_RANGE above the high watermark, and with POLICY_VIOLATION if `cleanup.policy` is only
         compact.
         """
-        if self._leadership is None:
+        if self.leadership is None:
             return self._not_leader_error(), NO_OFFSET
         if self.log.settings.is_compacted and "delete" not in self._cleanup_policy:
             return ErrorCode.POLICY_VIOLATION, NO_OFFSET
@@ -427,7 +427,7 @@ class Partition:
     @property
     def low_watermark(self) -> int:
         """The minimum log start offset of all live replicas (KIP-107)."""
-        followers = self._leadership.followers.values() if self._leadership is not None else ()
+        followers = self.leadership.followers.values() if self.leadership is not None else ()
         starts = [each.log_start_offset for each in followers if self._host.is_live(each.node_id)]
         return min([self.log.log_start_offset, *starts])
 
@@ -443,7 +443,7 @@ class Partition:
         fetch is not recorded. An unknown replica gets UNKNOWN_LEADER_EPOCH, because one side has stale metadata.
         """
         error = self.check_leader(fetch.current_leader_epoch)
-        leadership = self._leadership
+        leadership = self.leadership
         if error is not NO_ERROR or leadership is None:
             return FetchValidation(error)
         progress = leadership.followers.get(fetch.follower)
@@ -463,18 +463,15 @@ class Partition:
             self._host.tracer.emit(
                 FollowerProgressed(topic, number, fetch.follower, fetch.fetch_offset, self.leader_epoch)
             )
-        self._maybe_expand_isr(leadership, progress)
+        if fetch.follower not in leadership.isr:
+            self._maybe_expand_isr(leadership, progress)
         if moved:
             self._maybe_advance_high_watermark(leadership, now_ms)
         return VALID_FETCH
 
     def _maybe_advance_high_watermark(self, leadership: LeaderState, now_ms: int) -> None:
         high_watermark = leadership.high_watermark(
-            self.high_watermark,
-            self.log.log_end_offset,
-            now_ms,
-            self._min_insync_replicas,
-            self._host.is_isr_eligible,
+            self.high_watermark, self.log.log_end_offset, now_ms, self._host.is_isr_eligible
         )
         if self._flush_needed:  # do not commit records that the leader could lose in a power loss
             high_watermark = min(high_watermark, self.log.recovery_point)
@@ -486,7 +483,7 @@ class Partition:
 
     def check_isr(self, now_ms: int) -> None:
         """Propose removing lagging members from the ISR. Called periodically."""
-        leadership = self._leadership
+        leadership = self.leadership
         if leadership is None:
             return
         out_of_sync_replicas = leadership.out_of_sync_replicas(self.log.log_end_offset, now_ms)
@@ -495,7 +492,7 @@ class Partition:
 
     def on_alter_partition_response(self, proposal: IsrProposal, response: IsrResponse, now_ms: int) -> bool:
         """Handle the AlterPartition response to a proposal. Return False if the proposal should be retried."""
-        leadership = self._leadership
+        leadership = self.leadership
         if leadership is None or leadership.pending is not proposal:
             return True  # a metadata update superseded the proposal
         if self._host.tracer.enabled:
@@ -514,7 +511,7 @@ class Partition:
 
     def _maybe_expand_isr(self, leadership: LeaderState, follower: FollowerProgress) -> None:
         """Propose adding a follower that has just fetched. As in Kafka, nothing but a fetch expands the ISR."""
-        if leadership is not self._leadership or follower.node_id in leadership.isr:
+        if leadership is not self.leadership or follower.node_id in leadership.isr:
             return
         if leadership.may_add(follower, self.high_watermark, self._host.is_isr_eligible):
             self._propose(leadership, (*leadership.isr, follower.node_id))
@@ -555,7 +552,8 @@ class Partition:
         self._end_epoch_validation()
         try:
             if records:
-                self._maybe_restart_at_batch(records)
+                if self.log.log_start_offset == self.log.log_end_offset:
+                    self._maybe_restart_at_batch(records)
                 appended = self.log.append_as_follower(records, wall_ms, self.leader_epoch)
                 self._trace_append(appended)
                 self._flush_needed = self.log.flush_due()
@@ -578,16 +576,14 @@ class Partition:
         return NO_ERROR
 
     def _maybe_restart_at_batch(self, records: Buffer) -> None:
-        """If the log is empty and starts inside the first batch, restart it at that batch's base offset.
+        """If the empty log starts inside the first batch, restart it at that batch's base offset.
 
         Leaders send only whole batches. The log start offset then follows the leader's again (Kafka:
         `UnexpectedAppendOffsetException`).
         """
-        log = self.log
-        if log.log_start_offset == log.log_end_offset:
-            _, first = next(iterate_headers(records), (0, None))
-            if first is not None and first.base_offset < log.log_end_offset <= first.last_offset:
-                log.truncate_fully_and_start_at(first.base_offset)
+        _, first = next(iterate_headers(records), (0, None))
+        if first is not None and first.base_offset < self.log.log_end_offset <= first.last_offset:
+            self.log.truncate_fully_and_start_at(first.base_offset)
 
     def truncate_by_divergence(self, leader_end: EpochEndOffset) -> None:
         """Truncate after a diverging epoch response. The next fetch validates the remaining log (KIP-279)."""
@@ -714,20 +710,21 @@ class Partition:
 
     def _trace_append(self, appended: Appended) -> None:
         """Trace each contiguous run of batches with the same epoch. A follower appends many batches at once."""
-        if not self._host.tracer.enabled:
+        tracer, batches = self._host.tracer, appended.batches
+        if not tracer.enabled or not batches:
             return
-        runs: list[list[int]] = []
-        for batch in appended.batches:
-            if runs and runs[-1][1:] == [batch.base_offset - 1, batch.leader_epoch]:
-                runs[-1][1] = batch.last_offset
-            else:
-                runs.append([batch.base_offset, batch.last_offset, batch.leader_epoch])
-        for run in runs:
-            self._host.tracer.emit(BatchAppended(*self.topic_partition, self.role_name, *run))
+        topic, number = self.topic_partition
+        base_offset, last_offset, epoch = batches[0].base_offset, batches[0].last_offset, batches[0].leader_epoch
+        for batch in batches[1:]:
+            if batch.base_offset != last_offset + 1 or batch.leader_epoch != epoch:
+                tracer.emit(BatchAppended(topic, number, self.role_name, base_offset, last_offset, epoch))
+                base_offset, epoch = batch.base_offset, batch.leader_epoch
+            last_offset = batch.last_offset
+        tracer.emit(BatchAppended(topic, number, self.role_name, base_offset, last_offset, epoch))
         segments = self.log.segments
-        if runs and segments[-1].base_offset >= max(1, runs[0][0]):
+        if segments[-1].base_offset >= max(1, batches[0].base_offset):
             base_offsets = tuple(segment.base_offset for segment in segments[-_SEGMENTS_TRACED_MAX:])
-            self._host.tracer.emit(SegmentRolled(*self.topic_partition, base_offsets))
+            tracer.emit(SegmentRolled(topic, number, base_offsets))
 
     # --- follower streams ----------------------------------------------------------------------------
 
@@ -742,7 +739,7 @@ class Partition:
         """
         if self._streams.get(follower) is listener:
             del self._streams[follower]
-            progress = None if self._leadership is None else self._leadership.followers.get(follower)
+            progress = None if self.leadership is None else self.leadership.followers.get(follower)
             if progress is not None:
                 progress.session_fetch_time = None
 

@@ -34,10 +34,7 @@ class ReadableReplica(Protocol):
     leader_epoch: int
     high_watermark: int
     legacy: Legacy
-
-    @property
-    def leadership(self) -> LeaderState | None:
-        """The leader state, or None if the replica is not the leader."""
+    leadership: LeaderState | None
 
     @property
     def last_stable_offset(self) -> int:

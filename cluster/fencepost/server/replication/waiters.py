@@ -5,17 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from heapq import heappop, heappush
 
+from msgspec import Struct
+
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ids import TopicPartition
 
 
-class Waiter:
+class Waiter(Struct, eq=False):
     """A callback that waits for an offset. It is invoked once, unless it is cancelled first."""
 
-    __slots__ = ("_callback",)
-
-    def __init__(self, callback: Callable[[ErrorCode], None] | None) -> None:
-        self._callback = callback
+    _callback: Callable[[ErrorCode], None] | None
 
     @property
     def is_waiting(self) -> bool:
@@ -63,19 +62,23 @@ class CommitWaiters:
             waiter.call(error)
 
 
-class PartitionWatch:
+_Callbacks = dict[TopicPartition, dict[int, Callable[[], None]]]
+"""The callbacks of each watched partition, by the number of their watch."""
+
+
+class PartitionWatch(Struct, eq=False):
     """A subscription to changes of some partitions, active until cancelled."""
 
-    __slots__ = ("_number", "_partitions", "_watches")
-
-    def __init__(self, watches: Watches, number: int, partitions: tuple[TopicPartition, ...]) -> None:
-        self._watches = watches
-        self._number = number
-        self._partitions = partitions
+    _by_partition: _Callbacks
+    _number: int
+    _partitions: tuple[TopicPartition, ...]
 
     def cancel(self) -> None:
         """Unsubscribe. Safe to call more than once."""
-        self._watches.remove(self._number, self._partitions)
+        for partition in self._partitions:
+            watching = self._by_partition.get(partition)
+            if watching is not None and watching.pop(self._number, None) is not None and not watching:
+                del self._by_partition[partition]
         self._partitions = ()
 
 
@@ -83,7 +86,7 @@ class Watches:
     """Watches by partition; a partition that does not exist yet may be watched."""
 
     def __init__(self) -> None:
-        self._by_partition: dict[TopicPartition, dict[int, Callable[[], None]]] = {}
+        self._by_partition: _Callbacks = {}
         self._next_number = 0
 
     def add(self, partitions: Sequence[TopicPartition], on_change: Callable[[], None]) -> PartitionWatch:
@@ -91,14 +94,7 @@ class Watches:
         number, self._next_number = self._next_number, self._next_number + 1
         for partition in partitions:
             self._by_partition.setdefault(partition, {})[number] = on_change
-        return PartitionWatch(self, number, tuple(partitions))
-
-    def remove(self, number: int, partitions: Sequence[TopicPartition]) -> None:
-        """Remove one watch. Used by `PartitionWatch.cancel`."""
-        for partition in partitions:
-            watching = self._by_partition.get(partition)
-            if watching is not None and watching.pop(number, None) is not None and not watching:
-                del self._by_partition[partition]
+        return PartitionWatch(self._by_partition, number, tuple(partitions))
 
     def notify(self, partition: TopicPartition) -> None:
         """Invoke the partition's watches in registration order."""
