@@ -1,7 +1,7 @@
 """Timeouts for delayed produce and fetch requests, on one loop timer.
 
 Nearly all are cancelled, so adding and cancelling must be cheap; Kafka uses a timing wheel for the same reason.
-Deadlines are grouped into one-millisecond buckets, and only the buckets are in a heap.
+A deadline enters the heap only if it is still pending when the timer next fires.
 """
 
 from __future__ import annotations
@@ -14,16 +14,19 @@ from msgspec import Struct
 
 from fencepost.base.ports import Clock
 
+_Pending = dict[int, tuple[int, Callable[[], None]]]
+"""The due time and callback of each deadline, by its number. Numbers ascend."""
+
 
 class Deadline(Struct, eq=False):
     """A handle for one scheduled callback."""
 
-    _bucket: dict[int, Callable[[], None]]
+    _pending: _Pending
     _number: int
 
     def cancel(self) -> None:
         """Cancel the callback. Idempotent."""
-        self._bucket.pop(self._number, None)
+        self._pending.pop(self._number, None)
 
 
 class Deadlines:
@@ -31,35 +34,32 @@ class Deadlines:
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
-        self._buckets: dict[int, dict[int, Callable[[], None]]] = {}
-        self._due_ms: list[int] = []
+        self._pending: _Pending = {}
+        self._heap: list[tuple[int, int]] = []  # due times and numbers, possibly of cancelled deadlines
+        self._first_unsorted = 0  # deadlines from this number on are not in the heap yet
         self._timer: asyncio.TimerHandle | None = None
         self._timer_ms = 0
         self._next_number = 0
 
     def __len__(self) -> int:
-        return sum(map(len, self._buckets.values()))
+        return len(self._pending)
 
     def set(self, delay_ms: int, on_due: Callable[[], None]) -> Deadline:
         """Call `on_due` after `delay_ms`."""
         due_ms = self._clock.monotonic_ms() + max(delay_ms, 0)
-        bucket = self._buckets.get(due_ms)
-        if bucket is None:
-            bucket = self._buckets[due_ms] = {}
-            heappush(self._due_ms, due_ms)
         number, self._next_number = self._next_number, self._next_number + 1
-        bucket[number] = on_due
+        self._pending[number] = (due_ms, on_due)
         if self._timer is None or due_ms < self._timer_ms:
             self._arm(due_ms)
-        return Deadline(bucket, number)
+        return Deadline(self._pending, number)
 
     def close(self) -> None:
         """Cancel all deadlines."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        self._buckets.clear()
-        self._due_ms.clear()
+        self._pending.clear()
+        self._heap.clear()
 
     def _arm(self, due_ms: int) -> None:
         if self._timer is not None:
@@ -72,16 +72,29 @@ class Deadlines:
     def _on_timer(self) -> None:
         self._timer = None
         now_ms = self._clock.monotonic_ms()
-        while self._due_ms and (self._due_ms[0] <= now_ms or not self._buckets[self._due_ms[0]]):
-            bucket = self._buckets.pop(heappop(self._due_ms))
-            while bucket:
-                _call(bucket.pop(next(iter(bucket))))  # oldest first; a callback may cancel others in the bucket
-        if self._due_ms:  # a callback may have armed the timer for a later time than the heap's next bucket
-            self._arm(self._due_ms[0])
+        while (earliest := self._earliest()) is not None:  # a callback may set and cancel others
+            due_ms, number = earliest
+            if due_ms > now_ms:
+                self._arm(due_ms)
+                return
+            _call(self._pending.pop(number)[1])
+
+    def _earliest(self) -> tuple[int, int] | None:
+        """Return the due time and number of the next deadline. Of those due at the same time, the oldest is first."""
+        pending, heap = self._pending, self._heap
+        if self._first_unsorted < self._next_number:
+            for number in reversed(pending):
+                if number < self._first_unsorted:
+                    break
+                heappush(heap, (pending[number][0], number))
+            self._first_unsorted = self._next_number
+        while heap and heap[0][1] not in pending:
+            heappop(heap)
+        return heap[0] if heap else None
 
 
 def _call(on_due: Callable[[], None]) -> None:
-    """Run one callback. An exception must not keep the others in its bucket from running."""
+    """Run one callback. An exception must not keep the others that are due from running."""
     try:
         on_due()
     except Exception as error:  # noqa: BLE001 - reported like an exception in any other loop callback
