@@ -190,7 +190,7 @@ def test_random_bytes_never_crash_the_broker(data: bytes) -> None:
 def test_handler_exception_closes_one_connection_and_is_reported(monkeypatch: Any) -> None:
     async def run(broker: LoneBroker) -> None:
         client, other = broker.client(), broker.client()
-        monkeypatch.setattr(broker.replicas, "get", lambda _: 1 // 0)
+        monkeypatch.setattr(broker.replicas, "of_topic", lambda _: 1 // 0)
         client.send(PRODUCE, 9, produce("orders", batch(b"a")))
         assert client.transport.is_closed
         assert len((await other.request(API_VERSIONS, 0, {})).api_keys) == len(APIS)

@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from itertools import count
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.histogram import Histogram
@@ -108,7 +108,7 @@ class ConnectionTrace:
             return None
         if not self._is_announced and api_key not in (API_VERSIONS_KEY, HANDSHAKE, AUTHENTICATE):
             self.announce()
-        return RequestTrace(self, self.client or "", api_key, version)
+        return RequestTrace(self, self.client or "", api_key, version, self.request_began_s)
 
     def announce(self) -> None:
         """Trace which client is connected, unless it has sent no request yet."""
@@ -151,35 +151,22 @@ class ProducedBatch(Struct, frozen=True):
     first_record: int = -1
 
 
-class RequestTrace:
+class RequestTrace(Struct, eq=False):
     """Collects what a response carries, until it is sent or its connection closes."""
 
-    __slots__ = (
-        "_api",
-        "_batches",
-        "_began_s",
-        "_is_finished",
-        "_waiting_since_s",
-        "client",
-        "connection",
-        "errors",
-        "events",
-        "is_injected",
-    )
-
-    def __init__(self, connection: ConnectionTrace, client: str, api_key: int, version: int) -> None:
-        self.connection = connection
-        self.client = client
-        self.events: list[TraceEvent] = []
-        """Emitted only if the response is sent."""
-        self.errors: Sequence[ErrorCode] | None = None
-        """Produce and Fetch set these, so that their responses need not be decoded again."""
-        self.is_injected = False
-        self._api = (api_key, version)
-        self._batches: list[ProducedBatch] = []
-        self._began_s = connection.request_began_s
-        self._waiting_since_s: float | None = None
-        self._is_finished = False
+    connection: ConnectionTrace
+    client: str
+    _api_key: int
+    _version: int
+    _began_s: float
+    events: list[TraceEvent] = field(default_factory=list)
+    """Emitted only if the response is sent."""
+    errors: Sequence[ErrorCode] | None = None
+    """Produce and Fetch set these, so that their responses need not be decoded again."""
+    is_injected: bool = False
+    _batches: list[ProducedBatch] = field(default_factory=list)
+    _waiting_since_s: float | None = None
+    _is_finished: bool = False
 
     def produced(self, batch: ProducedBatch) -> None:
         """Record a batch that was appended or rejected."""
@@ -192,15 +179,14 @@ class RequestTrace:
         """Start Kafka's remote time: the request now waits for followers or for records."""
         self._waiting_since_s = asyncio.get_running_loop().time()
 
-    def responding(self, body: Sequence[Buffer]) -> None:
-        """Record the errors in the response."""
-        if self.errors is None:
-            self.errors = response_errors(*self._api, b"".join(body))
+    def read_errors(self, body: Sequence[Buffer]) -> None:
+        """Record the errors in a response whose handler has not set them."""
+        self.errors = response_errors(self._api_key, self._version, b"".join(body))
 
     def finish(self, now_s: float, *, responded: bool) -> None:
         """Emit the request's events."""
         self._is_finished = True
-        connection, api_key = self.connection, self._api[0]
+        connection, api_key = self.connection, self._api_key
         total_us = round((now_s - self._began_s) * 1e6)
         remote_us = 0 if self._waiting_since_s is None else round((now_s - self._waiting_since_s) * 1e6)
         connection.statistics.record(api_key, total_us, remote_us)

@@ -94,10 +94,14 @@ class BrokerContext:
     peers: PeerPort
     request_faults: RequestFaults | None = None
     caller: Caller = field(default_factory=Caller)
+    clock: Clock = field(init=False)
+    rng: Rng = field(init=False)
+    tracer: Tracer = field(init=False)
     as_release: str = field(init=False)
     has_version: bool = field(init=False)
     """Whether `as_release` is this KRaft broker's own version. `--as-version` emulates ZooKeeper brokers up to 3.9."""
     fetch_bytes_max: int = field(init=False)
+    request_timeout_ms: int = field(init=False)
     statistics: RequestStatistics = field(init=False)
     traced_topics: TracedTopicNames = field(default_factory=TracedTopicNames, init=False)
     deadlines: Deadlines = field(init=False)
@@ -121,14 +125,16 @@ class BrokerContext:
     _tasks: dict[asyncio.Task[None], None] = field(default_factory=dict, init=False)
 
     def __post_init__(self) -> None:
+        self.clock, self.rng, self.tracer = self.runtime.clock, self.runtime.rng, self.runtime.tracer
         self.as_release = self.configs.text(VERSION_CONFIG) or self.configs.text("fencepost.as.version")
         self.has_version = bool(self.configs.text(VERSION_CONFIG))
         self.fetch_bytes_max = min(self.configs.integer("fetch.max.bytes"), RECORDS_READ_BYTES_MAX)
+        self.request_timeout_ms = self.configs.integer("request.timeout.ms")
         has_acls = bool(self.configs.text("authorizer.class.name"))
         self.access = AccessControl(self.configs) if has_acls else None
-        self.statistics = RequestStatistics(self.runtime.tracer)
-        self.deadlines = Deadlines(self.runtime.clock)
-        self.fetch_sessions = FetchSessions(self.configs, self.runtime.rng)
+        self.statistics = RequestStatistics(self.tracer)
+        self.deadlines = Deadlines(self.clock)
+        self.fetch_sessions = FetchSessions(self.configs, self.rng)
         self.groups = GroupCoordinator(self)
         self.quotas = ClientQuotas(self.configs)
         self.transactions = TransactionCoordinator(self)
@@ -162,18 +168,6 @@ class BrokerContext:
         caller, access = self.caller, self.access
         return access is None or access.authorizer.may_any(caller.principal, caller.host, operation, resource)
 
-    @property
-    def clock(self) -> Clock:
-        return self.runtime.clock
-
-    @property
-    def rng(self) -> Rng:
-        return self.runtime.rng
-
-    @property
-    def tracer(self) -> Tracer:
-        return self.runtime.tracer
-
     def image_changed(self, *, is_catching_up: bool = False) -> None:
         """Apply new metadata to the authorizer, quotas and coordinators, and wake the requests that wait for it."""
         image = self.image()
@@ -197,7 +191,7 @@ class BrokerContext:
 
     def _credentials(self) -> Credentials:
         if not self._login_secret:
-            self._login_secret = self.runtime.rng.getrandbits(256).to_bytes(32, "big")
+            self._login_secret = self.rng.getrandbits(256).to_bytes(32, "big")
         if self._token_rules is None:
             self._token_rules = TokenRules.reload(self.configs)
         scram = self.image().scram_credentials

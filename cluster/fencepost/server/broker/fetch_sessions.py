@@ -86,15 +86,12 @@ class FetchSession:
         self.uses_topic_ids = uses_topic_ids
         self.created_ms = now_ms
         self.used_ms = now_ms
-        self._partitions: dict[PartitionKey, _SessionPartition] = {}
+        self.partitions: dict[PartitionKey, _SessionPartition] = {}
         self._active: set[_SessionPartition] = set()  # each partition is either active or idle
         self._idle: dict[_SessionPartition, ReadTarget] = {}
         self._form: FetchForm | None = None
         self._ranks = count()
         self._add_partitions(topics)
-
-    def __len__(self) -> int:
-        return len(self._partitions)
 
     def split(self, form: FetchForm | None) -> tuple[RequestedTopics, list[ReadTarget]]:
         """Return the partitions to read, in order, and those that are unchanged since an idle result of this form."""
@@ -114,7 +111,7 @@ class FetchSession:
         """Stop reading a partition until this result, which `filter_changed` has just seen, is outdated."""
         if idle.target[0].idle_fetch is not idle:  # reading a later partition may have taken the whole disk offline
             return
-        cached = self._partitions[key, idle.requested.partition]
+        cached = self.partitions[key, idle.requested.partition]
         self._active.remove(cached)
         self._idle[cached] = idle.target
         idle.on_outdated = partial(self._activate, cached)
@@ -125,22 +122,22 @@ class FetchSession:
 
     def update(self, message: FetchRequest, now_ms: int) -> None:
         """Apply the session's next request: add, update and remove partitions."""
-        self.epoch = next_epoch(self.epoch)
+        self.epoch = message.session_epoch
         self.used_ms = now_ms
         self._add_partitions(message.topics)
         for key, numbers in message.forgotten:
             for number in numbers:
-                if (cached := self._partitions.pop((key, number), None)) is not None:
+                if (cached := self.partitions.pop((key, number), None)) is not None:
                     self._idle.pop(cached, None)
                     self._active.discard(cached)
 
     def _add_partitions(self, topics: RequestedTopics) -> None:
         for key, parts in topics:
             for requested in parts:
-                cached = self._partitions.get((key, requested.partition))
+                cached = self.partitions.get((key, requested.partition))
                 if cached is None:
                     cached = _SessionPartition(key, requested, next(self._ranks))
-                    self._partitions[key, requested.partition] = cached
+                    self.partitions[key, requested.partition] = cached
                     self._active.add(cached)
                 else:
                     cached.requested = requested
@@ -150,7 +147,7 @@ class FetchSession:
         """Return the results that the client has not seen, and record them as sent."""
         found: list[tuple[TopicKey, list[FetchResult]]] = []
         for key, rows in results:
-            changed = [row for row in rows if self._partitions[key, row.partition].update_response_state(row)]
+            changed = [row for row in rows if self.partitions[key, row.partition].update_response_state(row)]
             if changed:
                 found.append((key, changed))
         return found
@@ -159,7 +156,7 @@ class FetchSession:
         """Move partitions that returned records to the end, so that full responses do not starve the others."""
         for key, rows in results:
             for row in rows:
-                cached = self._partitions.get((key, row.partition)) if len(row.records) else None
+                cached = self.partitions.get((key, row.partition)) if len(row.records) else None
                 if cached is not None:
                     cached.rank = next(self._ranks)
 
@@ -194,7 +191,7 @@ class FetchSessions:
             return ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR
         session.update(message, now_ms)
         del self._sessions[session.session_id]
-        if len(session) > 0:
+        if session.partitions:
             self._sessions[session.session_id] = session
         return session
 
@@ -220,8 +217,8 @@ class FetchSessions:
             del self._sessions[oldest.session_id]
             return True
         evictable = [each for each in self._sessions.values() if now_ms - each.created_ms > self._eviction_ms]
-        smallest = min(evictable, key=len, default=None)
-        if smallest is None or len(smallest) >= size:
+        smallest = min(evictable, key=lambda each: len(each.partitions), default=None)
+        if smallest is None or len(smallest.partitions) >= size:
             return False
         del self._sessions[smallest.session_id]
         return True

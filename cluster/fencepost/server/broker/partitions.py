@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fencepost.base.errors import ErrorCode
-from fencepost.base.ids import NodeId, TopicPartition
+from fencepost.base.ids import NodeId
 from fencepost.base.security.acls import Operation, Resource
 from fencepost.protocol.wire import NodeEndpoint, TopicKey
 from fencepost.server.broker.context import BrokerContext
@@ -26,10 +26,7 @@ def find_partition(
         named = key if isinstance(key, str) else context.image().topic_names.get(key)
         if named is not None and not context.is_authorized(operation, Resource.TOPIC, named):
             return ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    if isinstance(key, str):
-        found = context.replicas.get(TopicPartition(key, number))
-    else:
-        found = context.replicas.by_id(key, number)
+    found = context.replicas.of_topic(key).get(number)
     if found is not None:
         return found
     image = context.image()

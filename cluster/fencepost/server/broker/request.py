@@ -93,8 +93,8 @@ class ResponseSlot:
         api_key, flexible, correlation_id = self._header
         if self.response_filter is not None:
             body = self.response_filter(body)
-        if self.trace is not None:
-            self.trace.responding(body)
+        if self.trace is not None and self.trace.errors is None:
+            self.trace.read_errors(body)
         self._fill(frame_response(api_key, flexible, correlation_id, body))
 
     def respond_raw(self, token: bytes) -> None:

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
+from functools import cache
 from typing import Protocol
 
 from fencepost.base.errors import ErrorCode
@@ -44,13 +45,16 @@ class ApiVersionRange(Protocol):
 def handler_of(apis: Callable[[str, bool], Sequence[ApiVersionRange]]) -> Handler:
     """Return the handler. `apis` is called lazily, because the registry includes this API."""
 
+    @cache
+    def listed(release: str, has_version: bool) -> Sequence[Fields]:
+        return [_range(api.key, _listed_from(api), api.newest) for api in apis(release, has_version)]
+
     def handle(context: BrokerContext, version: int, message: Message) -> Fields:
         if version >= 3 and not (
             _SOFTWARE.fullmatch(message.client_software_name) and _SOFTWARE.fullmatch(message.client_software_version)
         ):
             return {"error_code": ErrorCode.INVALID_REQUEST}
-        served = apis(context.as_release, context.has_version)
-        api_keys = [_range(api.key, _listed_from(api), api.newest) for api in served]
+        api_keys = listed(context.as_release, context.has_version)
         broker_version = context.configs.text(VERSION_CONFIG)
         if context.as_release and not broker_version and not has_features(context.as_release):
             return {"api_keys": api_keys}

@@ -22,6 +22,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
+from msgspec import Struct, field
 from msgspec.structs import replace
 
 from fencepost.base.errors import NO_ERROR, ErrorCode
@@ -85,7 +86,7 @@ def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
     sensor = context.quotas.sensor(FETCH, context.caller.principal, request.client_id)
     if sensor is not None:
         message = replace(message, max_bytes=min(message.max_bytes, sensor.burst_bytes))
-    _DelayedFetch(context, request.version, message, slot, sensor=sensor, session=session).start()
+    _DelayedFetch(context, request.version, message, slot, sensor, session).start()
 
 
 def _error_response(version: int, message: FetchRequest, error: ErrorCode) -> Sequence[Buffer]:
@@ -96,48 +97,22 @@ def _error_response(version: int, message: FetchRequest, error: ErrorCode) -> Se
     return encode_fetch_response(version, error, message.session_id, topics if version < TOPIC_IDS_FROM else [])
 
 
-class _DelayedFetch:
+class _DelayedFetch(Struct, eq=False):
     """A fetch that waits for `min_bytes` or its timeout (Kafka: `DelayedFetch`)."""
 
-    __slots__ = (
-        "_check_scheduled",
-        "_context",
-        "_deadline",
-        "_is_completed",
-        "_message",
-        "_roles",
-        "_segments",
-        "_sensor",
-        "_session",
-        "_slot",
-        "_targets",
-        "_version",
-        "_watch",
-    )
-
-    def __init__(
-        self,
-        context: BrokerContext,
-        version: int,
-        message: FetchRequest,
-        slot: ResponseSlot,
-        *,
-        sensor: QuotaSensor | None,
-        session: FetchSession | None,
-    ) -> None:
-        self._context = context
-        self._sensor = sensor
-        self._session = session
-        self._version = version
-        self._message = message
-        self._slot = slot
-        self._deadline: Deadline | None = None
-        self._watch: PartitionWatch | None = None
-        self._targets: list[ReadTarget] = []
-        self._roles: list[tuple[int, PartitionRole]] = []
-        self._segments: list[int] = []
-        self._check_scheduled = False
-        self._is_completed = False
+    _context: BrokerContext
+    _version: int
+    _message: FetchRequest
+    _slot: ResponseSlot
+    _sensor: QuotaSensor | None
+    _session: FetchSession | None
+    _deadline: Deadline | None = None
+    _watch: PartitionWatch | None = None
+    _targets: Sequence[ReadTarget] = ()
+    _roles: list[tuple[int, PartitionRole]] = field(default_factory=list)
+    _segments: Sequence[int] = ()
+    _check_scheduled: bool = False
+    _is_completed: bool = False
 
     def start(self) -> None:
         """Read once, and either respond or start watching the partitions."""
@@ -190,7 +165,7 @@ class _DelayedFetch:
             error = ErrorCode.INVALID_FETCH_SESSION_EPOCH  # the client has since sent a newer request
             self._slot.respond(encode_fetch_response(self._version, error, NO_SESSION, []))
             return
-        session_id = NO_SESSION if session is None or len(session) == 0 else session.session_id
+        session_id = NO_SESSION if session is None or not session.partitions else session.session_id
         throttle_ms = 0
         if self._sensor is not None:
             throttle_ms = self._sensor.charge_unless_throttled(attempt.filled_bytes, self._context.clock.monotonic_ms())
@@ -283,17 +258,17 @@ class _FetchAttempt:
         self.bytes_read = 0
         self.must_complete = False
         """Whether an error, a diverging epoch or a redirect makes waiting pointless."""
-        self._has_found_any = bool(unchanged)
+        self._has_found_any = has_unchanged = bool(unchanged)
         self.is_full = False
         """Whether `max_bytes` limited a partition's read, so that the session must rotate its partitions."""
-        self.targets: list[ReadTarget] = unchanged.copy()
+        self.targets: list[ReadTarget] = unchanged
         self.idle: list[tuple[TopicKey, IdleFetch]] = []
         self.with_records: list[tuple[Partition, int, FetchResult]] = []
         self.topics: list[tuple[TopicKey, list[FetchResult]]] = [
             (key, self._read_topic(key, parts)) for key, parts in topics
         ]
-        if unchanged:  # one stands for all, because clients use the same limit for every partition
-            self.is_full |= self._bytes_left < unchanged[0][1].max_bytes
+        if has_unchanged:  # one stands for all, because clients use the same limit for every partition
+            self.is_full |= self._bytes_left < self.targets[0][1].max_bytes
 
     @property
     def can_complete(self) -> bool:
@@ -360,19 +335,19 @@ class _FetchAttempt:
             at_least_one=self.bytes_read == 0,
             from_follower=self._version >= FOLLOWER_READS_FROM or self._message.replica_id == DEBUGGING_CONSUMER,
         )
+        if outcome.error is not NO_ERROR:
+            is_unknown_to_client = outcome.error is ErrorCode.KAFKA_STORAGE_ERROR and self._version < STORAGE_ERROR_FROM
+            error = ErrorCode.NOT_LEADER_OR_FOLLOWER if is_unknown_to_client else outcome.error
+            return self._failed(key, requested, FetchResult(requested.partition, error))
         result = FetchResult(
             requested.partition,
-            outcome.error,
+            NO_ERROR,
             outcome.high_watermark,
             outcome.last_stable_offset,
             outcome.log_start_offset,
             outcome.records,
             aborted=outcome.aborted,
         )
-        if outcome.error is not NO_ERROR:
-            is_unknown_to_client = outcome.error is ErrorCode.KAFKA_STORAGE_ERROR and self._version < STORAGE_ERROR_FROM
-            error = ErrorCode.NOT_LEADER_OR_FOLLOWER if is_unknown_to_client else outcome.error
-            return self._failed(key, requested, FetchResult(requested.partition, error))
         if outcome.diverging is not None:
             self.must_complete = True
             result.diverging = (outcome.diverging.epoch, outcome.diverging.end_offset)

@@ -23,7 +23,9 @@ time-sliced.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
+from msgspec import Struct, field
 from msgspec.structs import replace
 
 from fencepost.base.errors import NO_ERROR, ErrorCode, KafkaError
@@ -176,49 +178,24 @@ def _is_transactional(records: memoryview) -> bool:
     return is_batch and records[_FLAGS_OFFSET] & TRANSACTIONAL_FLAG != 0
 
 
-class _DelayedProduce:
+class _DelayedProduce(Struct, eq=False):
     """A Produce request that waits for its batches to be flushed or committed (Kafka: `DelayedProduce`)."""
 
-    __slots__ = (
-        "_awaited",
-        "_context",
-        "_deadline",
-        "_has_failed",
-        "_is_all_appended",
-        "_last_wait_id",
-        "_slot",
-        "_verification_errors",
-        "_version",
-        "acks",
-        "sensor",
-        "size_bytes",
-        "topics",
-        "transactional_id",
-    )
-
-    def __init__(
-        self,
-        context: BrokerContext,
-        version: int,
-        acks: int,
-        slot: ResponseSlot,
-        verification_errors: VerificationErrors,
-    ) -> None:
-        self._context = context
-        self._verification_errors = verification_errors
-        self._version = version
-        self._slot = slot
-        self._deadline: Deadline | None = None
-        # The commits and flushes that the response still waits for, by wait ID.
-        self._awaited: dict[int, tuple[ProduceResult, Waiter | None]] = {}
-        self._last_wait_id = 0
-        self._is_all_appended = False
-        self._has_failed = False
-        self.acks = acks
-        self.sensor: QuotaSensor | None = None
-        self.size_bytes = 0
-        self.transactional_id = ""
-        self.topics: list[tuple[TopicKey, list[ProduceResult]]] = []
+    _context: BrokerContext
+    _version: int
+    acks: int
+    _slot: ResponseSlot
+    _verification_errors: VerificationErrors
+    sensor: QuotaSensor | None = None
+    size_bytes: int = 0
+    transactional_id: str = ""
+    topics: list[tuple[TopicKey, list[ProduceResult]]] = field(default_factory=list)
+    _deadline: Deadline | None = None
+    _awaited: dict[int, tuple[ProduceResult, Waiter | None]] = field(default_factory=dict)
+    """The commits and flushes that the response still waits for, by wait ID."""
+    _last_wait_id: int = 0
+    _is_all_appended: bool = False
+    _has_failed: bool = False
 
     def append(self, key: TopicKey, records: memoryview | None, result: ProduceResult) -> LongWork[None]:
         """Append one partition's batch, and register the commit or flush that its acknowledgement needs."""
@@ -247,7 +224,7 @@ class _DelayedProduce:
             result.error = ErrorCode.UNSUPPORTED_COMPRESSION_TYPE if is_known else ErrorCode.UNKNOWN_SERVER_ERROR
             return
         header = None if self._slot.trace is None else claimed_header(records)  # the append may change its CRC
-        clock = self._context.runtime.clock
+        clock = self._context.clock
         admitted = (yield from partition.log.admit(records, clock.wall_ms())) if partition.is_leader else records
         outcome = partition.append(admitted, self.acks, clock.monotonic_ms(), clock.wall_ms())
         result.error = outcome.error
@@ -309,40 +286,24 @@ class _DelayedProduce:
         trace.produced(ProducedBatch(topic, header, result, self.acks, epoch, outcome.duplicate))
 
     def _wait_for_acks(self, partition: Partition, outcome: AppendOutcome, result: ProduceResult) -> None:
+        """Delay the response until the partition's log is flushed, or its high watermark has passed the batch."""
+        wait_id = self._last_wait_id = self._last_wait_id + 1
         if self.acks == 1 and partition.flush_needed():
-            self._wait_for_flush(partition, result)
+            self._awaited[wait_id] = (result, None)
+            self._context.spawn(self._flush(wait_id, partition, result))
             return
         self._context.flush_soon(partition)
         if self.acks == ACKS_ALL:
-            self._wait_for_commit(partition, outcome.required_offset, result)
+            waiter = partition.when_committed(outcome.required_offset, partial(self._on_wait_done, wait_id, result))
+            if waiter.is_waiting:
+                self._awaited[wait_id] = (result, waiter)
 
-    def _wait_for_commit(self, partition: Partition, required_offset: int, result: ProduceResult) -> None:
-        """Delay the response until the partition's high watermark reaches `required_offset`."""
-        number = self._new_wait_id()
-
-        def on_committed(error: ErrorCode) -> None:
-            if error is not NO_ERROR:
-                result.error = error
-                self._has_failed = True
-            self._on_wait_done(number)
-
-        waiter = partition.when_committed(required_offset, on_committed)
-        if waiter.is_waiting:
-            self._awaited[number] = (result, waiter)
-
-    def _wait_for_flush(self, partition: Partition, result: ProduceResult) -> None:
-        """Delay the response until the partition's log is flushed."""
-        number = self._new_wait_id()
-        self._awaited[number] = (result, None)
-
-        async def flush() -> None:
-            try:
-                await self._context.flush(partition)
-            except DiskError as error:
-                result.error, result.error_message = ErrorCode.KAFKA_STORAGE_ERROR, str(error)
-            self._on_wait_done(number)
-
-        self._context.spawn(flush())
+    async def _flush(self, wait_id: int, partition: Partition, result: ProduceResult) -> None:
+        try:
+            await self._context.flush(partition)
+        except DiskError as error:
+            result.error, result.error_message = ErrorCode.KAFKA_STORAGE_ERROR, str(error)
+        self._on_wait_done(wait_id, result)
 
     def appended(self, timeout_ms: int) -> None:
         """Respond, or start the timeout. Called after the last partition's append."""
@@ -359,13 +320,11 @@ class _DelayedProduce:
             self._slot.on_abandoned = self._stop_waiting
             self._deadline = self._context.deadlines.set(timeout_ms, self._timed_out)
 
-    def _new_wait_id(self) -> int:
-        self._last_wait_id += 1
-        return self._last_wait_id
-
-    def _on_wait_done(self, number: int) -> None:
+    def _on_wait_done(self, wait_id: int, result: ProduceResult, commit_error: ErrorCode = NO_ERROR) -> None:
+        if commit_error is not NO_ERROR:
+            result.error, self._has_failed = commit_error, True
         if (
-            self._awaited.pop(number, None) is not None
+            self._awaited.pop(wait_id, None) is not None
             and self._is_all_appended
             and not self._awaited
             and self.acks != 0

@@ -248,6 +248,8 @@ class KafkaConnection(asyncio.BufferedProtocol):
                 break
         else:
             self._send()
+            if not self._reading_paused and not self._writing_paused:
+                return  # the buffer is empty, and no limit was reached
         self._pause_or_resume_reading()
 
     def _resume_serving(self) -> None:
