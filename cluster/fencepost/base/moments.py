@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from msgspec import Struct
 
 
-class Moment(NamedTuple):
+class Moment(Struct, frozen=True):
     """The monotonic and wall-clock time of a decision, in milliseconds."""
 
     monotonic_ms: int

@@ -7,13 +7,14 @@ builds the same state from the log alone.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from typing import NamedTuple
+
+from msgspec import Struct
 
 from fencepost.base.decisions import Decision
 from fencepost.base.moments import Moment
 
 
-class LogPosition(NamedTuple):
+class LogPosition(Struct, frozen=True):
     """A shard's log end offset when it was loaded and now, and its high watermark."""
 
     loaded: int = 0
