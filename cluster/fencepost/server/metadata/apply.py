@@ -103,26 +103,34 @@ class _ImageBuilder:
         )
 
     def _finish_topics(self) -> tuple[Mapping[str, TopicState], Mapping[TopicId, str]]:
-        if self._topics is None or self._names is None:
+        if self._topics is None:
             return self._image.topics, self._image.topic_names
+        names = self._current_names()
         for raw_id, partitions in self._partitions.items():
-            name = self._names.get(topic_id := topic_id_of(raw_id))
+            name = names.get(topic_id := topic_id_of(raw_id))
             if name is not None:
                 self._topics[name] = TopicState(name, topic_id, tuple(partitions))
-        return dict(sorted(self._topics.items())), self._names
+        return dict(sorted(self._topics.items())), names
 
-    def _open_topics(self) -> tuple[dict[str, TopicState], dict[TopicId, str]]:
-        if self._topics is None or self._names is None:
+    def _open_topics(self) -> dict[str, TopicState]:
+        if self._topics is None:
             self._topics = dict(self._image.topics)
+        return self._topics
+
+    def _open_names(self) -> dict[TopicId, str]:
+        if self._names is None:
             self._names = dict(self._image.topic_names)
-        return self._topics, self._names
+        return self._names
+
+    def _current_names(self) -> Mapping[TopicId, str]:
+        return self._image.topic_names if self._names is None else self._names
 
     def _open_partitions(self, raw_id: bytes) -> list[PartitionState]:
         if raw_id not in self._partitions:
             topic_id = topic_id_of(raw_id)
-            topics, names = self._open_topics()
-            assert topic_id in names, f"a record for topic id {topic_id}, which does not exist"
-            self._partitions[raw_id] = list(topics[names[topic_id]].partitions)
+            name = self._current_names().get(topic_id)
+            assert name is not None, f"a record for topic id {topic_id}, which does not exist"
+            self._partitions[raw_id] = list(self._open_topics()[name].partitions)
         return self._partitions[raw_id]
 
     def _open_brokers(self) -> dict[int, BrokerRegistration]:
@@ -139,7 +147,7 @@ class _ImageBuilder:
 
     def topic(self, record: pb.MetadataRecord) -> None:
         name, topic_id = record.topic.name, topic_id_of(record.topic.topic_id)
-        topics, names = self._open_topics()
+        topics, names = self._open_topics(), self._open_names()
         assert name not in topics and topic_id not in names, f"topic {name} already exists"
         topics[name] = TopicState(name, topic_id, ())
         names[topic_id] = name
@@ -162,7 +170,7 @@ class _ImageBuilder:
 
     def remove_topic(self, record: pb.MetadataRecord) -> None:
         topic_id = topic_id_of(record.remove_topic.topic_id)
-        topics, names = self._open_topics()
+        topics, names = self._open_topics(), self._open_names()
         assert topic_id in names, f"topic id {topic_id} does not exist"
         name = names.pop(topic_id)
         del topics[name]

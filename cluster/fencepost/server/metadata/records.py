@@ -239,4 +239,4 @@ def _changed(old: tuple[NodeId, ...], new: pb.Replicas, is_present: bool) -> tup
 
 
 def _nodes(ids: Sequence[int]) -> tuple[NodeId, ...]:
-    return tuple(NodeId(node) for node in ids)
+    return tuple(map(NodeId, ids))
