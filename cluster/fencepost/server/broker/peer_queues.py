@@ -8,7 +8,9 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any
+
+from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId, TopicPartition
@@ -20,12 +22,12 @@ _RECONNECT_BACKOFF_S = 0.05
 _DISCONNECTS = (ErrorCode.NETWORK_EXCEPTION, ErrorCode.REQUEST_TIMED_OUT)
 
 
-class _Call(NamedTuple):
+class _Call(Struct, frozen=True):
     send: Send
     response: asyncio.Future[Errors]
 
 
-class _Request(NamedTuple):
+class _Request(Struct, frozen=True):
     """Calls that are sent and completed together."""
 
     queued_s: float

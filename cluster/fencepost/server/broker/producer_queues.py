@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from typing import NamedTuple
+
+from msgspec import Struct
 
 
-class QueueTicket(NamedTuple):
+class QueueTicket(Struct, frozen=True):
     """A request's position in its producer's queue. It waits for `previous`, and completes `done` for the next one."""
 
     producer_id: int

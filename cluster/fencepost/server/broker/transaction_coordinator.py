@@ -23,7 +23,7 @@ from typing import Any, Protocol
 from fencepost.base.config.configs import Configs
 from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import NO_NODE, NodeId, TopicPartition
+from fencepost.base.ids import NO_NODE, NodeId, TopicPartition, partition_key
 from fencepost.base.moments import Moment
 from fencepost.rpc import transactions_pb2 as rpc
 from fencepost.server.broker.coordinator import (
@@ -104,9 +104,9 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
         self, transactional_id: str, decide: Callable[[TransactionShard, int, Moment], Decision]
     ) -> TransactionResponse:
         """Like `submit`, and also start writing markers if the operation ended a transaction."""
-        hosted = self.hosted_for(transactional_id)
-        response: TransactionResponse = await self.submit(transactional_id, decide)
-        if response.ending is not None and hosted is not None:
+        hosted = self._active(transactional_id)
+        response: TransactionResponse = await hosted.submit(decide)
+        if response.ending is not None:
             self._start_completion(hosted, response.ending)
         return response
 
@@ -115,9 +115,8 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
     async def serve(self, hosted: Hosted) -> None:
         """Load a shard, complete its prepared transactions, and check for timeouts and expired IDs periodically."""
         topic = self._broker.image().topics.get(self.topic.name)
-        if (
-            topic is not None and len(topic.partitions) != self.partition_count()
-        ):  # Kafka: `validateTransactionTopicPartitionCountIsStable`
+        # Kafka: `validateTransactionTopicPartitionCountIsStable`
+        if topic is not None and len(topic.partitions) != self.partition_count:
             log.error(
                 "%s is not loaded, because the topic has grown to %d partitions; restart all brokers",
                 hosted.partition.topic_partition,
@@ -260,7 +259,7 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
             response = await self._broker.peers.call(leader, "WriteMarkers", request, timeout_ms=self._call_timeout_ms)
         except KafkaError as error:
             return dict.fromkeys(partitions, error.code)
-        return {TopicPartition(each.topic, each.partition): ErrorCode(each.error_code) for each in response.errors}
+        return {partition_key(each.topic, each.partition): ErrorCode(each.error_code) for each in response.errors}
 
 
 def settings_of(configs: Configs) -> TransactionSettings:

@@ -13,7 +13,7 @@ import asyncio
 from collections.abc import Mapping, Sequence
 
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import NodeId, TopicPartition
+from fencepost.base.ids import NodeId, TopicPartition, partition_key
 from fencepost.rpc import transactions_pb2 as rpc
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import TRANSACTION_STATE
@@ -107,11 +107,11 @@ async def _call_coordinator(
     coordinator = NodeId(state.leader)
 
     async def send() -> Mapping[TopicPartition, ErrorCode]:
-        timeout_ms = context.configs.integer("request.timeout.ms")
+        timeout_ms = context.request_timeout_ms
         try:
             response = await context.peers.call(coordinator, "AddPartitions", request, timeout_ms=timeout_ms)
         except KafkaError as error:
             return dict.fromkeys(partitions, error.code)
-        return {TopicPartition(each.topic, each.partition): ErrorCode(each.error_code) for each in response.errors}
+        return {partition_key(each.topic, each.partition): ErrorCode(each.error_code) for each in response.errors}
 
     return await context.verification_queues.call(coordinator, send)

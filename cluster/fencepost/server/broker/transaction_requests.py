@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Sequence
 
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.protocol.records import EndMarker
 from fencepost.rpc import transactions_pb2 as rpc
 from fencepost.server.broker.context import BrokerContext
@@ -19,7 +19,7 @@ from fencepost.server.transactions import EPOCH_PER_TRANSACTION, AddRequest
 async def serve_write_markers(context: BrokerContext, request: rpc.WriteMarkersRequest) -> rpc.PartitionErrors:
     """Write the markers of an ended transaction, and respond once they are committed."""
     marker = EndMarker(request.producer_id, request.producer_epoch, request.is_commit, request.coordinator_epoch)
-    partitions = [TopicPartition(each.topic, each.partition) for each in request.partitions]
+    partitions = [partition_key(each.topic, each.partition) for each in request.partitions]
     return _to_response(await write_markers(context, marker, partitions, request.is_strict))
 
 
@@ -56,8 +56,7 @@ async def _write_marker(
             committed.set_result(error)
 
     waiter = replica.when_committed(outcome.required_offset, complete)
-    timeout_ms = context.configs.integer("request.timeout.ms")
-    deadline = context.deadlines.set(timeout_ms, lambda: complete(ErrorCode.REQUEST_TIMED_OUT))
+    deadline = context.deadlines.set(context.request_timeout_ms, lambda: complete(ErrorCode.REQUEST_TIMED_OUT))
     try:
         return await committed
     finally:
@@ -67,7 +66,7 @@ async def _write_marker(
 
 async def serve_add_partitions(context: BrokerContext, request: rpc.AddPartitionsRequest) -> rpc.PartitionErrors:
     """Add partitions to a transaction, or with `verify_only` check that they are in it."""
-    partitions = [TopicPartition(each.topic, each.partition) for each in request.partitions]
+    partitions = [partition_key(each.topic, each.partition) for each in request.partitions]
     add = AddRequest(
         request.transactional_id,
         request.producer_id,

@@ -8,6 +8,7 @@ like unknown keys.
 from __future__ import annotations
 
 from enum import IntEnum
+from functools import lru_cache
 
 from msgspec import Struct
 
@@ -69,6 +70,7 @@ class GroupKey(Struct, frozen=True):
     detail: str = ""
 
 
+@lru_cache(maxsize=256)  # a group commits the same partitions again and again
 def write_offset_key(group_id: str, partition: TopicPartition) -> bytes:
     """Encode the key of a committed offset."""
     return b"".join(
@@ -82,6 +84,7 @@ def write_key(record_type: RecordType, group_id: str, detail: str = "") -> bytes
     return head + string(detail, False) if record_type in _WITH_DETAIL else head
 
 
+@lru_cache(maxsize=256)
 def read_key(data: bytes) -> OffsetKey | GroupKey | None:
     """Decode a key. Returns None for an unknown record type. Raises MalformedMessage."""
     cursor = Cursor(data)

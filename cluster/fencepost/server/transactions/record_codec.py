@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
+from functools import lru_cache
 from struct import Struct
 
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.protocol.wire import INT16, INT32, INT64, Cursor, MalformedMessage, length, string, tagged
 from fencepost.server.transactions.states import TransactionState
 from fencepost.server.transactions.transaction import NO_PRODUCER_ID, Transaction
@@ -32,6 +33,7 @@ _STATE_NUMBERS: Mapping[TransactionState, int] = {
 _STATES: Mapping[int, TransactionState] = {number: state for state, number in _STATE_NUMBERS.items()}
 
 
+@lru_cache(maxsize=256)  # each state change of a transaction has the same key
 def write_key(transactional_id: str) -> bytes:
     """Encode the key of a transactional ID."""
     return INT16.pack(_KEY_VERSION) + string(transactional_id, False)
@@ -61,7 +63,8 @@ def write_transaction(transaction: Transaction) -> bytes:
     )
 
 
-def _partitions(partitions: Sequence[TopicPartition]) -> bytes:
+@lru_cache(maxsize=64)  # most transactions of a producer have the same partitions
+def _partitions(partitions: tuple[TopicPartition, ...]) -> bytes:
     topics: dict[str, list[int]] = {}
     for partition in partitions:
         topics.setdefault(partition.topic, []).append(partition.partition)
@@ -84,7 +87,7 @@ def read_transaction(transactional_id: str, data: bytes) -> Transaction:
     partitions: list[TopicPartition] = []
     for _ in range(max(cursor.count(flexible), 0)):  # null in version 0 if there are no partitions
         name = cursor.text(flexible)
-        partitions += [TopicPartition(name, cursor.number(INT32)) for _ in cursor.elements(flexible)]
+        partitions += [partition_key(name, cursor.number(INT32)) for _ in cursor.elements(flexible)]
         if flexible:
             cursor.tags()
     update_ms, start_ms = cursor.numbers(_TIMES)

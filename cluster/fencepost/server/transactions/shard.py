@@ -11,7 +11,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
-from typing import NamedTuple
+
+from msgspec import Struct
 
 from fencepost.base.decisions import Completion, Decision, LogRecord, reply_now
 from fencepost.base.errors import ErrorCode
@@ -45,7 +46,7 @@ from fencepost.server.transactions.transaction import Transaction
 _CONCURRENT = RuleResult(ErrorCode.CONCURRENT_TRANSACTIONS)
 
 
-class _PendingWrite(NamedTuple):
+class _PendingWrite(Struct, frozen=True):
     """The high watermark that commits a write, and the state that clients see until then."""
 
     required_offset: int
@@ -80,7 +81,7 @@ class TransactionShard(Shard):
 
     def set_position(self, position: LogPosition) -> None:
         """Complete the writes that have been committed."""
-        if position.committed > self._position.committed:
+        if self._pending and position.committed > self._position.committed:
             pending = self._pending.items()
             self._pending = {name: write for name, write in pending if write.required_offset > position.committed}
         self._position = position

@@ -7,7 +7,7 @@ from typing import Any, Generic, Protocol, TypeVar
 
 from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import NO_EPOCH, TopicId, TopicPartition
+from fencepost.base.ids import NO_EPOCH, TopicId
 from fencepost.base.key_hash import key_hash
 from fencepost.base.moments import Moment
 from fencepost.base.shard import Shard
@@ -15,7 +15,7 @@ from fencepost.protocol.records import EndMarker
 from fencepost.server.broker.coordinator.hosted_shard import HostedShard, ShardHost, ShardState
 from fencepost.server.broker.coordinator.topic import InternalTopic
 from fencepost.server.metadata import MetadataImage
-from fencepost.server.replication import AppendOutcome, Replicas
+from fencepost.server.replication import AppendOutcome, Partition, Replicas
 
 
 class CoordinatorHost(ShardHost, Protocol):
@@ -44,15 +44,23 @@ class CoordinatorRuntime(Generic[S]):
         self._shards: dict[int, HostedShard[S]] = {}
         self._image: MetadataImage | None = None
         self._partition_counts: dict[TopicId, int] = {}
+        self.partition_count: int | None = None
+        """The number of partitions that keys hash to; None if the topic does not exist yet.
+
+        As in Kafka, partitions that are added to the topic count only once this broker has restarted.
+        """
 
     def image_changed(self, image: MetadataImage) -> None:
         """Load and unload shards as this broker gains and loses leadership of their partitions."""
         before, self._image = self._image, image
         if topic := image.topics.get(self.topic.name):
-            self._partition_counts.setdefault(topic.topic_id, len(topic.partitions))
+            self.partition_count = self._partition_counts.setdefault(topic.topic_id, len(topic.partitions))
+        else:
+            self.partition_count = None
         if before is None or before.topics is not image.topics:
             self._reconcile(image)
-            known = {} if before is None else before.topic_names
+        if before is not None and before.topic_names is not image.topic_names:
+            known = before.topic_names
             if deleted := {topic_id: name for topic_id, name in known.items() if topic_id not in image.topic_names}:
                 self.on_topics_deleted(deleted)
 
@@ -60,31 +68,22 @@ class CoordinatorRuntime(Generic[S]):
         """Take the partition count from the next image. A starting broker replays earlier counts."""
         self._partition_counts.clear()
 
-    def partition_count(self) -> int | None:
-        """Return the number of partitions that keys hash to; None if the topic does not exist yet.
-
-        As in Kafka, partitions that are added to the topic count only once this broker has restarted.
-        """
-        topic = self._host.image().topics.get(self.topic.name)
-        return None if topic is None else self._partition_counts.get(topic.topic_id, len(topic.partitions))
-
     def partition_for(self, key: str) -> int | None:
         """Return the partition that owns a key; None if the topic does not exist yet."""
-        count = self.partition_count()
-        return None if count is None else key_hash(key) % count
+        return None if self.partition_count is None else key_hash(key) % self.partition_count
 
     def on_topics_deleted(self, topics: Mapping[TopicId, str]) -> None:
         """Clean up after topics, which may already have been created again with other IDs."""
 
     def _reconcile(self, image: MetadataImage) -> None:
         topic = image.topics.get(self.topic.name)
+        replicas = self._host.replicas.of_topic(self.topic.name)
         for number in range(len(topic.partitions) if topic is not None else 0):
-            self._reconcile_one(number)
+            self._reconcile_one(number, replicas.get(number))
         for number in [number for number in self._shards if topic is None or number >= len(topic.partitions)]:
             self._shards.pop(number).close()
 
-    def _reconcile_one(self, number: int) -> None:
-        partition = self._host.replicas.get(TopicPartition(self.topic.name, number))
+    def _reconcile_one(self, number: int, partition: Partition | None) -> None:
         leads = partition is not None and partition.is_leader
         hosted = self._shards.get(number)
         if hosted is not None and (not leads or partition is not hosted.partition or self._must_reload(hosted)):
