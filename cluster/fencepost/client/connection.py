@@ -49,8 +49,11 @@ class Connection(asyncio.Protocol):
     """Closes itself when a request times out or it has been idle for too long. It is never reopened."""
 
     def __init__(self, client_id: str, timeout_ms: int = NEVER, max_idle_ms: int = NEVER) -> None:
-        self.on_change: Callable[[], None] = lambda: None
-        """Called when a response has arrived, the socket accepts data again, or the connection has closed."""
+        self.on_close: Callable[[], None] = lambda: None
+        self.on_progress: Callable[[], None] | None = None
+        """If set, it is called once, when the next response has arrived or the socket accepts data again."""
+        self.in_flight: deque[_InFlight] = deque()
+        """The requests without a response, oldest first."""
         self.features: dict[str, int] = {}
         """The cluster's finalized features, such as `transaction.version`, as of `features_epoch`."""
         self.features_epoch = -1
@@ -68,7 +71,6 @@ class Connection(asyncio.Protocol):
         self._versions: dict[int, tuple[int, int]] = {}
         self._negotiated: dict[tuple[ApiKey, int, int], int] = {}
         self._loop = asyncio.get_running_loop()
-        self._in_flight: deque[_InFlight] = deque()
         self._correlation_id = 0
         self._received = bytearray()
         self._last_used_ms = 0
@@ -78,11 +80,6 @@ class Connection(asyncio.Protocol):
     def is_open(self) -> bool:
         """Whether the socket is connected."""
         return self._transport is not None
-
-    @property
-    def in_flight(self) -> int:
-        """The number of requests without a response."""
-        return len(self._in_flight)
 
     async def open(self, host: str, port: int, security: Security) -> None:
         """Connect the socket. Raises Disconnect or Authentication."""
@@ -138,10 +135,10 @@ class Connection(asyncio.Protocol):
             return response
         self._correlation_id += 1
         request = encode_request(api, version, self._correlation_id, self._client_id, fields)
-        self._last_used_ms = now_ms()
+        self._last_used_ms = now_ms(self._loop)
         if has_response:
             deadline_ms = self._last_used_ms + (self._timeout_ms if timeout_ms is None else timeout_ms)
-            self._in_flight.append(_InFlight(self._correlation_id, api, version, deadline_ms, response))
+            self.in_flight.append(_InFlight(self._correlation_id, api, version, deadline_ms, response))
             self._alarm.set(min(deadline_ms, self._last_used_ms + self._max_idle_ms))
         else:
             response.set_result(None)
@@ -159,10 +156,10 @@ class Connection(asyncio.Protocol):
             transport.abort()  # a TLS shutdown waits for the peer, which may be unreachable
         self._alarm.close()
         self._closed_by = reason or ConnectionAbortedError("the client closed the connection")
-        while self._in_flight:
-            if not (response := self._in_flight.popleft().response).done():
+        while self.in_flight:
+            if not (response := self.in_flight.popleft().response).done():
                 response.set_exception(self._error())
-        self.on_change()
+        self.on_close()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Store the transport for later writes."""
@@ -181,7 +178,8 @@ class Connection(asyncio.Protocol):
     def resume_writing(self) -> None:
         """Note that the socket accepts data again."""
         self.is_writable = True
-        self.on_change()
+        if self.on_progress is not None:
+            self._report_progress(self.on_progress)
 
     def data_received(self, data: bytes) -> None:
         """Complete the requests whose responses have arrived in full."""
@@ -209,25 +207,30 @@ class Connection(asyncio.Protocol):
 
     def _complete(self, frame: bytes) -> None:
         (correlation_id,) = INT32.unpack_from(frame)
-        if not self._in_flight or self._in_flight[0].correlation_id != correlation_id:
+        if not self.in_flight or self.in_flight[0].correlation_id != correlation_id:
             raise MalformedMessage("the response belongs to another request")
-        request = self._in_flight[0]
+        request = self.in_flight[0]
         # A broker that does not know a version of ApiVersions responds in version 0.
         is_fallback = request.api == ApiKey.API_VERSIONS and frame[4:6] == INT16.pack(ErrorCode.UNSUPPORTED_VERSION)
         response = decode_response(request.api, 0 if is_fallback else request.version, frame)
-        self._in_flight.popleft()
-        self._last_used_ms = now_ms()
+        self.in_flight.popleft()
+        self._last_used_ms = now_ms(self._loop)
         if throttle := getattr(response, "throttle_time", None):  # the broker reads nothing for that long (KIP-219)
             throttle_ms = round(throttle.total_seconds() * 1000)
             self.throttled_until_ms = max(self.throttled_until_ms, self._last_used_ms + throttle_ms)
-            later = [replace(each, deadline_ms=each.deadline_ms + throttle_ms) for each in self._in_flight]
-            self._in_flight = deque(later)
+            later = [replace(each, deadline_ms=each.deadline_ms + throttle_ms) for each in self.in_flight]
+            self.in_flight = deque(later)
         if not request.response.done():
             request.response.set_result(response)
-        self.on_change()
+        if self.on_progress is not None:
+            self._report_progress(self.on_progress)
+
+    def _report_progress(self, callback: Callable[[], None]) -> None:
+        self.on_progress = None
+        callback()
 
     def _check_deadlines(self) -> None:
-        deadline_ms = min([self._last_used_ms + self._max_idle_ms, *(each.deadline_ms for each in self._in_flight)])
+        deadline_ms = min([self._last_used_ms + self._max_idle_ms, *(each.deadline_ms for each in self.in_flight)])
         if now_ms() >= deadline_ms:
             self.close(TimeoutError("timed out"))
         else:

@@ -69,7 +69,6 @@ class NetworkClient:
         self._security = security
         self._max_in_flight = max_in_flight
         self._links: defaultdict[int, _NodeConnectionState] = defaultdict(_NodeConnectionState)
-        self._blocked: set[int] = set()
         self._is_closed = False
         self._retry = Alarm(self._on_change)
         self._updater = Alarm(self._update_metadata)
@@ -90,7 +89,7 @@ class NetworkClient:
     def is_unavailable(self, node: BrokerEndpoint) -> bool:
         """Return whether a node's connection has failed and is in its backoff. `changed` fires when that ends."""
         link = self._links[node.id]
-        if link.backoff_until_ms <= now_ms():
+        if link.connection is not None or link.backoff_until_ms <= now_ms():
             return False
         self._retry.set(link.backoff_until_ms)
         return True
@@ -98,7 +97,7 @@ class NetworkClient:
     def in_flight(self, node: BrokerEndpoint) -> int:
         """Return the number of requests that a node has not responded to."""
         connection = self._links[node.id].connection
-        return 0 if connection is None else connection.in_flight
+        return 0 if connection is None else len(connection.in_flight)
 
     def send(
         self,
@@ -183,13 +182,13 @@ class NetworkClient:
         connection = self._links[node.id].connection
         if connection is None or connection.throttled_until_ms > now or connection.renew_login_at_ms <= now:
             return False
-        return connection.is_writable and connection.in_flight < self._max_in_flight
+        return connection.is_writable and len(connection.in_flight) < self._max_in_flight
 
     def _prepare(self, node: BrokerEndpoint, now: int) -> None:
         """Arrange for `changed` to fire when a node that cannot take a request may be able to."""
         link = self._links[node.id]
         if link.connection is not None:
-            self._blocked.add(node.id)
+            link.connection.on_progress = self._retry.set_now
             if link.connection.throttled_until_ms > now:
                 self._retry.set(link.connection.throttled_until_ms)
             elif link.connection.renew_login_at_ms <= now and link.attempt is None:
@@ -236,9 +235,11 @@ class NetworkClient:
             link.attempt, link.connection, link.failures = None, connection, 0
             if connection.features_epoch > self._features_epoch:
                 self.features, self._features_epoch = connection.features, connection.features_epoch
-            connection.on_change = partial(self._on_activity, node, link, connection)
-            self._blocked.add(node.id)
-            connection.on_change()
+            connection.on_close = partial(self._on_close, link)
+            if connection.is_open:
+                self._retry.set_now()
+            else:  # it closed directly after its last response
+                self._on_close(link)
 
     async def _renew_login(self, link: _NodeConnectionState, connection: Connection) -> None:
         try:
@@ -258,12 +259,8 @@ class NetworkClient:
             link.attempt.cancel()
             self._on_disconnect(link, Disconnect(ConnectionAbortedError("the client closed the connection")))
 
-    def _on_activity(self, node: BrokerEndpoint, link: _NodeConnectionState, connection: Connection) -> None:
-        if not connection.is_open:
-            self._on_disconnect(link, Disconnect(EOFError("the connection closed")))
-        elif node.id in self._blocked:
-            self._blocked.remove(node.id)
-            self._retry.set_now()
+    def _on_close(self, link: _NodeConnectionState) -> None:
+        self._on_disconnect(link, Disconnect(EOFError("the connection closed")))
 
     def _on_disconnect(self, link: _NodeConnectionState, error: ClientError) -> None:
         limits_ms = (self._config.reconnect_backoff_ms, self._config.reconnect_backoff_max_ms)

@@ -13,9 +13,10 @@ TIMER_GATE: ContextVar[Callable[[Callable[[], None]], None]] = ContextVar("timer
 """If set, alarms run through this function. It lets the lab pause or kill a client that shares its event loop."""
 
 
-def now_ms() -> int:
-    """Return the event loop's time."""
-    return int(asyncio.get_running_loop().time() * 1000 + 0.001)  # a timer for 7 ms must not read 6.999...
+def now_ms(loop: asyncio.AbstractEventLoop | None = None) -> int:
+    """Return the event loop's time. Frequent callers pass the loop, because finding it can take a system call."""
+    seconds = (loop or asyncio.get_running_loop()).time()
+    return int(seconds * 1000 + 0.001)  # a timer for 7 ms must not read 6.999...
 
 
 class Alarm:
@@ -61,6 +62,7 @@ class Signal:
 
     def __init__(self) -> None:
         self.callbacks: list[Callable[[], None]] = []
+        self._loop = asyncio.get_running_loop()
         self._waiters: list[asyncio.Future[None]] = []
 
     def notify(self) -> None:
@@ -72,9 +74,8 @@ class Signal:
 
     async def wait(self, deadline_ms: int = NEVER) -> None:
         """Return at the next notification, or at the deadline."""
-        loop = asyncio.get_running_loop()
-        waiter: asyncio.Future[None] = loop.create_future()
-        timer = loop.call_at(deadline_ms / 1000, _wake, waiter) if deadline_ms < NEVER else None
+        waiter: asyncio.Future[None] = self._loop.create_future()
+        timer = self._loop.call_at(deadline_ms / 1000, _wake, waiter) if deadline_ms < NEVER else None
         self._waiters.append(waiter)
         try:
             await waiter
@@ -86,7 +87,7 @@ class Signal:
     async def wait_for(self, condition: Callable[[], object], deadline_ms: int = NEVER) -> bool:
         """Wait until a condition holds. Return False if it does not by the deadline."""
         while not condition():
-            if now_ms() >= deadline_ms:
+            if now_ms(self._loop) >= deadline_ms:
                 return False
             await self.wait(deadline_ms)
         return True
