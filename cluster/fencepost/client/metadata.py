@@ -16,6 +16,9 @@ from fencepost.client.config import ClientConfig
 from fencepost.client.errors import STALE_METADATA, BrokerError, ClientError
 from fencepost.protocol.wire import Fields, Message
 
+NO_TOPIC_ID = TopicId(int=0)
+"""What a request has for a topic whose ID is unknown. A decoded response has None."""
+
 _FATAL_FOR_TOPIC = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.INVALID_TOPIC_EXCEPTION)
 
 
@@ -60,6 +63,7 @@ class Metadata:
         self._topics: dict[str, None] = {}
         self._topics_in_request: dict[str, None] = {}
         self._last_seen_epochs: dict[TopicPartition, int] = {}
+        self._leaders: dict[TopicPartition, BrokerEndpoint | None] = {}  # the results of `leader` in this version
         self._expires_ms = 0
         self._backoff_until_ms = 0
         self._failures = 0
@@ -68,10 +72,12 @@ class Metadata:
 
     def leader(self, partition: TopicPartition) -> BrokerEndpoint | None:
         """Return a partition's leader, unless it has none or is known to have a newer one."""
-        info = self.partitions.get(partition)
-        if info is None or info.leader_epoch < self._last_seen_epochs.get(partition, NO_EPOCH):
-            return None
-        return self.nodes.get(info.leader)
+        if partition not in self._leaders:
+            info = self.partitions.get(partition)
+            if info is None or info.leader_epoch < self.leader_epoch(partition):
+                return None
+            self._leaders[partition] = self.nodes.get(info.leader)
+        return self._leaders[partition]
 
     def leader_epoch(self, partition: TopicPartition) -> int:
         """Return the newest leader epoch that the client has seen, or -1."""
@@ -110,7 +116,7 @@ class Metadata:
         """Note an epoch from another source, such as a committed offset. A newer one invalidates the cached leader."""
         if leader_epoch > self._last_seen_epochs.get(partition, leader_epoch):
             self._last_seen_epochs[partition] = leader_epoch
-            self.version += 1
+            self._on_change()
             self.request_update()
 
     def apply_leader_hint(self, partition: TopicPartition, leader: Message, endpoints: Iterable[Message]) -> None:
@@ -123,7 +129,7 @@ class Metadata:
             self.nodes = nodes
             self.partitions[partition] = info._replace(leader=leader.leader_id, leader_epoch=leader.leader_epoch)
             self._last_seen_epochs[partition] = leader.leader_epoch
-            self.version += 1
+            self._on_change()
 
     def next_update_ms(self) -> int:
         """Return the time at which the next Metadata request is due."""
@@ -165,14 +171,18 @@ class Metadata:
         if self._unchanged_responses:
             backoff_ms = self._config.retry_backoff(self._unchanged_responses - 1, self._rng)
             self._unchanged_backoff_until_ms = now_ms + backoff_ms
-        self.version += 1
+        self._on_change()
 
     def rebootstrap(self) -> None:
         """Drop the cache and start again from the bootstrap addresses (KIP-899)."""
         self.nodes = {node.id: node for node in self._bootstrap}
         self.partitions, self.partition_counts, self.topic_ids, self.topic_errors = {}, {}, {}, {}
         self.is_update_requested = True
+        self._on_change()
+
+    def _on_change(self) -> None:
         self.version += 1
+        self._leaders.clear()
 
     def _update_topic(self, topic: Message, old: dict[TopicPartition, PartitionInfo], *, is_new: bool) -> None:
         self.partition_counts[topic.name] = len(topic.partitions)
