@@ -120,7 +120,9 @@ class ModelDriver:
     async def flush(self, name):
         await self._clients[name].flush()
         sent, self._sent = self._sent, []
-        return " ".join(one.exception().name if one.exception() else "{}@{}".format(*one.result()) for one in sent)
+        return " ".join(
+            one.exception().name if one.exception() else "{0.partition}@{0.offset}".format(one.result()) for one in sent
+        )
 
     async def init(self, name):
         await self._clients[name].init_transactions()

@@ -32,6 +32,8 @@ class Accumulator:
         self.transactions = Transactions(config, self.sequences) if config.enable_idempotence else None
         self.incomplete: dict[ProducerBatch, None] = {}
         """Queued batches and those in flight, oldest first."""
+        self.queues: dict[TopicPartition, deque[ProducerBatch]] = {}
+        """The batches that wait to be sent. No queue is empty."""
         self.free_bytes = config.buffer_memory
         self.flushes = 0
         """The number of callers that wait for batches to complete. While there are any, batches do not linger."""
@@ -39,21 +41,20 @@ class Accumulator:
         self._compression_level = config.compression_level
         self._metadata = metadata
         self._rng = rng
-        self._queues: dict[TopicPartition, deque[ProducerBatch]] = {}
         self._muted: set[TopicPartition] = set()  # with one request in flight, a new leader must not reorder batches
         self._ratios: dict[str, float] = {}
 
     def backlog(self, partition: TopicPartition) -> int:
         """Return the number of a partition's queued batches."""
-        return len(self._queues.get(partition, ()))
+        return len(self.queues.get(partition, ()))
 
     def has_open_batch(self, partition: TopicPartition) -> bool:
         """Return whether a partition's last batch has room."""
-        return partition in self._queues and not self._queues[partition][-1].is_full
+        return partition in self.queues and not self.queues[partition][-1].is_full
 
     def append(self, partition: TopicPartition, record: PendingRecord, capacity_bytes: int, now_ms: int) -> int:
         """Add a record and return its size, or 0 if it needs a new batch and the buffer is full."""
-        queue = self._queues.get(partition)
+        queue = self.queues.get(partition)
         if queue and (size_bytes := queue[-1].try_append(record)):
             return size_bytes
         if capacity_bytes > self.free_bytes:
@@ -62,13 +63,13 @@ class Accumulator:
         self.free_bytes -= capacity_bytes
         self.incomplete[batch] = None
         if queue is None:
-            queue = self._queues[partition] = deque()
+            queue = self.queues[partition] = deque()
         queue.append(batch)
         return batch.try_append(record)
 
     def due_ms(self, partition: TopicPartition) -> int:
         """Return the time from which the first of a partition's queued batches justifies a request."""
-        queue = self._queues[partition]
+        queue = self.queues[partition]
         batch = queue[0]
         is_ending = self._config.transactional_id is not None and self.transactions and self.transactions.is_ending
         is_urgent = queue[-1] is not batch or batch.is_full or self.flushes or is_ending
@@ -80,7 +81,7 @@ class Accumulator:
         queued: dict[BrokerEndpoint, list[TopicPartition]] = {}
         due: dict[BrokerEndpoint, list[TopicPartition]] = {}
         next_ms = NEVER
-        for partition in self._queues:
+        for partition in self.queues:
             if (leader := self._metadata.leader(partition)) is None:
                 if not self._metadata.is_update_requested:
                     self._metadata.request_update()
@@ -97,15 +98,15 @@ class Accumulator:
         batches: list[ProducerBatch] = []
         size_bytes = 0
         for partition in partitions:
-            batch = self._queues[partition][0]
+            batch = self.queues[partition][0]
             if (batch.retries and self._backoff_until_ms(batch) > now_ms) or not self._is_in_order(batch):
                 continue
             if batches and size_bytes + batch.size_bytes > self._config.max_request_size:
                 break
-            queue = self._queues.pop(partition)
+            queue = self.queues.pop(partition)
             queue.popleft()
             if queue:
-                self._queues[partition] = queue  # now last, so that every partition gets its turn
+                self.queues[partition] = queue  # now last, so that every partition gets its turn
             self._prepare(batch)
             batches.append(batch)
             size_bytes += batch.size_bytes
@@ -140,18 +141,21 @@ class Accumulator:
         else:
             self._fail(batch, error, is_rejected=has_retries)
 
-    def expire(self, now_ms: int) -> int:
-        """Fail the batches that have reached `delivery.timeout.ms`, even in flight. Return the next such time."""
-        while self.incomplete:
+    def next_expiry_ms(self) -> int:
+        """Return the time at which the oldest batch reaches `delivery.timeout.ms`."""
+        for batch in self.incomplete:
+            return batch.created_ms + self._config.delivery_timeout_ms
+        return NEVER
+
+    def expire(self, now_ms: int) -> None:
+        """Fail the batches that have reached `delivery.timeout.ms`, even in flight."""
+        while self.next_expiry_ms() <= now_ms:
             batch = next(iter(self.incomplete))
-            if (deadline_ms := batch.created_ms + self._config.delivery_timeout_ms) > now_ms:
-                return deadline_ms
             self._dequeue(batch)
             error = Timeout(f"no acknowledgement from {batch.partition} in {now_ms - batch.created_ms} ms")
             self._fail(batch, error, is_rejected=False)
             if self.transactions is not None and batch.retries:
                 self.sequences.mark_unresolved(batch)
-        return NEVER
 
     def abort(self, error: ClientError, condition: Callable[[ProducerBatch], bool] = lambda _: True) -> None:
         """Fail batches because their transaction or the producer has ended."""
@@ -204,18 +208,18 @@ class Accumulator:
 
     def _requeue(self, batch: ProducerBatch) -> None:
         """Put a batch first, or in order of sequence. Without idempotence, a retry can therefore reorder records."""
-        queue = self._queues.setdefault(batch.partition, deque())
+        queue = self.queues.setdefault(batch.partition, deque())
         index = 0
         while index < len(queue) and 0 <= queue[index].sequence < batch.sequence:
             index += 1
         queue.insert(index, batch)
 
     def _dequeue(self, batch: ProducerBatch) -> None:
-        queue = self._queues.get(batch.partition)
+        queue = self.queues.get(batch.partition)
         if queue and batch in queue:
             queue.remove(batch)
             if not queue:
-                del self._queues[batch.partition]
+                del self.queues[batch.partition]
 
     def _fail(self, batch: ProducerBatch, error: ClientError, *, is_rejected: bool) -> None:
         self._release(batch)

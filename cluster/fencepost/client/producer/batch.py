@@ -28,7 +28,7 @@ class ProducerId(NamedTuple):
 NO_PRODUCER = ProducerId(-1, NO_EPOCH)
 
 
-class RecordMetadata(NamedTuple):
+class RecordMetadata(Struct, frozen=True, gc=False):
     """Where a record was stored. With acks=0 the offset is -1."""
 
     partition: int
@@ -46,17 +46,16 @@ class PendingRecord(Struct, frozen=True):
 
     def size_upper_bound(self) -> int:
         """Return the most that a batch with only this record can take, before compression."""
-        size = HEADER.size + _RECORD_OVERHEAD_BYTES_MAX + _field_size(self.key) + _field_size(self.value) + 1
+        fields = [self.key, self.value]
         for name, value in self.headers:
-            size += _field_size(name.encode()) + _field_size(value)
-        return size
-
-
-def _field_size(content: bytes | None) -> int:
-    if not content:
-        return 1
-    size_bytes = len(content)
-    return size_bytes + size_bytes.bit_length() // 7 + 1
+            fields += name.encode(), value
+        size_bytes = HEADER.size + _RECORD_OVERHEAD_BYTES_MAX + 1
+        for content in fields:
+            size_bytes += 1  # the first byte of its length
+            if content:
+                length = len(content)
+                size_bytes += length.bit_length() // 7 + length
+        return size_bytes
 
 
 class ProducerBatch:
@@ -67,7 +66,8 @@ class ProducerBatch:
         self.created_ms = created_ms
         self.capacity_bytes = capacity_bytes
         self.records: list[PendingRecord] = []
-        self.is_closed = False
+        self.is_full = False
+        """Whether the batch accepts no more records."""
         self.is_split = False
         self.retries = 0
         self.queued_ms = created_ms
@@ -76,6 +76,8 @@ class ProducerBatch:
         """The leader epoch at the last attempt. A retry to a newer leader skips the backoff."""
         self.producer = NO_PRODUCER
         self.sequence = -1
+        self.next_sequence = -1
+        """The sequence number after the batch's last record. `set_sequence` sets both."""
         self.was_renumbered = False
         """Whether the sequence number has changed since the last attempt, whose error is then obsolete."""
         self.size_bytes = HEADER.size
@@ -87,26 +89,21 @@ class ProducerBatch:
         self._body = bytearray()
         self._compressed: bytes | None = None
 
-    @property
-    def is_full(self) -> bool:
-        """Whether the batch accepts no more records."""
-        return self.is_closed or self.size_bytes >= self.capacity_bytes
-
-    @property
-    def next_sequence(self) -> int:
-        """The sequence number after the batch's last record."""
-        return advance_sequence(self.sequence, self.record_count)
+    def set_sequence(self, producer: ProducerId, sequence: int) -> None:
+        """Number the records. No more may be appended."""
+        self.producer, self.sequence = producer, sequence
+        self.next_sequence = advance_sequence(sequence, self.record_count)
 
     def try_append(self, record: PendingRecord) -> int:
         """Add a record and return its size. If it does not fit, close the batch and return 0."""
-        if self.is_closed:
+        if self.is_full:
             return 0
         records = self.records
         delta_ms = record.timestamp_ms - records[0].timestamp_ms if records else 0
         encoded = encode_record(delta_ms, self.record_count, record.key, record.value, record.headers)
         size_bytes = len(encoded)
         if records and self.size_bytes + size_bytes > self.capacity_bytes:
-            self.is_closed = True
+            self.is_full = True
             return 0
         if not records or record.timestamp_ms > self._max_timestamp_ms:
             self._max_timestamp_ms = record.timestamp_ms
@@ -115,11 +112,12 @@ class ProducerBatch:
         self._body += encoded
         self._body_bytes += size_bytes
         self.size_bytes = HEADER.size + int(self._body_bytes * self._ratio)
+        self.is_full = self.size_bytes >= self.capacity_bytes
         return size_bytes
 
     def compress(self, codec: Compression, level: int | None) -> float:
         """Close the batch and compress its records. Return the compression ratio."""
-        self.is_closed = True
+        self.is_full = True
         if self._compressed is None:
             self._compressed = compress(codec, self._body, level)
             self.size_bytes = HEADER.size + len(self._compressed)
@@ -139,14 +137,17 @@ class ProducerBatch:
     def split(self, capacity_bytes: int, ratio: float) -> list[ProducerBatch]:
         """Return smaller batches with the same records, sequence numbers and deadline."""
         parts: list[ProducerBatch] = []
-        for index, record in enumerate(self.records):
+        for record in self.records:
             if not parts or not parts[-1].try_append(record):
                 part = ProducerBatch(self.partition, self.created_ms, capacity_bytes, ratio)
-                part.producer, part.sequence = self.producer, advance_sequence(self.sequence, index)
                 part.is_split = True
                 part.try_append(record)
                 parts.append(part)
-        parts[-1].is_closed = True
+        parts[-1].is_full = True
+        sequence = self.sequence
+        for part in parts:
+            part.set_sequence(self.producer, sequence)
+            sequence = part.next_sequence
         return parts
 
     def succeed(self, base_offset: int) -> None:

@@ -33,6 +33,7 @@ class Producer:
         new_network: Callable[..., NetworkClient] = NetworkClient,
     ) -> None:
         self._config = config
+        self._batch_bytes = min(config.batch_size, config.buffer_memory)
         self._loop = asyncio.get_running_loop()
         self._network = new_network(config, bootstrap, security, config.max_in_flight_requests_per_connection)
         self._metadata = self._network.metadata
@@ -63,7 +64,7 @@ class Producer:
     ) -> asyncio.Future[RecordMetadata]:
         """Queue a record, and return the future of its outcome. Raises ClientError if the record was not queued."""
         self._check_usable()
-        now = now_ms()
+        now = now_ms(self._loop)
         deadline_ms = now + self._config.max_block_ms
         transactions = self._accumulator.transactions
         if transactions is not None:
@@ -174,7 +175,7 @@ class Producer:
         if size_bytes > config.max_request_size or size_bytes > config.buffer_memory:
             cause = f"a record of {size_bytes} bytes exceeds max.request.size or buffer.memory"
             raise BrokerError(ErrorCode.MESSAGE_TOO_LARGE, cause)
-        capacity_bytes = min(max(config.batch_size, size_bytes), config.buffer_memory)
+        capacity_bytes = max(self._batch_bytes, size_bytes)
         partition = partition_key(topic, self.sticky_partition(topic) if number is None else number)
         while True:
             if accumulator.transactions is not None and accumulator.transactions.add_partition(partition):

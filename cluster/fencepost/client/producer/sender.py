@@ -8,10 +8,10 @@ from functools import partial
 from typing import Any
 
 from fencepost.base.errors import ErrorCode
-from fencepost.base.ids import NO_OFFSET, TopicId
+from fencepost.base.ids import NO_OFFSET
 from fencepost.client.connection import NEWEST
 from fencepost.client.errors import BrokerError, ClientError, Disconnect, TransactionAborted, UnsupportedVersion
-from fencepost.client.metadata import BrokerEndpoint
+from fencepost.client.metadata import NO_TOPIC_ID, BrokerEndpoint
 from fencepost.client.network import CoordinatorType, NetworkClient
 from fencepost.client.producer.accumulator import Accumulator
 from fencepost.client.producer.batch import ProducerBatch
@@ -23,10 +23,12 @@ from fencepost.protocol.wire.produce import TOPIC_IDS_FROM
 
 _COORDINATOR_MOVED = (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE)
 _LEADER_MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
-_NO_TOPIC_ID = TopicId(int=0)
 
-_Sent = dict[tuple[str | TopicId, int], ProducerBatch]
-"""The batches of a request, by the topic name or ID and the partition that the response has."""
+_Sent = dict[tuple[str | int, int], ProducerBatch]
+"""The batches of a request, by the topic name or ID and the partition that the response has.
+
+An ID is stored as its integer, because hashing a UUID is slow.
+"""
 
 
 class Sender:
@@ -36,6 +38,7 @@ class Sender:
         self.alarm = Alarm(self._run)
         self.progress = Signal()
         self._config = config
+        self._loop = asyncio.get_running_loop()
         self._acks = config.required_acks
         self._timeout = timedelta(milliseconds=config.request_timeout_ms)
         self._network = network
@@ -61,21 +64,22 @@ class Sender:
         self.progress.notify()
 
     def _run_batches(self) -> None:
-        accumulator, now = self._accumulator, now_ms()
-        count = len(accumulator.incomplete)
-        self.alarm.set(accumulator.expire(now))
-        if len(accumulator.incomplete) < count:
+        accumulator, now = self._accumulator, now_ms(self._loop)
+        if (expiry_ms := accumulator.next_expiry_ms()) <= now:
+            accumulator.expire(now)
             self.alarm.set_now()  # the transaction or the epoch must deal with the gap first
             return
-        has_sent = True
-        while has_sent:
+        self.alarm.set(expiry_ms)
+        while accumulator.queues:
             has_sent = False
             leaders, next_ms = accumulator.ready(now)
             for leader, partitions in leaders.items():
                 if self._network.ready(leader, now) and (batches := accumulator.drain(partitions, now)):
                     self._produce(leader, batches)
                     has_sent = True
-        self.alarm.set(next_ms)
+            if not has_sent:
+                self.alarm.set(next_ms)
+                return
 
     def _produce(self, leader: BrokerEndpoint, batches: list[ProducerBatch]) -> None:
         sent: _Sent = {}
@@ -86,25 +90,27 @@ class Sender:
                 leader, ApiKey.PRODUCE, request, max_version=max_version, has_response=self._acks != 0
             )
         except UnsupportedVersion as error:
-            response = asyncio.get_running_loop().create_future()
+            response = self._loop.create_future()
             response.set_exception(error)
         response.add_done_callback(partial(self._on_produce_response, batches, sent))
 
     def _build_request(self, batches: list[ProducerBatch], sent: _Sent, version: int) -> Fields:
         config, by_id = self._config, version >= TOPIC_IDS_FROM
-        topics: dict[str | TopicId, list[Fields]] = {}
+        topics: dict[str | int, dict[str, Any]] = {}
         for batch in batches:
             name, number = batch.partition
-            topic = self._network.metadata.topic_ids.get(name, _NO_TOPIC_ID) if by_id else name
+            topic_id = self._network.metadata.topic_ids.get(name, NO_TOPIC_ID)
+            key = topic_id.int if by_id else name
+            if key not in topics:
+                topics[key] = ({"topic_id": topic_id} if by_id else {"name": name}) | {"partition_data": []}
             records = batch.encode(self._accumulator.codec, is_transactional=config.transactional_id is not None)
-            topics.setdefault(topic, []).append({"index": number, "records": records})
-            sent[topic, number] = batch
-        key = "topic_id" if by_id else "name"
+            topics[key]["partition_data"].append({"index": number, "records": records})
+            sent[key, number] = batch
         return {
             "transactional_id": config.transactional_id,
             "acks": self._acks,
             "timeout": self._timeout,
-            "topic_data": [{key: topic, "partition_data": partitions} for topic, partitions in topics.items()],
+            "topic_data": list(topics.values()),
         }
 
     def _on_produce_response(self, batches: list[ProducerBatch], sent: _Sent, result: asyncio.Future[Message]) -> None:
@@ -121,7 +127,7 @@ class Sender:
                 self._accumulator.on_success(batch, NO_OFFSET)
             return
         for topic in response.responses:
-            key = topic.name if hasattr(topic, "name") else topic.topic_id or _NO_TOPIC_ID
+            key = topic.name if hasattr(topic, "name") else (topic.topic_id or NO_TOPIC_ID).int
             for each in topic.partition_responses:
                 if found := sent.get((key, each.index)):
                     if each.error_code:

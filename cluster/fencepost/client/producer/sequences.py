@@ -67,7 +67,7 @@ class Sequences:
         state = self._partitions[batch.partition]
         if state.producer != self.producer:
             self._renumber(state)
-        batch.producer, batch.sequence = self.producer, state.next_sequence
+        batch.set_sequence(self.producer, state.next_sequence)
         state.next_sequence = batch.next_sequence
         state.batches.append(batch)
 
@@ -85,7 +85,8 @@ class Sequences:
             state.acknowledged_sequence = max(state.acknowledged_sequence, batch.next_sequence)
         if base_offset >= 0:
             state.acknowledged_offset = max(state.acknowledged_offset, base_offset + batch.record_count - 1)
-        self.replace(batch, [])
+        if batch in state.batches:
+            state.batches.remove(batch)
 
     def should_retry(self, batch: ProducerBatch, error: ErrorCode, log_start_offset: int) -> bool:
         """Return whether a batch can be retried after an error, and arrange for a new epoch if it needs one."""
@@ -122,7 +123,8 @@ class Sequences:
             state.next_sequence = advance_sequence(state.next_sequence, -batch.record_count)
             for later in state.batches:
                 if later.sequence >= batch.sequence:
-                    later.sequence, later.was_renumbered = later.sequence - batch.record_count, True
+                    later.set_sequence(later.producer, later.sequence - batch.record_count)
+                    later.was_renumbered = True
 
     def mark_unresolved(self, batch: ProducerBatch) -> None:
         """Hold back new batches until it is known whether one that expired during its retries was written."""
@@ -155,5 +157,6 @@ class Sequences:
     def _renumber(self, state: _PartitionSequences) -> None:
         state.producer, state.next_sequence, state.acknowledged_sequence = self.producer, 0, 0
         for batch in state.batches:
-            batch.producer, batch.sequence, batch.was_renumbered = self.producer, state.next_sequence, True
+            batch.set_sequence(self.producer, state.next_sequence)
+            batch.was_renumbered = True
             state.next_sequence = batch.next_sequence
