@@ -127,7 +127,8 @@ class Coordinator:
 
     async def wait(self, deadline_ms: int = NEVER) -> bool:
         """Wait until the coordinator is known. Return False if it is not by the deadline."""
-        await self._background.changed.wait_for(lambda: self.is_known() or self._error, deadline_ms)
+        if not self.is_known():
+            await self._background.changed.wait_for(lambda: self.is_known() or self._error, deadline_ms)
         self.raise_error()
         return self._node is not None
 

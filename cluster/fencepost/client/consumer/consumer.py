@@ -42,10 +42,11 @@ class Consumer:
         self, config: ConsumerConfig, bootstrap: Sequence[tuple[str, int]], security: Security = UNSECURED
     ) -> None:
         self._config = config
+        self._loop = asyncio.get_running_loop()
         self._background = Background(config, bootstrap, security)
         self._network, self._metadata = self._background.network, self._background.metadata
-        self._positions = Positions(self._metadata, config.auto_offset_reset)
-        self._fetcher = Fetcher(config, self._metadata, self._positions)
+        self._positions = Positions(self._metadata, config.auto_offset_reset, self._start_lookup)
+        self._fetcher = Fetcher(config, self._network, self._positions)
         self._group = None if config.group_id is None else Membership(config, self._background, self._positions)
         self._topics: list[str] = []
         self._is_subscribed = False
@@ -85,7 +86,7 @@ class Consumer:
         """Return the next records, or none after the timeout. Each partition's records are in order."""
         if not self._topics:
             raise IllegalState("the consumer has no subscription and no assignment")
-        deadline_ms, background, group = now_ms() + timeout_ms, self._background, self._group
+        deadline_ms, background, group = now_ms(self._loop) + timeout_ms, self._background, self._group
         background.begin_poll()
         try:
             while True:
@@ -93,16 +94,19 @@ class Consumer:
                 self._metadata.raise_errors(self._topics)
                 if group is not None:
                     await group.on_poll(deadline_ms)
-                self._start_lookups()
-                records = self._fetcher.collect()
-                self._start_lookups()
-                now = now_ms()
-                retry_ms = self._send_fetches(now)
+                self._positions.start_lookups()
+                records = []
+                if self._fetcher.buffer:
+                    records = self._fetcher.collect()
+                    self._positions.start_lookups()  # for the positions that were out of range
+                now = now_ms(self._loop)
+                retry_ms = self._fetcher.send_fetches(now)
                 if records or now >= deadline_ms:
                     return records
                 await background.changed.wait(min(deadline_ms, retry_ms, group.next_auto_commit_ms if group else NEVER))
         finally:
-            background.end_poll()
+            if self._is_subscribed:  # only a member can be late
+                background.end_poll()
 
     def seek(self, partition: TopicPartition, offset: int) -> None:
         """Seek to an offset."""
@@ -116,11 +120,12 @@ class Consumer:
     async def position(self, partition: TopicPartition, timeout_ms: int | None = None) -> int:
         """Return the offset of the next record that `poll` returns."""
         state = self._positions[partition]
-        async with self._background.time_limit("position", timeout_ms):
-            while not state.has_valid_position:
-                self._background.raise_error()
-                self._start_lookups()
-                await self._background.changed.wait()
+        if not state.has_valid_position:
+            async with self._background.time_limit("position", timeout_ms):
+                while not state.has_valid_position:
+                    self._background.raise_error()
+                    self._positions.start_lookups()
+                    await self._background.changed.wait()
         return state.position.offset
 
     def uncommitted(self) -> Offsets:
@@ -179,34 +184,13 @@ class Consumer:
             raise IllegalState("the consumer has no group.id")
         return self._group
 
-    def _send_fetches(self, now: int) -> int:
-        """Send the fetches that are due, and return the time at which the next delayed one is due."""
-        retry_ms = NEVER
-        for session in self._fetcher.idle_sessions(now):
-            if session.backoff.until_ms > now:
-                retry_ms = min(retry_ms, session.backoff.until_ms)
-            elif self._network.ready(session.node, now):
-                response = self._network.send(session.node, ApiKey.FETCH, session.build_request)
-                response.add_done_callback(partial(self._on_fetched, session))
-            elif self._network.is_unavailable(session.node):
-                self._fetcher.on_failure(session)
-        return retry_ms
-
-    def _on_fetched(self, session: FetchSessionHandler, response: asyncio.Future[Message]) -> None:
-        if response.exception() is None:
-            self._fetcher.on_response(session, response.result(), now_ms())
-        else:
-            self._fetcher.on_failure(session)
-        self._background.changed.notify()
-
     async def _close_session(self, session: FetchSessionHandler) -> None:
         if session.is_open and not self._network.is_unavailable(session.node):
             with suppress(ClientError):  # the broker evicts it eventually
                 await self._network.request(session.node, ApiKey.FETCH, session.build_close_request())
 
-    def _start_lookups(self) -> None:
-        for lookup in self._positions.start_lookups():
-            self._background.spawn(self._look_up(lookup))
+    def _start_lookup(self, lookup: Lookup) -> None:
+        self._background.spawn(self._look_up(lookup))
 
     async def _look_up(self, lookup: Lookup) -> None:
         positions, group = self._positions, self._group

@@ -6,16 +6,15 @@ their responses. After an error, the client does not know what the broker rememb
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Any
 
 from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode
-from fencepost.base.ids import TopicId, TopicPartition, partition_key
+from fencepost.base.ids import TopicId, TopicPartition
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.wire import by_topic, ms
-from fencepost.client.metadata import BrokerEndpoint
+from fencepost.client.metadata import NO_TOPIC_ID, BrokerEndpoint
 from fencepost.protocol.wire import Fields, Message
 from fencepost.protocol.wire.fetch import TOPIC_IDS_FROM
 
@@ -28,7 +27,7 @@ _EPOCH_MAX = 2**31 - 1
 class PartitionFetch(Struct, frozen=True):
     """What the broker remembers about one partition of a session."""
 
-    topic_id: TopicId | None
+    topic_id: TopicId
     offset: int
     leader_epoch: int
 
@@ -49,10 +48,14 @@ class ErrorBackoff:
         self._max_ms = max(max_ms, 1)
         self._delay_ms = 0
 
-    def update(self, now_ms: int, *, has_failed: bool) -> None:
-        """Note the outcome of a request."""
-        self._delay_ms = min(2 * self._delay_ms or 1, self._max_ms) if has_failed else 0
+    def extend(self, now_ms: int) -> None:
+        """Delay the next request, because the last one has failed."""
+        self._delay_ms = min(2 * self._delay_ms or 1, self._max_ms)
         self.until_ms = now_ms + self._delay_ms
+
+    def reset(self) -> None:
+        """End the delays, because a request has succeeded."""
+        self._delay_ms = self.until_ms = 0
 
 
 class FetchSessionHandler:
@@ -77,7 +80,8 @@ class FetchSessionHandler:
         self._id = _NO_SESSION
         self._epoch = INITIAL_EPOCH
         self._changed: dict[TopicPartition, None] = {}
-        self._topic_names: dict[TopicId | None, str] = {}
+        self._has_ids = False  # whether the last request, and so its response, has topic IDs instead of names
+        self._topic_names: dict[int, str] = {}  # by the ID's integer, because hashing a UUID is slow
 
     @property
     def is_open(self) -> bool:
@@ -91,32 +95,36 @@ class FetchSessionHandler:
             del self.wanted[partition]
         else:
             self.wanted[partition] = fetch
-            self._topic_names[fetch.topic_id] = partition.topic
+            self._topic_names[fetch.topic_id.int] = partition.topic
 
     def build_request(self, version: int) -> Fields:
         """Return the next request."""
         if self._epoch == INITIAL_EPOCH:
             self.sent, self._changed = {}, dict.fromkeys(self.wanted)
-        has_ids, config = version >= TOPIC_IDS_FROM, self._config
-        updated, forgotten = [], []
+        self._has_ids = has_ids = version >= TOPIC_IDS_FROM
+        field = "topic_id" if has_ids else "topic"
+        topics: dict[int | str, dict[str, Any]] = {}
+        forgotten = []
         for partition in self._changed:
             old, new = self.sent.pop(partition, None), self.wanted.get(partition)
-            if old is not None and (new is None or (has_ids and new.topic_id != old.topic_id)):
+            if old is not None and (new is None or (has_ids and new.topic_id.int != old.topic_id.int)):
                 forgotten.append((old.topic_id if has_ids else partition.topic, partition.partition))
             if new is not None:
                 self.sent[partition] = new
             if new is not None and new != old:
+                key = new.topic_id.int if has_ids else partition.topic
+                if key not in topics:
+                    topics[key] = {field: new.topic_id if has_ids else partition.topic, "partitions": []}
                 fields = {
                     "partition": partition.partition,
                     "current_leader_epoch": new.leader_epoch,
                     "fetch_offset": new.offset,
-                    "partition_max_bytes": config.max_partition_fetch_bytes,
+                    "partition_max_bytes": self._config.max_partition_fetch_bytes,
                 }
-                updated.append((new.topic_id if has_ids else partition.topic, fields))
+                topics[key]["partitions"].append(fields)
         self._changed = {}
         self.is_in_flight = True
-        key = "topic_id" if has_ids else "topic"
-        return self._request(self._epoch, by_topic(updated, key), by_topic(forgotten, key) if forgotten else [])
+        return self._request(self._epoch, list(topics.values()), by_topic(forgotten, field) if forgotten else [])
 
     def build_close_request(self) -> Fields:
         """Return the request that ends the session."""
@@ -141,13 +149,9 @@ class FetchSessionHandler:
         self.is_in_flight = False
         self._epoch = INITIAL_EPOCH
 
-    def partitions_of(self, response: Message) -> Iterator[tuple[TopicPartition, Message]]:
-        """Yield the entries of a response."""
-        for topic in response.responses:
-            name = self._topic_names.get(topic.topic_id, "") if hasattr(topic, "topic_id") else topic.topic
-            for data in topic.partitions:
-                if (partition := partition_key(name, data.partition_index)) in self.sent:
-                    yield partition, data
+    def topic_name(self, topic: Message) -> str:
+        """Return the name of a topic in a response, or an empty string if its ID was never requested."""
+        return self._topic_names.get((topic.topic_id or NO_TOPIC_ID).int, "") if self._has_ids else topic.topic
 
     def _request(self, epoch: int, topics: list[Fields], forgotten: list[Fields]) -> Fields:
         session = {"session_id": self._id, "session_epoch": epoch, "topics": topics, "forgotten_topics_data": forgotten}

@@ -11,7 +11,7 @@ A partition is in one of four phases. Each but the last ends with the response t
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum, auto
 
 from msgspec import Struct, field
@@ -85,9 +85,12 @@ class SubscribedPartition(Struct):
 
 
 class Positions:
-    """Keeps lists of the partitions that need attention, so that the others cost nothing."""
+    """Keeps lists of the partitions that need attention, so that the others cost nothing.
 
-    def __init__(self, metadata: Metadata, reset_strategy: str) -> None:
+    `start_lookup` sends a request in the background. It applies the response, and then calls `end_lookup`.
+    """
+
+    def __init__(self, metadata: Metadata, reset_strategy: str, start_lookup: Callable[[Lookup], None]) -> None:
         self.states: dict[TopicPartition, SubscribedPartition] = {}
         self.changed: dict[TopicPartition, None] = {}
         """The partitions whose next fetch may differ from their last. The fetcher empties it."""
@@ -96,6 +99,7 @@ class Positions:
         self._metadata = metadata
         self._metadata_version = -1
         self._reset_strategy = reset_strategy
+        self._start_lookup = start_lookup
         self._needs_lookup: dict[TopicPartition, None] = {}
 
     def __getitem__(self, partition: TopicPartition) -> SubscribedPartition:
@@ -171,15 +175,12 @@ class Positions:
                 self._enter(partition, Phase.AWAIT_VALIDATION if is_validated else Phase.FETCHING)
         self.changed |= dict.fromkeys(self.states)
 
-    def start_lookups(self) -> Iterable[Lookup]:
-        """Apply new metadata, and return the requests that are due.
-
-        The caller applies each response, and then calls `end_lookup`.
-        """
+    def start_lookups(self) -> None:
+        """Apply new metadata, and start the lookups that are due."""
         if self._metadata_version != self._metadata.version:
             self._follow_leaders()
         if not self._needs_lookup:
-            return ()
+            return
         lookups: dict[tuple[Phase, BrokerEndpoint | None], Lookup] = {}
         for partition in list(self._needs_lookup):
             state = self.states[partition]
@@ -192,7 +193,8 @@ class Positions:
             state.lookup = lookups.setdefault((state.phase, leader), Lookup(state.phase, leader))
             state.lookup.partitions[partition] = state
             del self._needs_lookup[partition]
-        return lookups.values()
+        for lookup in lookups.values():
+            self._start_lookup(lookup)
 
     def end_lookup(self, lookup: Lookup) -> None:
         """Queue the partitions that a lookup did not resolve for another one."""

@@ -134,7 +134,10 @@ class ShareSessionHandler:
                 self._report(key.name, acknowledgements, code)
         has_errors = bool(response.error_code) or any(data.error_code for _, data in entries)
         has_records = is_fetch and any(data.acquired_records for _, data in entries)
-        self.backoff.update(now_ms, has_failed=has_errors and not has_records)
+        if has_errors and not has_records:
+            self.backoff.extend(now_ms)
+        else:
+            self.backoff.reset()
         return entries
 
     def on_failure(self, code: ErrorCode) -> None:
