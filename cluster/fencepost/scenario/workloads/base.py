@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import signal
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -75,8 +75,11 @@ class Workload(CoroutineClient, ABC):
         deadline_us = self._recovery_deadline_us
         return bool(self.problem) and (deadline_us is None or self.target.now_us() < deadline_us)
 
-    async def idle(self, seconds: float) -> None:
+    def idle(self, seconds: float) -> Awaitable[None]:
         """Sleep, but only briefly once the client is stopping or has new settings."""
+        return asyncio.sleep(seconds) if seconds <= RETRY_S else self._sleep_in_steps(seconds)
+
+    async def _sleep_in_steps(self, seconds: float) -> None:
         client = self.client
         while seconds > RETRY_S and not (self.is_run_ending or self._is_stop_requested) and self.client is client:
             await asyncio.sleep(RETRY_S)

@@ -48,7 +48,9 @@ class GroupConsumer(ConsumerWorkload):
         consumer.subscribe([client.topic], listener=membership)
         exit_s = math.inf if client.lifetime is None else loop.time() + client.lifetime / US_PER_SECOND
         poll_interval_s = int(client.config.get("max.poll.interval.ms", 300_000)) / 1000
-        while self.should_run and loop.time() < exit_s and _commit_mode(self.client) == _commit_mode(client):
+        while self.should_run and loop.time() < exit_s:
+            if self.client is not client and _commit_mode(self.client) != _commit_mode(client):
+                return
             try:
                 records = await self.poll(consumer)
             except self.library.error as error:

@@ -78,10 +78,10 @@ class ProducerWorkload(Workload):
         while self._may_send() and self.client.acks == acks:
             client = self.client
             per_tick = max(1, int(client.rate * _TICK_S))
-            for _ in range(per_tick):
-                await self._send_next(producer)
-                if not self._may_send():
+            for index in range(per_tick):
+                if index and not self._may_send():
                     break
+                await self._send_next(producer)
             # The rate is a ceiling: a producer that was blocked does not catch up in a burst.
             now_s = loop.time()
             due_s = max(due_s + per_tick / self.client.rate, now_s)
@@ -90,7 +90,7 @@ class ProducerWorkload(Workload):
                 due_s = loop.time()
 
     def _may_send(self) -> bool:
-        return not (self.is_run_ending or self._is_stop_requested or self._records.is_exhausted)
+        return self._records.remaining > 0 and not (self.is_run_ending or self._is_stop_requested)
 
     async def _probe(self, producer: Any) -> bool:
         """Send to the partitions that failed. Return False if another attempt is pointless."""
@@ -106,7 +106,7 @@ class ProducerWorkload(Workload):
 
     async def _send_next(self, producer: Any, partition: int | None = None) -> None:
         record: Outgoing | None = None
-        topic, called_us = self.client.topic, self.target.now_us()
+        topic, called_us = self._records.topic, self.target.now_us()
         try:
             self._partitions = len(await producer.partitions_for(topic)) or self._partitions
             record = self._begin(partition, self.sticky_partition(producer) if partition is None else None)
@@ -131,14 +131,13 @@ class ProducerWorkload(Workload):
 
     def _on_response(self, sent: RecordSent, future: asyncio.Future[Any]) -> None:
         record = (sent.topic, sent.partition, sent.value)
-        error = asyncio.CancelledError() if future.cancelled() else future.exception()
-        if error is None:
+        try:
             metadata = future.result()
-            self._complete(RecordAcknowledged(*record, -1 if metadata is None else metadata.offset), None)
-        elif self.library.code_of(error) in REJECTIONS:
-            self._complete(RecordFailed(*record, error_name(error)), error)
+        except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001  # every error is the record's outcome
+            kind = RecordFailed if self.library.code_of(error) in REJECTIONS else RecordUnknown
+            self._complete(kind(*record, error_name(error)), error)
         else:
-            self._complete(RecordUnknown(*record, error_name(error)), error)
+            self._complete(RecordAcknowledged(*record, -1 if metadata is None else metadata.offset), None)
 
     def _complete(
         self, outcome: RecordAcknowledged | RecordFailed | RecordUnknown, error: BaseException | None

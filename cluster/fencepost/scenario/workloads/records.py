@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import time
 from random import Random
 from typing import Any
@@ -48,23 +49,21 @@ class RecordSource:
 
     def __init__(self, name: str, client: Client, seed: int) -> None:
         self._name = name
-        self._client = client
         self._rng = Random(f"{seed}/keys/{name}")
         self._number = 0
+        self.reconfigure(client)
 
     def reconfigure(self, client: Client) -> None:
         """Use new settings for the following records."""
         self._client = client
+        self.topic = client.topic
+        self.remaining = math.inf if client.count is None else client.count - self._number
+        """How many more records the client's `count` allows. Probes at the end of a run can make it negative."""
 
     @property
     def _key_count(self) -> int:
         keys = self._client.keys
         return len(keys) if isinstance(keys, list) else keys or 0
-
-    @property
-    def is_exhausted(self) -> bool:
-        """Whether the client's `count` has been reached."""
-        return self._client.count is not None and self._number >= self._client.count
 
     def next(self, partitions: int, suffix: str = "", prefer: int | None = None, sticky: int | None = None) -> Outgoing:
         """Return the next record, for the partition `prefer` if one of the keys belongs there.
@@ -74,8 +73,9 @@ class RecordSource:
         """
         client, number = self._client, self._number
         self._number += 1
+        self.remaining -= 1
         name = f"{self._name}-{number:06d}{suffix}"
-        key, hashed = self._key(number)
+        key, hashed = ("", number) if client.keys is None else self._key(number)
         if prefer is not None:
             fitting = (
                 one for one in map(self._key_at, range(self._key_count or partitions)) if one[1] % partitions == prefer
@@ -83,7 +83,7 @@ class RecordSource:
             key, hashed = next(fitting, (key, hashed))
         partition = hashed % partitions if client.partition is None else client.partition
         value, decoded = self._value(name, key, number)
-        record = outgoing(client.topic, partition if sticky is None else sticky, name, key, value, decoded=decoded)
+        record = outgoing(self.topic, partition if sticky is None else sticky, name, key, value, decoded=decoded)
         if sticky is not None:
             record.arguments["partition"] = None
         if client.timestamp:
@@ -91,8 +91,6 @@ class RecordSource:
         return record
 
     def _key(self, number: int) -> tuple[str, int]:
-        if self._client.keys is None:
-            return "", number
         if isinstance(self._client.keys, int):
             # Skew the distribution, so that some keys go without updates long enough for compaction to reach their last
             # value.

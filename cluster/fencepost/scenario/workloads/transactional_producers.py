@@ -64,7 +64,7 @@ class TransactionalProducer(Workload):
     async def _use(self, producer: Any) -> None:
         is_usable = await self.connect(producer)
         while is_usable and self.should_run:
-            if self._has_given_up or self._records.is_exhausted:
+            if self._has_given_up or self._records.remaining <= 0:
                 self.problem = ""
                 await asyncio.sleep(RETRY_S)  # stay connected, like an application that waits for an operator
             else:
@@ -96,7 +96,7 @@ class TransactionalProducer(Workload):
             partitions = len(await producer.partitions_for(self.client.topic))
             if partitions <= (self.client.partition or 0):
                 raise self.library.error_for(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-            if not self._records.is_exhausted:
+            if self._records.remaining > 0:
                 record = self._records.next(partitions, self._log.suffix, sticky=self.sticky_partition(producer))
                 await self._log.send(producer, record)
             await self.idle(1.0 / self.client.rate)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from itertools import groupby
+from operator import attrgetter
 from typing import Any, TypeVar
 
 from fencepost.base.ids import TopicPartition, partition_key
@@ -19,6 +21,7 @@ from fencepost.scenario.language.client_schema import Client
 _Config = TypeVar("_Config", bound=FetchConfig)
 _NO_TOPIC_CREATION = {"allow.auto.create.topics": "false"}
 _TOPIC_TIMEOUT_MS = 500
+_PARTITION_OF = attrgetter("topic", "partition")
 
 
 def connection_of(
@@ -70,8 +73,8 @@ class JavaConsumer:
     async def getmany(self, timeout_ms: int, max_records: int | None = None) -> dict[TopicPartition, list[Any]]:
         """Poll for records. The limit is the consumer's own `max.poll.records`."""
         polled: dict[TopicPartition, list[ConsumerRecord]] = {}
-        for record in await self._consumer.poll(timeout_ms):
-            polled.setdefault(partition_key(record.topic, record.partition), []).append(record)
+        for partition, records in groupby(await self._consumer.poll(timeout_ms), _PARTITION_OF):
+            polled.setdefault(partition_key(*partition), []).extend(records)
         return polled
 
     async def commit(self) -> None:
