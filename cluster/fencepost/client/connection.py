@@ -88,6 +88,8 @@ class Connection(asyncio.Protocol):
             await self._loop.create_connection(lambda: self, host, port, ssl=security.tls)
         except (OSError, UnicodeError) as error:  # the latter for an invalid host name
             raise _handshake_error(error, self._address) from error
+        self._last_used_ms = now_ms()
+        self._alarm.set(self._last_used_ms + self._max_idle_ms)  # each check schedules the next
 
     async def set_up(self, security: Security, api_versions_version: int = NEWEST) -> None:
         """Negotiate versions and log in. Raises Disconnect or Authentication."""
@@ -139,7 +141,7 @@ class Connection(asyncio.Protocol):
         if has_response:
             deadline_ms = self._last_used_ms + (self._timeout_ms if timeout_ms is None else timeout_ms)
             self.in_flight.append(_InFlight(self._correlation_id, api, version, deadline_ms, response))
-            self._alarm.set(min(deadline_ms, self._last_used_ms + self._max_idle_ms))
+            self._alarm.set(deadline_ms)
         else:
             response.set_result(None)
         self._transport.write(INT32.pack(len(request)) + request)

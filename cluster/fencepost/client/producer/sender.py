@@ -83,7 +83,7 @@ class Sender:
 
     def _produce(self, leader: BrokerEndpoint, batches: list[ProducerBatch]) -> None:
         sent: _Sent = {}
-        max_version = NEWEST if self._transactions is None else self._transactions.max_version(ApiKey.PRODUCE)
+        max_version = NEWEST if self._transactions is None else self._transactions.max_produce_version
         request = partial(self._build_request, batches, sent)
         try:
             response = self._network.send(

@@ -120,6 +120,7 @@ class Transactions:
         self._pending_partitions: dict[TopicPartition, None] = {}
         self._partitions: set[TopicPartition] = set()
         self._requests: deque[TransactionRequest] = deque()
+        self.max_produce_version = self._max_version(ApiKey.PRODUCE)
 
     @property
     def is_ending(self) -> bool:
@@ -133,7 +134,7 @@ class Transactions:
         has_failed = self.error is not None or self.state == TransactionManagerState.ABORTING
         return not (has_request or has_failed or self._sequences.may_have_gap)
 
-    def max_version(self, api: ApiKey) -> int:
+    def _max_version(self, api: ApiKey) -> int:
         """Return the newest version to use. It shows the broker which protocol the producer follows."""
         is_version_1 = self.id is not None and not self._is_version_2
         return _NEWEST_VERSIONS.get(api, _NEWEST_IN_VERSION_1.get(api, NEWEST) if is_version_1 else NEWEST)
@@ -143,6 +144,7 @@ class Transactions:
         is_version_2 = features.get("transaction.version", 0) >= 2
         self._needs_epoch_bump |= self.is_ending and is_version_2 and not self._is_version_2
         self._is_version_2 = is_version_2
+        self.max_produce_version = self._max_version(ApiKey.PRODUCE)
 
     def initialize(self) -> Result:
         """Request a producer ID. With a transactional ID, this fences its other users and ends their transaction."""
@@ -342,7 +344,7 @@ class Transactions:
 
     def _request(self, api: ApiKey, fields: Fields) -> TransactionRequest:
         coordinator = None if self.id is None else (CoordinatorType.TRANSACTION, self.id)
-        return TransactionRequest(api, fields, self.max_version(api), coordinator)
+        return TransactionRequest(api, fields, self._max_version(api), coordinator)
 
     def _identity(self) -> dict[str, Any]:
         producer = self._sequences.producer
