@@ -13,11 +13,13 @@ from fencepost.base.trace.events import RecordConsumed
 from fencepost.lab import ClusterSpec
 
 NAME_HEADER = "name"
+_ESCAPE_INVALID_BYTES = "backslashreplace"
 
 
 def name_of(record: Any) -> str:
     """Return the name of a consumed record."""
-    return _text(dict(record.headers).get(NAME_HEADER, record.value) if record.headers else record.value)
+    name = dict(record.headers).get(NAME_HEADER, record.value) if record.headers else record.value
+    return name.decode("utf-8", _ESCAPE_INVALID_BYTES) if name else ""
 
 
 def consumed(record: Any, *, final: bool = False, committed_only: bool = False) -> RecordConsumed:
@@ -30,14 +32,9 @@ def consumed(record: Any, *, final: bool = False, committed_only: bool = False) 
         name_of(record),
         final,
         committed_only,
-        _text(key) if key else "",
+        key.decode("utf-8", _ESCAPE_INVALID_BYTES) if key else "",
         key is not None and record.value is None,
     )
-
-
-def _text(value: bytes | None) -> str:
-    """Decode UTF-8, escaping invalid bytes."""
-    return "" if value is None else value.decode("utf-8", "backslashreplace")
 
 
 def compacted_topics(spec: ClusterSpec) -> tuple[str, ...]:

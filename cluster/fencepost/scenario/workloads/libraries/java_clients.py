@@ -26,7 +26,7 @@ class JavaProducer:
         self._new = partial(new_producer, target, name, client.producer_properties)
         self._is_transactional = client.is_transactional
         self._topic = client.writes or ""
-        self._producer = self._new()
+        self._open()
 
     async def start(self) -> None:
         """Connect, or initialize transactions. A later call resumes after a timeout, and otherwise starts over."""
@@ -49,14 +49,6 @@ class JavaProducer:
     async def flush(self) -> None:
         """Wait until every record has an outcome."""
         await self._producer.flush()
-
-    def partitions_for(self, topic: str) -> Awaitable[range]:
-        """Return the partitions of a topic."""
-        return self._producer.partitions_for(topic)
-
-    def sticky_partition(self, topic: str) -> int:
-        """Return the partition that the next record without a key or partition goes to."""
-        return self._producer.sticky_partition(topic)
 
     async def send(self, topic: str, **record: Any) -> asyncio.Future[RecordMetadata]:
         """Queue a record. A producer without transactions is replaced after a fatal error."""
@@ -82,9 +74,13 @@ class JavaProducer:
         """Abort the open transaction, retrying on timeout."""
         await _repeat_on_timeout(self._producer.abort_transaction)
 
+    def _open(self) -> None:
+        self._producer = self._new()
+        self.partitions_for, self.sticky_partition = self._producer.partitions_for, self._producer.sticky_partition
+
     def _replace(self) -> None:
         self._producer.close_now()
-        self._producer = self._new()
+        self._open()
 
 
 async def _repeat_on_timeout(call: Callable[[], Awaitable[None]]) -> None:
