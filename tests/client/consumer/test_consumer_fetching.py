@@ -6,9 +6,11 @@ import pytest
 from consumer_apps import CONFIG, ORDERS, new_consumer, offsets, produce, read, simulated
 
 from fencepost.base.errors import ErrorCode
+from fencepost.client.connection import Connection
 from fencepost.client.consumer.errors import LogTruncation, NoOffsetForPartition
 from fencepost.client.consumer.fetch_session import FetchSessionHandler
-from fencepost.client.errors import BrokerError, IllegalState, Timeout
+from fencepost.client.errors import BrokerError, IllegalState, Kafka, Timeout
+from fencepost.protocol.records import read_header
 
 
 @pytest.fixture
@@ -137,4 +139,41 @@ async def test_offset_lookup_without_a_leader_times_out(sim):
     await sim.kill("brokers")
     with pytest.raises(Timeout, match="3000 ms"):
         await consumer.end_offsets(ORDERS)
+    await consumer.close()
+
+
+@simulated()
+async def test_poll_returns_the_records_before_a_corrupt_batch_and_then_raises(sim, monkeypatch):
+    def crc_that_is_wrong_from_offset_2(data, start, size_bytes):
+        header = read_header(data, start)
+        return header.crc + (header.base_offset >= 2)
+
+    monkeypatch.setattr("fencepost.client.consumer.records.compute_crc", crc_that_is_wrong_from_offset_2)
+    await produce(sim, 2)
+    await produce(sim, 2)
+    consumer = new_consumer(sim)
+    consumer.assign(ORDERS[:1])
+    assert offsets(await consumer.poll(5_000)) == [0, 1]
+    with pytest.raises(Kafka, match="wrong checksum"):
+        await consumer.poll(5_000)
+    assert await consumer.position(ORDERS[0]) == 2
+    await consumer.close()
+    monkeypatch.undo()  # the final check reads the topic with this client too
+
+
+@simulated()
+async def test_idle_connection_closes_even_if_its_limit_is_below_the_request_timeout(sim, monkeypatch):
+    reasons, close = [], Connection.close
+
+    def record(connection, reason=None):
+        reasons.append(type(reason))
+        close(connection, reason)
+
+    monkeypatch.setattr(Connection, "close", record)
+    consumer = new_consumer(sim, connections_max_idle_ms=2_000)
+    await consumer.partitions_for("orders")
+    await asyncio.sleep(1.5)
+    assert TimeoutError not in reasons
+    await asyncio.sleep(1)
+    assert TimeoutError in reasons
     await consumer.close()
