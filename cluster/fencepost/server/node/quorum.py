@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Protocol
 from uuid import UUID
 
@@ -71,6 +72,9 @@ class QuorumListener(Protocol):
 class Quorum:
     """A running voter. The constructor reads its files, and raises KafkaError(KAFKA_STORAGE_ERROR) on corruption."""
 
+    _loop: asyncio.AbstractEventLoop
+    """Set by `run`."""
+
     def __init__(
         self,
         config: NodeConfig,
@@ -107,6 +111,7 @@ class Quorum:
         self._next_lost_log_report_ms = runtime.clock.monotonic_ms() + 2 * self._settings.fetch_timeout_ms
         self._is_processing_scheduled = False
         self._timer: asyncio.TimerHandle | None = None
+        self._timer_due_s = 0.0
         self._failure: asyncio.Future[None] | None = None
 
     # --- state
@@ -209,8 +214,8 @@ class Quorum:
 
     async def run(self) -> None:
         """Participate in the quorum until cancelled. A disk failure raises DiskError inside an ExceptionGroup."""
-        loop = asyncio.get_running_loop()
-        self._failure = loop.create_future()
+        self._loop = asyncio.get_running_loop()
+        self._failure = self._loop.create_future()
         if (latest := self._node.snapshot) is not None:
             self._listener.on_snapshot(latest.data, latest.last_index, latest.last_term)
         self._is_running = True
@@ -232,13 +237,13 @@ class Quorum:
 
     def _receive(self, message: Message) -> None:
         if self._is_running:
-            self._process(lambda now_ms: self._node.step(message, now_ms))
+            self._process(partial(self._node.step, message))
 
     def _tick(self) -> None:
         self._timer = None
         if self._is_running:
             self._process(self._node.tick)
-            if self._node.is_replaced and self._node.leader_id == NO_NODE:
+            if self._node.leader_id == NO_NODE and self._node.is_replaced:
                 self._report_lost_log()
 
     def _report_lost_log(self) -> None:
@@ -250,13 +255,13 @@ class Quorum:
 
     def _arm_timer(self) -> None:
         """Schedule a tick at the core's next deadline. If the deadline moved later, the earlier timer is kept."""
-        loop = asyncio.get_running_loop()
         delay_s = max(self._node.next_tick_ms - self._runtime.clock.monotonic_ms(), 0) / 1000
         if self._timer is not None:
-            if self._timer.when() <= loop.time() + delay_s:
+            if self._timer_due_s <= self._loop.time() + delay_s:
                 return
             self._timer.cancel()
-        self._timer = loop.call_later(delay_s, self._tick)
+        self._timer = self._loop.call_later(delay_s, self._tick)
+        self._timer_due_s = self._timer.when()
 
     def _schedule_processing(self) -> None:
         """Process the core's output in the next loop iteration, so that concurrent proposals are batched."""
@@ -279,9 +284,9 @@ class Quorum:
         try:
             if step is not None:
                 step(self._runtime.clock.monotonic_ms())
-            self._handle_ready(self._node.ready())
-            while self._node.applied_index < self._node.commit_index:
-                self._handle_ready(self._node.ready())
+            self._handle_ready(ready := self._node.ready())
+            while ready.committed and self._node.applied_index < self._node.commit_index:
+                self._handle_ready(ready := self._node.ready())
         except DiskError as failure:
             self._halt(failure)
         except BaseException as failure:
@@ -315,7 +320,8 @@ class Quorum:
                 self._runtime.tracer.emit(event)
         for message in ready.messages:
             self._peers[message.target].send(message)
-        self._check_resignation()
+        if ready.events:  # every change of role is an event
+            self._check_resignation()
         if ready.snapshot is not None:
             self._unsynced.set()  # the replaced log can be deleted
             self._listener.on_snapshot(ready.snapshot.data, ready.snapshot.last_index, ready.snapshot.last_term)

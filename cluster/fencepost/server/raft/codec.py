@@ -104,6 +104,10 @@ def _read_id(sent: bytes) -> UUID | None:
     return UUID(bytes=sent) if sent else None
 
 
+def _read_entry(entry: pb.Entry) -> Entry:
+    return Entry(entry.index, entry.term, EntryKind(entry.kind), entry.data)
+
+
 def from_protobuf(received: pb.RaftMessage) -> Message:
     """Parse a message. Raises ValueError for a missing body, an unknown entry kind or an invalid directory ID."""
     return Message(NodeId(received.source), NodeId(received.target), received.term, _body(received))
@@ -130,9 +134,7 @@ def _body(received: pb.RaftMessage) -> Body:
             )
         case "append_entries":
             append = received.append_entries
-            entries = tuple(
-                Entry(entry.index, entry.term, EntryKind(entry.kind), entry.data) for entry in append.entries
-            )
+            entries = tuple(map(_read_entry, append.entries))
             return AppendEntries(
                 append.prev_log_index, append.prev_log_term, append.leader_commit, entries, append.round
             )

@@ -41,9 +41,10 @@ class Follower:
             )
             state.send(source, rejection)
             return
-        log.merge(append.entries)
-        if state.is_dynamic:
-            state.trace_voters()
+        if append.entries:
+            log.merge(append.entries)
+            if state.is_dynamic:
+                state.trace_voters()
         last_new_index = append.prev_log_index + len(append.entries)
         self._matched_index = max(self._matched_index, last_new_index)
         if append.leader_commit > state.commit_index:

@@ -75,14 +75,16 @@ class Leader:
         for peer, progress in self.progress.items():
             while progress.next_index <= state.log.last_index and not progress.is_full:
                 self._send_append(peer, progress, now_ms)
-            commits_more = min(state.commit_index, progress.match_index) > progress.commit_sent
+            if progress.commit_sent == state.commit_index:
+                continue
             if (
-                commits_more
+                min(state.commit_index, progress.match_index) > progress.commit_sent
                 and progress.state is ProgressState.REPLICATE
                 and progress.next_index > state.log.last_index
             ):
                 self._send_append(peer, progress, now_ms)
-        self._maybe_send_timeout_now()
+        if self.transfer_target != NO_NODE and not self._timeout_now_sent:
+            self._send_timeout_now_if_caught_up()
 
     def _send_append(self, peer: NodeId, progress: PeerProgress, now_ms: int) -> None:
         state = self._state
@@ -106,7 +108,7 @@ class Leader:
 
     def on_reply(self, source: NodeId, reply: AppendEntriesReply, now_ms: int) -> None:
         """Update a follower's contact time, and its match index or next probe (paper, section 5.3)."""
-        if reply.directory_id in self._lost_disks:
+        if self._lost_disks and reply.directory_id in self._lost_disks:
             return  # a delayed response from a disk that has since been replaced
         progress = self.progress[source]
         began_ms = self._round_began_ms.get(reply.round)
@@ -213,9 +215,7 @@ class Leader:
     def _voting_peers(self) -> Mapping[NodeId, PeerProgress]:
         return self.progress
 
-    def _maybe_send_timeout_now(self) -> None:
-        if self.transfer_target == NO_NODE or self._timeout_now_sent:
-            return
+    def _send_timeout_now_if_caught_up(self) -> None:
         if self.progress[self.transfer_target].match_index == self._state.log.last_index:
             self._timeout_now_sent = True
             self._state.send(self.transfer_target, TimeoutNow())

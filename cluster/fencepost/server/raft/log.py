@@ -112,6 +112,8 @@ class RaftLog:
     def take_unsaved(self) -> tuple[Entry, ...]:
         """Return the entries not yet passed to storage. If the first index is already stored, they replace the tail."""
         first = self._unsaved_from
+        if first > self.last_index:
+            return ()
         self._unsaved_from = self.last_index + 1
         return self.after(first - 1)
 

@@ -297,11 +297,10 @@ class RaftNode:
 
     def _follower_of(self, leader_id: NodeId) -> Follower:
         """Return the follower role, first becoming a follower of `leader_id` if necessary."""
+        if isinstance(self._role_state, Follower) and self._role_state.leader_id != NO_NODE:
+            return self._role_state
         assert not self.is_leader, "a term has at most one leader"
-        if not isinstance(self._role_state, Follower) or self._role_state.leader_id == NO_NODE:
-            self._become_follower(leader_id)
-        assert isinstance(self._role_state, Follower)
-        return self._role_state
+        return self._become_follower(leader_id)
 
     def _on_request_vote(self, message: Message, request: RequestVote) -> None:
         """Grant or reject a vote (paper, sections 5.2 and 5.4.1). Granting a pre-vote is not binding."""
@@ -369,9 +368,11 @@ class RaftNode:
 
     # --- role changes
 
-    def _become_follower(self, leader_id: NodeId) -> None:
+    def _become_follower(self, leader_id: NodeId) -> Follower:
         deadline_ms = self._now_ms + self._state.jitter_ms(self.settings.fetch_timeout_ms)
-        self._transition(RaftRole.FOLLOWER, Follower(self._state, leader_id, self._now_ms, deadline_ms))
+        follower = Follower(self._state, leader_id, self._now_ms, deadline_ms)
+        self._transition(RaftRole.FOLLOWER, follower)
+        return follower
 
     def _become_pre_candidate(self) -> None:
         self._campaign(RaftRole.PRE_CANDIDATE, leadership_transfer=False)
@@ -419,4 +420,4 @@ class RaftNode:
         assert state.log.base_index <= state.applied_index <= state.commit_index <= last_index
         assert state.log.base_index <= state.log.stable_index <= last_index
         assert role is RaftRole.FOLLOWER or role is RaftRole.PRE_CANDIDATE or state.voted_for == own_id
-        assert (role is RaftRole.LEADER) == (self.leader_id == own_id)
+        assert (role is RaftRole.LEADER) == (self._role_state.leader_id == own_id)

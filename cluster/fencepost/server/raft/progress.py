@@ -53,8 +53,9 @@ class PeerProgress:
         while self._in_flight and self._in_flight[0] <= match_index:
             self._in_flight.popleft()
         advanced = match_index > self.match_index
-        self.match_index = max(self.match_index, match_index)
-        self.next_index = max(self.next_index, self.match_index + 1)
+        if advanced:
+            self.match_index = match_index
+            self.next_index = max(self.next_index, match_index + 1)
         matched = self.state is ProgressState.PROBE and self.match_index + 1 >= self.next_index
         installed = self.state is ProgressState.SNAPSHOT and self.match_index >= self.snapshot_index
         if matched or installed:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from uuid import UUID
 
 from msgspec import Struct
@@ -31,8 +31,8 @@ class Ready(Struct, frozen=True):
     hard_state: HardState | None
     snapshot: Snapshot | None
     entries: tuple[Entry, ...]
-    events: tuple[TraceEvent, ...]
-    messages: tuple[Message, ...]
+    events: Sequence[TraceEvent]
+    messages: Sequence[Message]
     committed: tuple[Entry, ...]
 
 
@@ -60,15 +60,13 @@ class RaftState:
         self.applied_index = start_index
         self.events: list[TraceEvent] = []
         self._messages: list[Message] = []
-        self._persisted_hard_state = restored.hard_state
+        self._unsaved_hard_state = None if self._hard_state() == restored.hard_state else self._hard_state()
         self._snapshot_to_install: Snapshot | None = None
         self._traced_voters: Mapping[NodeId, UUID] | None = None
         if self.is_dynamic:
             self.trace_voters()
 
-    @property
-    def hard_state(self) -> HardState:
-        """The current term, vote and directory ID."""
+    def _hard_state(self) -> HardState:
         return HardState(self.term, self.voted_for, self.directory_id, self.is_dynamic)
 
     @property
@@ -118,13 +116,17 @@ class RaftState:
     def enter_term(self, term: int) -> None:
         """Advance to a higher term, and clear the vote."""
         assert term > self.term, "the term must increase"
-        self.term = term
-        self.voted_for = NO_NODE
+        self._set_term_and_vote(term, NO_NODE)
 
     def vote_for(self, candidate: NodeId) -> None:
         """Cast this term's only vote (paper, section 5.2)."""
         assert self.voted_for in (NO_NODE, candidate), "a voter votes only once per term"
-        self.voted_for = candidate
+        self._set_term_and_vote(self.term, candidate)
+
+    def _set_term_and_vote(self, term: int, voted_for: NodeId) -> None:
+        """Change the state that must be persisted before the next message is sent."""
+        self.term, self.voted_for = term, voted_for
+        self._unsaved_hard_state = self._hard_state()
 
     def send(self, target: NodeId, body: Body, term: int | None = None) -> None:
         """Queue a message, by default with the current term."""
@@ -163,22 +165,18 @@ class RaftState:
 
     def take_ready(self, batch_bytes_max: int) -> Ready:
         """Return and clear the pending effects. Committed entries are limited to about `batch_bytes_max` per call."""
-        hard_state = self.hard_state
-        has_changed = hard_state != self._persisted_hard_state
-        self._persisted_hard_state = hard_state
         committed: tuple[Entry, ...] = ()
         if self.applied_index < self.commit_index:
             committed = self.log.between(self.applied_index + 1, self.commit_index, batch_bytes_max)
             self.applied_index = committed[-1].index
         ready = Ready(
-            hard_state=hard_state if has_changed else None,
+            hard_state=self._unsaved_hard_state,
             snapshot=self._snapshot_to_install,
             entries=self.log.take_unsaved(),
-            events=tuple(self.events),
-            messages=tuple(self._messages),
+            events=self.events,
+            messages=self._messages,
             committed=committed,
         )
-        self._snapshot_to_install = None
-        self.events.clear()
-        self._messages.clear()
+        self._unsaved_hard_state = self._snapshot_to_install = None
+        self.events, self._messages = [], []
         return ready
