@@ -9,7 +9,6 @@ from collections.abc import AsyncIterator
 from fencepost.base.limits import RAFT_MESSAGES_QUEUED_MAX
 from fencepost.rpc.raft_pb2 import RaftMessage
 from fencepost.rpc.raft_pb2_grpc import RaftStub
-from fencepost.server.node.condition import Condition
 from fencepost.server.node.config import Voter
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.raft import Message, to_protobuf
@@ -26,7 +25,7 @@ class RaftPeer:
         self._voter = voter
         self._stale_after_ms = stale_after_ms
         self._queue: deque[tuple[int, Message]] = deque(maxlen=RAFT_MESSAGES_QUEUED_MAX)
-        self._queued = Condition()
+        self._idle: asyncio.Future[None] | None = None  # what the current call awaits while the queue is empty
         self._call_number = 0
         self._has_sent = False
         self._last_sent: tuple[int, Message] | None = None
@@ -34,7 +33,11 @@ class RaftPeer:
     def send(self, message: Message) -> None:
         """Queue a message, dropping the oldest if the queue is full."""
         self._queue.append((self._runtime.clock.monotonic_ms(), message))
-        self._queued.notify_all()
+        self._wake_call()
+
+    def _wake_call(self) -> None:
+        if self._idle is not None and not self._idle.done():
+            self._idle.set_result(None)
 
     async def run(self) -> None:
         """Keep a stream open until cancelled."""
@@ -53,6 +56,7 @@ class RaftPeer:
                 finally:
                     self._call_number += 1  # stops this call's generator from consuming messages
                     call.cancel()
+                    self._wake_call()
                 backoff_ms = _BACKOFF_MS_MIN if self._has_sent else min(2 * backoff_ms, _BACKOFF_MS_MAX)
                 await asyncio.sleep(backoff_ms / 1000)
         finally:
@@ -69,11 +73,14 @@ class RaftPeer:
 
     async def _outgoing(self, call_number: int) -> AsyncIterator[RaftMessage]:
         """Yield the messages for one call, and stop once a newer call has started."""
+        loop = asyncio.get_running_loop()
         while call_number == self._call_number:
-            while self._queue and call_number == self._call_number:
-                queued_ms, message = self._queue.popleft()
-                if self._runtime.clock.monotonic_ms() - queued_ms < self._stale_after_ms:
-                    self._last_sent = (queued_ms, message)
-                    yield to_protobuf(message)
-                    self._has_sent = True
-            await self._queued.wait()
+            if not self._queue:
+                self._idle = asyncio.Future(loop=loop)
+                await self._idle
+                continue
+            queued_ms, message = self._queue.popleft()
+            if self._runtime.clock.monotonic_ms() - queued_ms < self._stale_after_ms:
+                self._last_sent = (queued_ms, message)
+                yield to_protobuf(message)
+                self._has_sent = True
