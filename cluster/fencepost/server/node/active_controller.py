@@ -91,13 +91,15 @@ class ActiveController:
         # In combined mode, the broker also applies the metadata and emits its trace events.
         self._traces_metadata = not config.is_broker
         self._quorum: MetadataQuorum | None = None
-        self._term: int | None = None  # the term in which this controller is active
+        self.term: int | None = None
+        """The controller epoch while active, else None."""
         self._speculative = self.committed
         self._last_proposal: asyncio.Future[int] | None = None
         self._fencing_timer: asyncio.TimerHandle | None = None
         self._balance_timer: asyncio.TimerHandle | None = None
         self._unclean_timer: asyncio.TimerHandle | None = None
-        self._progress = Condition()
+        self.progress = Condition()
+        """Notified of each commit and leadership change."""
 
     def attach(self, quorum: MetadataQuorum) -> None:
         """Set the quorum. The two refer to each other, so this is called after both are constructed."""
@@ -107,15 +109,6 @@ class ActiveController:
     def quorum(self) -> MetadataQuorum:
         assert self._quorum is not None, "attach the quorum before it runs"
         return self._quorum
-
-    @property
-    def term(self) -> int | None:
-        """The controller epoch while active, else None."""
-        return self._term
-
-    async def wait_for_progress(self, timeout_ms: int) -> None:
-        """Wait for a commit or a leadership change, for at most `timeout_ms`."""
-        await self._progress.wait(timeout_ms)
 
     # --- requests
 
@@ -168,7 +161,7 @@ class ActiveController:
         return result.reply
 
     def _check_active(self) -> None:
-        if self._term is None:
+        if self.term is None:
             raise KafkaError(ErrorCode.NOT_CONTROLLER, f"node {self.node_id} is not the active controller")
 
     async def _commit(self, result: ControllerResult[_Reply]) -> _Reply:
@@ -183,10 +176,10 @@ class ActiveController:
         They are applied first, so that a bug that produces invalid records fails here instead of on every node that
         replays the log.
         """
-        assert self._term is not None, "only the active controller proposes"
+        assert self.term is not None, "only the active controller proposes"
         batch = pb.MetadataBatch(records=records)
         offset = self.quorum.last_index + 1
-        image, _ = apply_batch(self._speculative, batch.records, offset, self._term)
+        image, _ = apply_batch(self._speculative, batch.records, offset, self.term)
         future = self.quorum.propose(batch.SerializeToString(deterministic=True))
         future.add_done_callback(retrieve_exception)
         is_rejected = future.done() and future.exception() is not None
@@ -204,12 +197,12 @@ class ActiveController:
 
     def on_snapshot(self, data: bytes, index: int, term: int) -> None:
         """Replace all state with a snapshot."""
-        assert self._term is None, "an active controller must not load a snapshot"
+        assert self.term is None, "an active controller must not load a snapshot"
         before = self.committed
         self.committed = self._speculative = read_snapshot(data, index, term)
         if self._traces_metadata:
             trace_delta(self._runtime.tracer, delta_between(before, self.committed))
-        self._notify()
+        self.progress.notify_all()
 
     def on_committed(self, entries: Sequence[Entry]) -> None:
         for entry in entries:
@@ -217,17 +210,17 @@ class ActiveController:
             self.committed, delta = apply_batch(self.committed, records, entry.index, entry.term)
             if self._traces_metadata:
                 trace_delta(self._runtime.tracer, delta)
-            if self._term is not None:
+            if self.term is not None:
                 log_changes(delta)
         if self.committed.offset >= self._speculative.offset:
             self._speculative = self.committed
             self._last_proposal = None
-        self._notify()
+        self.progress.notify_all()
 
     def on_leader(self, term: int) -> None:
         """Become the active controller. All entries from earlier terms have been applied."""
-        assert self._term is None, f"active in {self._term} when elected in {term}"
-        self._term = term
+        assert self.term is None, f"active in {self.term} when elected in {term}"
+        self.term = term
         _logger.info("became the active controller in epoch %d", term)
         self._speculative = self.committed
         self._last_proposal = None
@@ -238,12 +231,12 @@ class ActiveController:
         self._arm_fencing()
         self._arm_balancing()
         self._arm_unclean_elections()
-        self._notify()
+        self.progress.notify_all()
 
     def on_resigned(self, term: int) -> None:
         """Become a standby, and discard uncommitted state."""
         _logger.info("resigned as the active controller of epoch %d", term)
-        self._term = None
+        self.term = None
         self._speculative = self.committed
         self._last_proposal = None
         for timer in (self._fencing_timer, self._balance_timer, self._unclean_timer):
@@ -252,14 +245,11 @@ class ActiveController:
         self._fencing_timer = self._balance_timer = self._unclean_timer = None
         if self._runtime.tracer.enabled:
             self._runtime.tracer.emit(ControllerResigned(term))
-        self._notify()
+        self.progress.notify_all()
 
     def take_snapshot(self) -> bytes:
         """Serialize the committed image."""
         return write_snapshot(self.committed)
-
-    def _notify(self) -> None:
-        self._progress.notify_all()
 
     # --- timers
 

@@ -206,12 +206,15 @@ class ControllerService(ControllerServicer):
         next_offset = max(request.next_offset, 1)
         known_epoch = self._epoch_at(request.known_offset)
         while term is not None and controller.term == term:
-            update = self._update_from(next_offset)
+            if next_offset > controller.committed.offset:
+                update = self._update()  # a keep-alive
+            else:
+                update = self._update_from(next_offset)
+                next_offset = max(next_offset, _next_offset(update))
             update.known_epoch, known_epoch = known_epoch, 0  # only sent in the first update
-            next_offset = max(next_offset, _next_offset(update))
             yield update
             if next_offset > controller.committed.offset:
-                await controller.wait_for_progress(self._keep_alive_ms)
+                await controller.progress.wait(self._keep_alive_ms)
         yield rpc.MetadataUpdate(status=self._not_controller())
 
     def _epoch_at(self, offset: int) -> int:
@@ -220,13 +223,8 @@ class ControllerService(ControllerServicer):
         return (self._controller.quorum.term_at(offset) or 0) if is_committed else 0
 
     def _update_from(self, next_offset: int) -> rpc.MetadataUpdate:
-        """Return the entries from an offset, or the snapshot if the log no longer contains that offset.
-
-        If nothing is committed at that offset yet, the update is an empty keep-alive.
-        """
+        """Return the entries from a committed offset, or the snapshot if the log no longer contains that offset."""
         committed = self._controller.committed
-        if next_offset > committed.offset:
-            return self._update()
         entries = self._controller.quorum.entries(next_offset, METADATA_UPDATE_BYTES_MAX)
         if entries:
             return self._update([_entry(entry) for entry in entries if entry.index <= committed.offset])
