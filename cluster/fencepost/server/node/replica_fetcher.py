@@ -9,7 +9,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from typing import TypeAlias
+from typing import NoReturn, TypeAlias
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import NO_ERROR, ErrorCode
@@ -100,43 +100,40 @@ class ReplicaFetcher:
         wakeup_task = asyncio.ensure_future(self._send_on_wakeup(call))
         idle_timeout = IdleTimeout(call, self._request_timeout_ms)
         try:
-            while True:
-                response = await self._exchange(call, idle_timeout)
-                if response.error_code != NO_ERROR:
-                    raise FetchFailed(ErrorCode(response.error_code).name)
-                self._handle_response(response)
-                idle_timeout.reset()
+            await self._exchange(call, idle_timeout)
         finally:
             idle_timeout.close()
             wakeup_task.cancel()
             call.cancel()
 
-    async def _exchange(self, call: FetchCall, idle_timeout: IdleTimeout) -> FetchResponse:
-        """Send the next fetch and wait for a response. Raises FetchFailed if the stream ends for any reason."""
-        try:
-            # After a wakeup, one fetch is already in flight. Changed positions still need to be acknowledged.
-            if self._in_flight == 0 or self.state.has_pending_changes:
-                unsynced = self.state.unsynced()
-                if unsynced:
-                    idle_timeout.pause()
-                    await self._sync(unsynced)
-                    idle_timeout.reset()
-                await self._send(call)
-            response = await call.read()
-        except self._runtime.rpc_error as error:
-            raise FetchFailed(f"{error.code().name}: {error.details()}") from error
-        except asyncio.InvalidStateError as error:
-            raise FetchFailed("the stream is closed") from error
-        except asyncio.CancelledError as error:
-            raise FetchFailed(idle_timeout.cancellation_reason(error)) from error
-        if not isinstance(response, FetchResponse):
-            raise FetchFailed("the leader ended the stream")
-        self._in_flight -= 1
-        return response
-
-    def _handle_response(self, response: FetchResponse) -> None:
-        self._is_failing = False
-        self.state.receive(response, self._runtime.clock.monotonic_ms(), self._runtime.clock.wall_ms())
+    async def _exchange(self, call: FetchCall, idle_timeout: IdleTimeout) -> NoReturn:
+        """Send fetches and apply their responses. Raises FetchFailed when the stream ends for any reason."""
+        clock = self._runtime.clock
+        while True:
+            try:
+                # After a wakeup, one fetch is already in flight. Changed positions still need to be acknowledged.
+                if self._in_flight == 0 or self.state.has_pending_changes:
+                    unsynced = self.state.unsynced()
+                    if unsynced:
+                        idle_timeout.pause()
+                        await self._sync(unsynced)
+                        idle_timeout.reset()
+                    await self._send(call)
+                response = await call.read()
+            except self._runtime.rpc_error as error:
+                raise FetchFailed(f"{error.code().name}: {error.details()}") from error
+            except asyncio.InvalidStateError as error:
+                raise FetchFailed("the stream is closed") from error
+            except asyncio.CancelledError as error:
+                raise FetchFailed(idle_timeout.cancellation_reason(error)) from error
+            if not isinstance(response, FetchResponse):
+                raise FetchFailed("the leader ended the stream")
+            self._in_flight -= 1
+            if response.error_code != NO_ERROR:
+                raise FetchFailed(ErrorCode(response.error_code).name)
+            self._is_failing = False
+            self.state.receive(response, clock.monotonic_ms(), clock.wall_ms())
+            idle_timeout.reset()
 
     async def _sync(self, unsynced: Sequence[Partition]) -> None:
         """Flush the partitions that the next fetch cannot acknowledge until they are durable."""
@@ -164,11 +161,14 @@ class ReplicaFetcher:
                     return  # the reading task gets the same error
 
     async def _send(self, call: FetchCall) -> None:
-        async with self._write_lock:
+        await self._write_lock.acquire()  # `async with` would create two more coroutines for each fetch
+        try:
             self._sent_ms = self._runtime.clock.monotonic_ms()
             request = self.state.request(self._broker_epoch(), self._wait_ms_max, self._bytes_max, self._sent_ms)
             self._in_flight += 1
             await call.write(request)
+        finally:
+            self._write_lock.release()
 
     async def _connect(self) -> rpc_types.Channel:
         """Return a channel to the leader's current address. Raises FetchFailed if that is unknown or unreachable."""

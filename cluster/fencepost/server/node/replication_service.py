@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.ports import Clock
@@ -46,8 +46,7 @@ class ReplicationService(ReplicationServicer):
         stream = _FollowerStream(self._clock, self._replicas, self._partition_bytes_max)
         reader = asyncio.ensure_future(stream.read(context))
         try:
-            while await stream.is_due():
-                await context.write(stream.respond())
+            await stream.write(context)
             await reader  # propagate any read error
         finally:
             reader.cancel()
@@ -58,14 +57,16 @@ class _FollowerStream:
     """One follower's stream: reads requests, and decides when to complete each delayed fetch."""
 
     def __init__(self, clock: Clock, replicas: Replicas, partition_bytes_max: int) -> None:
-        self.session = FollowerSession(replicas, partition_bytes_max, self._maybe_wake_sender)
+        self._session = FollowerSession(replicas, partition_bytes_max, self._maybe_wake_sender)
         self._clock = clock
         self._deadlines_ms: deque[int] = deque()  # the deadline of each delayed fetch
         self._has_ended = False
-        self._due: asyncio.Future[None] | None = None  # set while the sender waits
+        self._due: asyncio.Future[None] | None = None  # set until the waiting sender is woken
         self._linger = _ResponseLinger()
         self._loop = asyncio.get_running_loop()
-        self._timer = _FetchTimer(self._maybe_wake_sender)
+        # Most fetches complete before their timer fires, so they share one, which may fire early and is then set again.
+        self._timer: asyncio.TimerHandle | None = None
+        self._timer_at_ms = 0
 
     async def read(self, context: rpc_types.ServicerContext[FetchRequest, FetchResponse]) -> None:
         """Read requests until the follower ends the stream or the connection breaks."""
@@ -73,55 +74,62 @@ class _FollowerStream:
             while isinstance(request := await context.read(), FetchRequest):  # until EOF
                 now_ms = self._clock.monotonic_ms()
                 self._deadlines_ms.append(now_ms + request.max_wait_ms)
-                self.session.accept(request, now_ms)
-                self._linger.begin(now_ms)
+                self._session.accept(request, now_ms)
+                self._linger.fetched_ms = now_ms
                 self._maybe_wake_sender()
         finally:
             self._has_ended = True
             self._maybe_wake_sender()
 
-    async def is_due(self) -> bool:
-        """Wait until a response is due. Return False if the stream has ended with no fetch left to complete."""
-        if not self._can_complete():
-            self._due = asyncio.Future(loop=self._loop)
-            try:
+    async def write(self, context: rpc_types.ServicerContext[FetchRequest, FetchResponse]) -> None:
+        """Respond to each fetch when it is due, until the stream has ended with no fetch left to complete."""
+        while True:
+            if not self._has_ended and not (self._deadlines_ms and self._is_fetch_due()):
+                self._due = asyncio.Future(loop=self._loop)
                 await self._due
-            finally:
-                self._due = None
-        return bool(self._deadlines_ms)
-
-    def respond(self) -> FetchResponse:
-        """Return the response to the oldest delayed fetch."""
-        self._deadlines_ms.popleft()
-        self._linger.end()
-        return self.session.respond()
+            if not self._deadlines_ms:
+                return
+            self._deadlines_ms.popleft()
+            self._linger.seen_bytes = 0
+            await context.write(self._session.respond())
 
     def close(self) -> None:
-        self._timer.cancel()
-        self.session.close()
+        self._due = None
+        if self._timer is not None:
+            self._timer.cancel()
+        self._session.close()
 
     def _maybe_wake_sender(self) -> None:
-        """Wake the sender if a response is due."""
-        if self._due is not None and not self._due.done() and self._can_complete():
-            self._due.set_result(None)
+        """Wake the sender if a response is due or the stream has ended."""
+        if self._due is not None and (self._has_ended or (self._deadlines_ms and self._is_fetch_due())):
+            due, self._due = self._due, None
+            if not due.cancelled():
+                due.set_result(None)
 
-    def _can_complete(self) -> bool:
-        """Whether the oldest fetch is due or the stream has ended. Otherwise, set a timer for when it will be due."""
-        if self._has_ended:
-            return True
-        deadlines_ms, session = self._deadlines_ms, self.session
-        if not deadlines_ms:
-            return False
-        if len(deadlines_ms) > 1 or (session.is_urgent and not session.is_behind):
+    def _is_fetch_due(self) -> bool:
+        """Whether the oldest fetch is due. Otherwise, set the timer for when it will be."""
+        session = self._session
+        if (session.is_urgent and not session.is_behind) or len(self._deadlines_ms) > 1:
             return True
         now_ms = self._clock.monotonic_ms()
-        until_ms = deadlines_ms[0]
+        until_ms = self._deadlines_ms[0]
         if session.is_urgent:
             until_ms = min(until_ms, self._linger.until_ms(session.appended_bytes, now_ms))
         if until_ms <= now_ms:
             return True
-        self._timer.set(now_ms, until_ms)
+        if self._timer is None or until_ms < self._timer_at_ms:
+            self._set_timer(now_ms, until_ms)
         return False
+
+    def _set_timer(self, now_ms: int, at_ms: int) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer_at_ms = at_ms
+        self._timer = self._loop.call_later((at_ms - now_ms) / 1000, self._on_timer)
+
+    def _on_timer(self) -> None:
+        self._timer = None
+        self._maybe_wake_sender()
 
 
 class _ResponseLinger:
@@ -134,50 +142,17 @@ class _ResponseLinger:
     """
 
     def __init__(self) -> None:
-        self._until_ms = 0
+        self.fetched_ms = 0
+        """When the last fetch arrived."""
+        self.seen_bytes = 0
+        """The size of the next response when it was last checked."""
         self._last_append_ms = 0
-        self._size_bytes = 0
-
-    def begin(self, now_ms: int) -> None:
-        """Start the linger period when a fetch arrives."""
-        self._until_ms = now_ms + LINGER_MS_MAX
-
-    def end(self) -> None:
-        """Reset when a response is sent."""
-        self._size_bytes = 0
 
     def until_ms(self, size_bytes: int, now_ms: int) -> int:
         """Return when to send the response, if no more than the current `size_bytes` are appended."""
         if size_bytes >= LINGER_BYTES_MAX:
             return now_ms
-        if size_bytes != self._size_bytes:
-            self._size_bytes = size_bytes
+        if size_bytes != self.seen_bytes:
+            self.seen_bytes = size_bytes
             self._last_append_ms = now_ms
-        return min(self._until_ms, self._last_append_ms + LINGER_IDLE_MS_MAX)
-
-
-class _FetchTimer:
-    """One shared timer. Most fetches complete before it fires, so it may fire early and is then rearmed."""
-
-    def __init__(self, callback: Callable[[], None]) -> None:
-        self._loop = asyncio.get_running_loop()
-        self._callback = callback
-        self._timer: asyncio.TimerHandle | None = None
-        self._at_ms = 0
-
-    def set(self, now_ms: int, at_ms: int) -> None:
-        """Fire at `at_ms` at the latest."""
-        if self._timer is not None:
-            if self._at_ms <= at_ms:
-                return
-            self._timer.cancel()
-        self._at_ms = at_ms
-        self._timer = self._loop.call_later((at_ms - now_ms) / 1000, self._on_timer)
-
-    def _on_timer(self) -> None:
-        self._timer = None
-        self._callback()
-
-    def cancel(self) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
+        return min(self.fetched_ms + LINGER_MS_MAX, self._last_append_ms + LINGER_IDLE_MS_MAX)
