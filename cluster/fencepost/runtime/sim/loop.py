@@ -92,6 +92,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         self._stopping = False
         self._thread_number = threading.get_ident()
         self.is_dissolving = False  # the run is over, so killed processes may run their cleanup
+        self.has_stopped_process = False  # until one is paused or dead, no step needs to look up its process
         self.steps = 0
         self._instants = 0
         self.on_error: Callable[[Process | None, dict[str, Any]], None] | None = None
@@ -277,10 +278,11 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
             callback, arguments, context = handle.callback, handle.arguments, handle.context
             if callback is None:
                 continue
-            process = context.get(PROCESS)
-            if process is not None and not process.runs and not self.is_dissolving:
-                process.hold(handle)
-                continue
+            if self.has_stopped_process and not self.is_dissolving:
+                process = context.get(PROCESS)
+                if process is not None and not process.runs:
+                    process.hold(handle)
+                    continue
             steps += 1
             if steps > limit:
                 raise SimLivelock(self._report(f"{STEPS_AT_ONE_INSTANT_MAX} steps without time passing"))
@@ -294,9 +296,8 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
                 raise
             except BaseException as error:  # noqa: BLE001  # as asyncio: whatever a callback raises is reported
                 name = getattr(callback, "__qualname__", type(callback).__name__)
-                self._on_error(
-                    process, {"message": f"exception in callback {name}", "exception": error, "callback": name}
-                )
+                details = {"message": f"exception in callback {name}", "exception": error, "callback": name}
+                self._on_error(context.get(PROCESS), details)
         self.steps = steps
         if self._failure is not None:
             failure, self._failure = self._failure, None

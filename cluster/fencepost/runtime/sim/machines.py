@@ -30,6 +30,8 @@ class ProcessState(Enum):
 class Scheduler(Protocol):
     """The part of the event loop that a process uses."""
 
+    has_stopped_process: bool
+
     def create_task(self, coro: Coroutine[Any, Any, Any], *, name: str | None, context: Context) -> asyncio.Task[Any]:
         """Start a task that finds its process through the context."""
 
@@ -122,6 +124,8 @@ class Process:
     def _become(self, state: ProcessState) -> None:
         self.state = state
         self.runs = state is ProcessState.RUNNING
+        if not self.runs:
+            self._scheduler.has_stopped_process = True
 
 
 class Machine:
