@@ -20,7 +20,6 @@ from fencepost.base.trace.events import (
     NodeStarted,
     PartitionMetadataApplied,
     Traced,
-    TraceEvent,
     WritebackConfigured,
 )
 from fencepost.base.trace.restarts import GracePeriodExpired
@@ -110,6 +109,8 @@ class SimTarget:
         }
         self._simulation = simulation
         self.hits = simulation.network.hits
+        self.now_us = simulation.now_us
+        self.emit = simulation.trace.emit
         simulation.writeback_ms = spec.storage_writeback_ms
         configs = {**SASL_CONFIGS, **ACL_CONFIGS} if spec.users else {}
         secured = replace(spec, properties={**configs, **spec.properties})
@@ -164,10 +165,6 @@ class SimTarget:
             machine = self._simulation.machine(name)
             if machine.is_alive:
                 machine.kill()
-
-    def now_us(self) -> int:
-        """Microseconds of virtual time since the run began."""
-        return self._simulation.now_us()
 
     # --- machines ---
 
@@ -339,10 +336,6 @@ class SimTarget:
     def subscribe(self, on_event: Callable[[Traced], None]) -> None:
         """Call back with every trace event, as it happens."""
         self._simulation.subscribe(on_event)
-
-    def emit(self, node: str, event: TraceEvent) -> None:
-        """Add a client's or the lab's event to the trace."""
-        self._simulation.trace.emit(node, event)
 
     async def read_replica(self, name: str, topic_partition: TopicPartition) -> StoredReplica:
         """Read a replica straight from the machine's disk."""

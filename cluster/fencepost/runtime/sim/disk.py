@@ -14,6 +14,7 @@ from bisect import bisect_left, insort
 from collections import deque
 from collections.abc import Callable, Sequence
 from random import Random
+from typing import NoReturn
 
 from fencepost.base.ports import Buffer, DiskError, DiskSpace
 
@@ -76,8 +77,12 @@ class SimFile:
 class _Files(dict[str, SimFile]):
     """Files by path in the order of their creation, with a sorted index for finding the contents of a directory."""
 
-    def __init__(self) -> None:
+    def __init__(self, disk_name: str) -> None:
+        self._disk_name = disk_name
         self._sorted: list[str] = []
+
+    def __missing__(self, path: str) -> NoReturn:
+        raise DiskError(errno.ENOENT, f"no such file on {self._disk_name}", path)
 
     def __setitem__(self, path: str, file: SimFile) -> None:
         if path not in self:
@@ -106,7 +111,7 @@ class SimDisk:
         self._now = now
         self._epoch_s = epoch_s  # the wall-clock time at which `now` is zero
         self._writeback_s = writeback_ms / 1000
-        self._files = _Files()
+        self._files = _Files(name)
         self._put: dict[str, tuple[float, bytes | None]] = {}  # unsynced puts: the time and the previous content
         self._used_bytes = 0
 
@@ -116,20 +121,17 @@ class SimDisk:
             self._files[path] = SimFile()
         file = self._files[path]
         for chunk in chunks:
-            if self.capacity_bytes is not None and self._used_bytes + len(chunk) > self.capacity_bytes:
-                room = max(0, self.capacity_bytes - self._used_bytes)
-                self._add(file, chunk[:room])
+            room = None if self.capacity_bytes is None else self.capacity_bytes - self._used_bytes
+            data = chunk if room is None else chunk[: max(0, room)]
+            file.content += data
+            self._used_bytes += len(data)
+            file.written(self._now(), self._writeback_s)
+            if room is not None and len(chunk) > room:
                 raise DiskError(errno.ENOSPC, "no space left on device", path)
-            self._add(file, chunk)
-
-    def _add(self, file: SimFile, data: Buffer) -> None:
-        file.content += data
-        self._used_bytes += len(data)
-        file.written(self._now(), self._writeback_s)
 
     def read(self, path: str, offset: int, size_bytes: int) -> bytes:
         """Return a part of a file."""
-        return bytes(memoryview(self._file(path).content)[offset : offset + size_bytes])
+        return bytes(memoryview(self._files[path].content)[offset : offset + size_bytes])
 
     def size(self, path: str) -> int:
         """Return the length, 0 for a file that does not exist."""
@@ -138,11 +140,11 @@ class SimDisk:
 
     def modified_ms(self, path: str) -> int:
         """Return the wall-clock time of the file's last write."""
-        return int((self._epoch_s + self._file(path).modified_s) * 1000)
+        return int((self._epoch_s + self._files[path].modified_s) * 1000)
 
     def truncate(self, path: str, size_bytes: int) -> None:
         """Truncate a file. Raises DiskError if it is shorter than `size_bytes`."""
-        file = self._file(path)
+        file = self._files[path]
         if size_bytes > len(file.content):
             raise DiskError(errno.EINVAL, f"the file has only {len(file.content)} bytes, not {size_bytes}", path)
         self._used_bytes -= len(file.content) - size_bytes
@@ -214,7 +216,7 @@ class SimDisk:
 
         Never completes if the process is killed first.
         """
-        file = self._file(path)
+        file = self._files[path]
         directory = path.rpartition("/")[0]
         near = self._files.under(f"{directory}/") if directory else self._put
         beside = {name: self._put[name] for name in near if name in self._put and name.rpartition("/")[0] == directory}
@@ -270,12 +272,12 @@ class SimDisk:
 
     def flip(self, path: str, offset: int, mask: int) -> None:
         """XOR one byte with a mask."""
-        self._file(path).content[offset] ^= mask
+        self._files[path].content[offset] ^= mask
         self.has_rotted = True
 
     def write(self, path: str, offset: int, content: bytes) -> None:
         """Overwrite bytes in place."""
-        self._file(path).content[offset : offset + len(content)] = content
+        self._files[path].content[offset : offset + len(content)] = content
 
     def cut(self, path: str, size_bytes: int) -> None:
         """Truncate a file."""
@@ -283,13 +285,7 @@ class SimDisk:
 
     def clear(self) -> None:
         """Remove every file."""
-        self._files = _Files()
+        self._files = _Files(self._name)
         self._put.clear()
         self._used_bytes = 0
         self.has_rotted = False
-
-    def _file(self, path: str) -> SimFile:
-        file = self._files.get(path)
-        if file is None:
-            raise DiskError(errno.ENOENT, f"no such file on {self._name}", path)
-        return file

@@ -192,7 +192,15 @@ class ServerCall:
     async def _serve(self, handler: Any, first_request: bytes) -> None:
         outcome, response = CallOutcome(StatusCode.CANCELLED, "cancelled"), b""
         try:
-            response = await self._handle(handler, first_request)
+            requests = self._iterate() if handler.request_streaming else handler.request_deserializer(first_request)
+            result = function_of(handler)(requests, self)
+            if handler.response_streaming and hasattr(result, "__aiter__"):
+                async for message in result:
+                    await self.write(message)
+            elif handler.response_streaming or inspect.isawaitable(result):
+                result = await result
+            if not handler.response_streaming and self._code is OK:
+                response = bytes(handler.response_serializer(result))
             outcome = CallOutcome(self._code, self._details, self._trailing)
         except _Aborted:
             outcome = CallOutcome(self._code, self._details, self._trailing)
@@ -204,21 +212,6 @@ class ServerCall:
             self._loop.call_exception_handler({"message": f"handler of {handler_name(handler)}", "exception": error})
         finally:
             self.finish(outcome, response)
-
-    async def _handle(self, handler: Any, first_request: bytes) -> bytes:
-        requests = self._iterate() if handler.request_streaming else handler.request_deserializer(first_request)
-        behaviour = function_of(handler)
-        if not handler.response_streaming:
-            result = behaviour(requests, self)
-            response = await result if inspect.isawaitable(result) else result
-            return bytes(handler.response_serializer(response)) if self._code is OK else b""
-        result = behaviour(requests, self)
-        if hasattr(result, "__aiter__"):
-            async for response in result:
-                await self.write(response)
-        else:
-            await result
-        return b""
 
     def finish(self, outcome: CallOutcome, response: bytes = b"") -> None:
         """Send the status, unless the client is gone."""
