@@ -7,6 +7,7 @@ write waits twice: until the broker responds, and from the request to end its tr
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable
 from typing import NamedTuple
 
@@ -91,10 +92,12 @@ class Outages:
 
     def update(self, partition: TopicPartition, time_us: int, faults: ActiveFaults, *, is_down: bool) -> None:
         """Record the state of a partition, and the faults that may have caused it."""
-        if is_down:
-            self._open.setdefault(partition, (time_us, faults))
+        if is_down == (partition in self._open):
             return
-        began_us, causes = self._open.pop(partition, (time_us, faults))
+        if is_down:
+            self._open[partition] = time_us, faults
+            return
+        began_us, causes = self._open.pop(partition)
         healed_us = self._healed_us.pop(partition, time_us)
         if time_us - began_us >= self._shortest_us:
             outage = Outage(began_us, time_us, not faults.includes(causes), healed_us)
@@ -129,8 +132,10 @@ class Availability:
         self._timeline = timeline
         self._unreadable, self._unwritable = Outages(HANDOVER_US), Outages(HANDOVER_US)
         self._stalled = Outages(STALL_US)
-        self._waiting: dict[TopicPartition, dict[str, str]] = {}  # the client of each in-flight record
-        self._in_transaction: dict[str, dict[str, TopicPartition]] = {}  # by client: the partition of each record
+        self._waiting: defaultdict[TopicPartition, dict[str, str]] = defaultdict(dict)
+        """The client of each in-flight record."""
+        self._in_transaction: defaultdict[str, dict[str, TopicPartition]] = defaultdict(dict)
+        """By client: the partition of each record."""
         self._faults = ActiveFaults()
         self._restarting: set[str] = set()
         cluster_wide = (NodeFaulted, NodeStarted, NodeStopped, StepFired, StepEnded, BrokerConfigApplied)
@@ -141,7 +146,8 @@ class Availability:
             **{event.kind: self._on_cluster for event in cluster_wide},
             **{event.kind: self._on_topic for event in (TopicConfigApplied, TopicDeleted)},
             **{event.kind: self._on_partition for event in (PartitionMetadataApplied, PartitionRoleChanged)},
-            **{event.kind: self._on_write for event in (RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown)},
+            RecordSent.kind: self._on_sent,
+            **{event.kind: self._on_outcome for event in (RecordAcknowledged, RecordFailed, RecordUnknown)},
         }
 
     def topics(self) -> list[str]:
@@ -186,21 +192,28 @@ class Availability:
         keys = [one for one in self._timeline.logs if one.topic == event.topic] if is_recreated else [key]
         self._update(keys, traced.time_us)
 
-    def _on_write(self, traced: Traced, event: RecordSent | RecordAcknowledged | RecordFailed | RecordUnknown) -> None:
+    def _on_sent(self, traced: Traced, event: RecordSent) -> None:
         client = self._timeline.model.setting.client(traced.node)
         if client.acks == "0":
             return  # its acknowledgements do not reflect the broker's latency
         key = partition_key(event.topic, event.partition)
-        waiting = self._waiting.setdefault(key, {})
-        if not isinstance(event, RecordSent):
-            waiting.pop(event.value, None)
-            self._in_transaction.get(traced.node, {}).pop(event.value, None)
-        elif traced.node not in self._faults.nodes:
+        waiting = self._waiting[key]
+        if traced.node not in self._faults.nodes:
             if client.transactional:
-                self._in_transaction.setdefault(traced.node, {})[event.value] = key
+                self._in_transaction[traced.node][event.value] = key
             # Apache Kafka's brokers are not traced, so nothing would show that a transactional write has completed.
             if not client.transactional or traced.node in self._timeline.model.observed:
                 waiting[event.value] = traced.node
+        self._stalled.update(key, traced.time_us, self._faults, is_down=bool(waiting))
+
+    def _on_outcome(self, traced: Traced, event: RecordAcknowledged | RecordFailed | RecordUnknown) -> None:
+        if self._timeline.model.setting.client(traced.node).acks == "0":
+            return
+        key = partition_key(event.topic, event.partition)
+        waiting = self._waiting[key]
+        waiting.pop(event.value, None)
+        if traced.node in self._in_transaction:
+            self._in_transaction[traced.node].pop(event.value, None)
         is_stalled = bool(waiting) and not isinstance(event, RecordAcknowledged)
         self._stalled.update(key, traced.time_us, self._faults, is_down=is_stalled)
 
@@ -209,7 +222,7 @@ class Availability:
         if event.client not in self._in_transaction or not event.is_acknowledged:
             return
         key = partition_key(event.topic, event.partition)
-        waiting = self._waiting.setdefault(key, {})
+        waiting = self._waiting[key]
         for value in [value for value, client in waiting.items() if client == event.client][: event.count]:
             del waiting[value]
         self._stalled.update(key, traced.time_us, self._faults, is_down=False)
@@ -218,7 +231,7 @@ class Availability:
     def _on_transaction_ending(self, traced: Traced, event: TransactionDecided) -> None:
         if traced.node not in self._faults.nodes:
             for value, key in self._in_transaction.get(traced.node, {}).items():
-                self._waiting.setdefault(key, {})[value] = traced.node
+                self._waiting[key][value] = traced.node
                 self._stalled.update(key, traced.time_us, self._faults, is_down=True)
 
     def _update(self, partitions: Iterable[TopicPartition], time_us: int) -> None:
