@@ -53,12 +53,12 @@ class Subject(Struct, frozen=True):
 
 
 def each(
-    noun: str, *kinds: type[TraceEvent], where: Callable[[Any], bool] = lambda _: True, persists: bool = False
+    noun: str, *kinds: type[TraceEvent], where: Callable[[Any], bool] | None = None, persists: bool = False
 ) -> Subject:
     """Return the subject whose items are the events of some kinds."""
 
     def observations(evidence: Evidence) -> Observations:
-        return ((one.time_us, 1) for one in select(evidence.trace, *kinds) if where(one.event))
+        return ((one.time_us, 1) for one in select(evidence.trace, *kinds) if where is None or where(one.event))
 
     return Subject(noun, observations, persists)
 

@@ -29,6 +29,9 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.selection import select
 
 _OUTCOMES = {RecordAcknowledged: OK, RecordFailed: FAIL, RecordUnknown: UNKNOWN}
+_event_of = attrgetter("event")
+_source_of = attrgetter("final", "topic", "partition")
+_record_of = attrgetter("offset", "value")
 
 
 def history_of(trace: Iterable[Traced]) -> list[HistoryOperation]:
@@ -36,7 +39,7 @@ def history_of(trace: Iterable[Traced]) -> list[HistoryOperation]:
     fold = _Fold()
     events = select(trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed, ConsumerPlaced)
     for (time_us, node, kind), group in groupby(events, attrgetter("time_us", "node", "event.__class__")):
-        fold.handlers[kind](time_us, node, map(attrgetter("event"), group))
+        fold.handlers[kind](time_us, node, map(_event_of, group))
     return fold.finish()
 
 
@@ -105,12 +108,12 @@ class _Fold:
             self._done.append(sent)
 
     def _on_consumed(self, time_us: int, node: str, events: Iterable[RecordConsumed]) -> None:
-        for (final, topic, partition), group in groupby(events, attrgetter("final", "topic", "partition")):
+        for (final, topic, partition), group in groupby(events, _source_of):
             poll = self._polls.get(node)
             if poll is None or poll.time_us != time_us or poll.final != final:
                 self._flush(node)
                 poll = self._polls[node] = _Poll(time_us, final)
-            records = list(map(attrgetter("offset", "value"), group))
+            records = list(map(_record_of, group))
             poll.records.setdefault(self._key(topic, partition), []).extend(
                 map(self._records.setdefault, records, records)
             )

@@ -7,6 +7,7 @@ its index. Indexes are needed because control records and aborted records leave 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import cache
 from itertools import filterfalse
 from operator import itemgetter
 
@@ -158,6 +159,7 @@ def version_orders(
 ) -> dict[str, KeyVersions]:
     """Build the version order of every key in the operations, in order of first appearance."""
     keys: dict[str, KeyVersions] = {}
+    reads_committed = cache(lambda process: setting.client(process).isolation == "read_committed")
     for operation in operations:
         for key, value, offset in operation.sends:
             versions = keys.get(key)
@@ -167,7 +169,7 @@ def version_orders(
             if offset >= 0 and operation.outcome == OK:
                 versions.see(offset, value, operation.process)
         if operation.polls:
-            _see_polls(keys, operation, is_proof=setting.client(operation.process).isolation == "read_committed")
+            _see_polls(keys, operation, is_proof=reads_committed(operation.process))
     for operation in operations:
         if operation.outcome == UNKNOWN:
             _see_unknown(keys, operation, setting)

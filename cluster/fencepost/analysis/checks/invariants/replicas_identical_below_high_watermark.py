@@ -68,8 +68,8 @@ class ReplicasIdentical(Invariant):
             return
         start = max(max(replica.log_start_offset, replica.head_offset) for replica in by_node.values())
         has_gaps = any(replica.has_gaps for replica in by_node.values())
-        reference_node, reference = next(iter(committed.items()))
-        for node, batches in committed.items():
+        (reference_node, reference), *others = committed.items()
+        for node, batches in others:
             for offset in sorted({**reference, **batches}):
                 one, other = reference.get(offset), batches.get(offset)
                 if offset >= start and not _agree(one, other, has_gaps=has_gaps):
@@ -81,8 +81,10 @@ class ReplicasIdentical(Invariant):
 def _agree(one: ReplicaBatch | None, other: ReplicaBatch | None, *, has_gaps: bool) -> bool:
     if one is None or other is None:
         return one is other or has_gaps
-    facts = [(batch.last_offset, batch.leader_epoch, 0 if has_gaps else batch.crc) for batch in (one, other)]
-    return facts[0] == facts[1] and (one is other or (one.is_intact and other.is_intact))
+    is_same_batch = one.last_offset == other.last_offset and one.leader_epoch == other.leader_epoch
+    return (
+        is_same_batch and (has_gaps or one.crc == other.crc) and (one is other or (one.is_intact and other.is_intact))
+    )
 
 
 def _text(batch: ReplicaBatch | None) -> str:

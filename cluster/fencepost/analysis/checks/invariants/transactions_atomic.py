@@ -6,6 +6,9 @@ unknown outcome is either. Records that deletion or compaction removed later do 
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from typing import Any
+
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Doubt
 from fencepost.analysis.checks.invariant import Invariant, Violation
@@ -35,13 +38,13 @@ class TransactionsAtomic(Invariant):
 
     @property
     def handlers(self) -> Handlers:
-        return dict.fromkeys((TransactionResolved.kind, RecordConsumed.kind), self._on_event)
+        return {TransactionResolved.kind: self._on_resolved, RecordConsumed.kind: self._on_consumed}
 
-    def _on_event(self, traced: Traced, event: TransactionResolved | RecordConsumed) -> None:
-        """Record each transaction's values, and the values that were read back."""
-        if isinstance(event, TransactionResolved):
-            self._resolved.append((traced.time_us, traced.node, event))
-        elif isinstance(event, RecordConsumed) and event.final:
+    def _on_resolved(self, traced: Traced, event: TransactionResolved) -> None:
+        self._resolved.append((traced.time_us, traced.node, event))
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        if event.final:
             self._read.add(event.value)
 
     def at_end(self, evidence: Evidence) -> None:
@@ -67,8 +70,11 @@ class TransactionsAtomic(Invariant):
         """Return the records that were not read back, and that deletion or compaction had reached."""
         ledger, cleaned = evidence.ledger.writes, set()
         unknown = {value for *_, one in self._resolved if one.outcome == "unknown" for value in one.values}
-        for traced in select(evidence.trace, RecordSent, RecordAcknowledged):
+        records: Iterable[Traced[Any]] = select(evidence.trace, RecordSent, RecordAcknowledged)
+        for traced in records:
             event = traced.event
+            if event.value in self._read:
+                continue
             if isinstance(event, RecordAcknowledged) and ledger.is_cleaned(event, traced.time_us):
                 cleaned.add(event.value)
             elif isinstance(event, RecordSent) and event.value in unknown:  # its offset is not known
@@ -77,7 +83,7 @@ class TransactionsAtomic(Invariant):
                 first = next((one for one in own if (one.event.client, one.log.key) == place), None)
                 if first is not None and first.is_cleaned(first.offsets[0]):
                     cleaned.add(event.value)
-        return cleaned - self._read
+        return cleaned
 
     def _doubt_early_commits(self, evidence: Evidence, last_batches: list[LedgerBatch]) -> None:
         """Add a doubt if a producer got INVALID_TXN_STATE after a commit, which a delayed EndTxn may have caused."""
