@@ -136,6 +136,8 @@ class PartitionMetadataApplied(TraceEvent, frozen=True):
     @property
     def electable(self) -> tuple[int, ...]:
         """The members of the ISR and the ELR, except those whose replica a reassignment has removed."""
+        if not self.elr:
+            return self.isr
         return (*self.isr, *(member for member in self.elr if member in self.replicas))
 
 
