@@ -72,7 +72,7 @@ EVENTFUL = [
 @pytest.mark.parametrize("changes", [[], pytest.param(EVENTFUL, marks=pytest.mark.thorough)], ids=["plain", "eventful"])
 def test_report_from_the_model_of_the_checks_equals_that_of_the_saved_trace(changes, monkeypatch):
     plan, saved, applied, apply = make_plan(read_document(SCENARIO), None, changes), Mock(), [], TraceModel.apply
-    monkeypatch.setattr(TraceModel, "apply", lambda model, traced: (applied.append(traced), apply(model, traced)))
+    monkeypatch.setattr(TraceModel, "apply", lambda model, *events: (applied.extend(events), apply(model, *events)))
     run = run_and_save("sim", plan, 1, "", saved)
     (_, _, messages), shared = saved.add.call_args.args, saved.add.call_args.kwargs["replay"]
     report = summarize_run(run.result, plan.document, run.trace, replay=shared)

@@ -72,9 +72,7 @@ class InvariantSet:
     def on_events(self, events: Sequence[Traced]) -> None:
         """Record events, and apply them."""
         self.trace.extend(events)
-        apply = self.model.apply
-        for traced in events:
-            apply(traced)
+        self.model.apply(*events)
 
     def at_end(self, evidence: Evidence, start_us: int = 0) -> None:
         """Account for every record, explain the anomalies, and finish every invariant. Times count from `start_us`."""

@@ -69,6 +69,9 @@ class ClusterView:
         """Counters and latencies by metric name and label values. The first label is the node."""
 
         self.partitions: dict[TopicPartition, ObservedPartition] = {}
+        self.advanced: ObservedPartition | None = None
+        """For the handlers of a `HighWatermarkAdvanced` event: its partition, or None if the event `is_ignored`."""
+
         self.groups: dict[str, ObservedGroup] = {}
         self.transactions: dict[str, TransactionStateChanged] = {}
         self.broker_states: dict[int, BrokerStateChanged] = {}
@@ -113,11 +116,10 @@ class ClusterView:
             return self.partitions.setdefault(key, ObservedPartition(key))
 
     def replica_of(self, topic: str, number: int, node: str) -> ObservedReplica:
-        replicas = self.partition(topic, number).replicas
-        known = replicas.get(node)
-        if known is None:
-            known = replicas[node] = ObservedReplica(node)
-        return known
+        try:
+            return self.partitions[topic, number].replicas[node]  # type: ignore[index]
+        except KeyError:
+            return self.partition(topic, number).replicas.setdefault(node, ObservedReplica(node))
 
     def client(self, name: str) -> WorkloadReport:
         """Return a client, creating it in `visitors` if it was not declared."""
@@ -233,7 +235,7 @@ class ClusterView:
             return None
         name = self.name(known.leader)
         node = self.node(name)
-        if node.is_restarting and self.member(self.partitions[partition], known.leader) is None:
+        if node.is_restarting and known.leader not in self.partitions[partition].members:
             return None
         return name if node.is_running else None
 
@@ -323,8 +325,16 @@ class ClusterView:
 
     def member(self, partition: ObservedPartition, number: int) -> ObservedReplica | None:
         """The replica on a broker, if the broker is running and has loaded the log."""
-        replica = partition.replicas.get(self.names.get(number, ""))
-        return replica if replica is not None and replica.is_open else None
+        return partition.members.get(number)
+
+    def set_open(self, partition: ObservedPartition, replica: ObservedReplica, *, is_open: bool) -> None:
+        """Record whether a replica's broker is running and has loaded the log."""
+        if replica.is_open != is_open:
+            replica.is_open = is_open
+            known = partition.replicas
+            partition.members = {
+                number: known[name] for number, name in self.names.items() if name in known and known[name].is_open
+            }
 
     def min_isr(self, node: str, topic: str, replica_count: int) -> int:
         """The effective min.insync.replicas as one node sees it, capped at the number of replicas."""

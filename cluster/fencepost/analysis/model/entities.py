@@ -122,6 +122,8 @@ class ObservedPartition(Struct):
     key: TopicPartition
     replicas: dict[str, ObservedReplica] = field(default_factory=dict)
     metadata: PartitionMetadataApplied | None = None
+    members: dict[int, ObservedReplica] = field(default_factory=dict)
+    """The open replicas by broker ID, which `ClusterView.set_open` maintains."""
 
     committed: EpochRuns = field(default_factory=EpochRuns)
     """The records below the true high watermark, which is the highest that any leader has reported."""

@@ -89,14 +89,18 @@ class EpochRuns:
         offset = max(self.start, other.start)
         end = min(end, self.end, other.end)
         while offset < end:
-            if self.epoch_at(offset) != other.epoch_at(offset):
+            (epoch, run_end), (other_epoch, other_end) = self._run_at(offset), other._run_at(offset)
+            if epoch != other_epoch:
                 return offset
-            offset = min(self._run_end(offset), other._run_end(offset))
+            offset = min(run_end, other_end)
         return None
 
-    def _run_end(self, offset: int) -> int:
+    def _run_at(self, offset: int) -> tuple[int, int]:
+        """Return the epoch and the end of the run that has an offset, which must be in the known range."""
+        if offset >= self.starts[-1]:
+            return self.epochs[-1], self.end
         place = bisect_right(self.starts, offset)
-        return self.starts[place] if place < len(self.starts) else self.end
+        return self.epochs[place - 1], self.starts[place]
 
     def extend_from(self, other: EpochRuns, end: int) -> None:
         """Append the runs of `other` from this log's end up to `end`."""
@@ -104,8 +108,8 @@ class EpochRuns:
             self.restart(other.start)
         end = min(end, other.end)
         while self.end < end:
-            run_end = min(other._run_end(self.end), end)
-            self.append(self.end, run_end - 1, other.epoch_at(self.end))
+            epoch, run_end = other._run_at(self.end)
+            self.append(self.end, min(run_end, end) - 1, epoch)
 
 
 def holdings(epoch: int, offsets: Ranges, later_logs: Iterable[EpochRuns]) -> Iterator[Ranges]:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from msgspec import Struct
+
 from fencepost.base.trace.event import Traced
 
 Handler = Callable[[Traced, Any], None]
@@ -12,6 +14,16 @@ Handler = Callable[[Traced, Any], None]
 
 Handlers = Mapping[str, Handler]
 """The handler for each kind of event."""
+
+
+class LeaderOnly(Struct, frozen=True):
+    """A handler for the events that a replica reports in the role of leader."""
+
+    handler: Handler
+
+    def __call__(self, traced: Traced, event: Any) -> None:
+        if event.role == "leader":
+            self.handler(traced, event)
 
 
 def dispatch(handlers: Handlers, traced: Traced) -> None:

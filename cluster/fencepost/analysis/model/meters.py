@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterable
+from operator import itemgetter
 
 from fencepost.base.histogram import Histogram
 
@@ -12,6 +14,7 @@ RATE_WINDOW_US = 2_000_000
 
 TIMER_WINDOW_US_MAX = 60_000_000
 _SECOND_US = 1_000_000
+_time_us = itemgetter(0)
 
 
 class Meter:
@@ -23,22 +26,22 @@ class Meter:
         self.count = 0
         self.before_restart = 0
         self.before_test = 0
-        self._recent: deque[tuple[int, int]] = deque()  # the time of each mark, and the count before it
+        self._recent: list[tuple[int, int]] = []  # the time of each mark, and the count before it
 
     def mark(self, now_us: int, amount: int = 1) -> None:
         recent = self._recent
         recent.append((now_us, self.count))
         self.count += amount
-        while recent[0][0] <= now_us - RATE_WINDOW_US:
-            recent.popleft()
+        if recent[0][0] <= now_us - 2 * RATE_WINDOW_US:  # drops a whole window at a time
+            del recent[: bisect_right(recent, now_us - RATE_WINDOW_US, key=_time_us)]
 
     def rate(self, now_us: int) -> float:
         """Return the average per second over the rate window."""
-        since_us = now_us - RATE_WINDOW_US
-        for time_us, before in self._recent:
-            if time_us > since_us:
-                return (self.count - before) * _SECOND_US / RATE_WINDOW_US
-        return 0.0
+        recent, since_us = self._recent, now_us - RATE_WINDOW_US
+        if not recent or recent[-1][0] <= since_us:
+            return 0.0
+        _, before = recent[bisect_right(recent, since_us, key=_time_us)]
+        return (self.count - before) * _SECOND_US / RATE_WINDOW_US
 
 
 class Timer:

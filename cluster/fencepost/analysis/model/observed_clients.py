@@ -49,12 +49,13 @@ class ProduceOutcomes:
 
     def appended(self, broker: str, batch: ProduceAppended) -> None:
         """Record that a broker appended a batch."""
-        if self._is_superseded(broker, batch):
-            return
         _, first = self._first_of_epoch.get((batch.topic, batch.partition), (broker, []))
         if not first or batch.leader_epoch > first[0].leader_epoch:
             self._first_of_epoch[batch.topic, batch.partition] = broker, [batch]
-        elif batch.leader_epoch == first[0].leader_epoch and len(first) < RETRYABLE_BATCHES_MAX:
+        elif batch.leader_epoch < first[0].leader_epoch:
+            if self._is_superseded(broker, batch):
+                return
+        elif len(first) < RETRYABLE_BATCHES_MAX:
             first.append(batch)
         self._withdraw_earlier_attempt(batch)
         if batch.acks == 0:

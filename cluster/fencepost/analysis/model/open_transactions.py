@@ -41,8 +41,9 @@ class OpenTransactions:
     def committed(self, high_watermark: int) -> None:
         """Remove the transactions whose markers are below the high watermark."""
         stable = [one for one in self.unstable if one.marker_offset is not None and one.marker_offset < high_watermark]
-        self.unstable = [one for one in self.unstable if one not in stable]
-        self._stable += sorted(stable, key=lambda one: one.marker_offset or 0)
+        if stable:
+            self.unstable = [one for one in self.unstable if one not in stable]
+            self._stable += sorted(stable, key=lambda one: one.marker_offset or 0)
 
     def truncated(self, log_end_offset: int) -> None:
         """Roll back the transactions and markers that the new leader's log lacks."""
@@ -55,9 +56,10 @@ class OpenTransactions:
 
     def of(self, producer_id: int) -> OpenTransaction | None:
         """Return a producer's transaction that has no marker yet."""
-        return next(
-            (one for one in self.unstable if one.producer_id == producer_id and one.marker_offset is None), None
-        )
+        for one in self.unstable:
+            if one.producer_id == producer_id and one.marker_offset is None:
+                return one
+        return None
 
     def _add(self, transaction: OpenTransaction) -> None:
         insort(self.unstable, transaction, key=lambda one: one.first_offset)

@@ -10,7 +10,7 @@ from collections import defaultdict
 
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import ACKNOWLEDGED_BY_ALL
-from fencepost.analysis.model.handlers import Handlers
+from fencepost.analysis.model.handlers import Handlers, LeaderOnly
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.events import HighWatermarkAdvanced, RecordAcknowledged, Traced
@@ -29,15 +29,15 @@ class AcksAllMeansCommitted(Invariant):
     @property
     def handlers(self) -> Handlers:
         return {
-            HighWatermarkAdvanced.kind: self._on_high_watermark,
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_high_watermark),
             ProduceCompleted.kind: self._on_completed,
             RecordAcknowledged.kind: self._on_acknowledged,
         }
 
     def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
         """Keep the highest so far, because a response may be in flight when an unclean election lowers it."""
-        if event.role == "leader" and event.high_watermark > self._highest[event.topic, event.partition]:
-            self._highest[event.topic, event.partition] = event.high_watermark
+        key = event.topic, event.partition
+        self._highest[key] = max(self._highest[key], event.high_watermark)
 
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
         # A workload reports its own acknowledgements, but they do not say which `acks` it had at the time.

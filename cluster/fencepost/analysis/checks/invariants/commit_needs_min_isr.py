@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import COMMITS
-from fencepost.analysis.model.handlers import Handlers
+from fencepost.analysis.model.handlers import Handlers, LeaderOnly
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import HighWatermarkAdvanced, Traced
 
@@ -21,12 +21,12 @@ class CommitNeedsMinIsr(Invariant):
 
     @property
     def handlers(self) -> Handlers:
-        return {HighWatermarkAdvanced.kind: self._on_event}
+        return {HighWatermarkAdvanced.kind: LeaderOnly(self._on_event)}
 
     def _on_event(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
-        if event.role != "leader" or self.model.is_ignored(traced.node, event.topic):
+        partition = self.model.advanced
+        if partition is None:
             return
-        partition = self.model.partition(event.topic, event.partition)
         leader = partition.replicas[traced.node]
         if partition.metadata is None or not leader.isr:
             return

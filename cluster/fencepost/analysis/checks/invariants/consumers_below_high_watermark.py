@@ -10,7 +10,7 @@ from collections import defaultdict
 
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import FETCHED
-from fencepost.analysis.model.handlers import Handlers
+from fencepost.analysis.model.handlers import Handlers, LeaderOnly
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.events import HighWatermarkAdvanced, PartitionRoleChanged, RecordConsumed, Traced
@@ -29,17 +29,16 @@ class ConsumersBelowHighWatermark(Invariant):
     @property
     def handlers(self) -> Handlers:
         return {
-            HighWatermarkAdvanced.kind: self._on_high_watermark,
-            PartitionRoleChanged.kind: self._on_high_watermark,
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_high_watermark),
+            PartitionRoleChanged.kind: LeaderOnly(self._on_high_watermark),
             RecordConsumed.kind: self._on_consumed,
             RecordsFetched.kind: self._on_fetched,
         }
 
     def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced | PartitionRoleChanged) -> None:
         """A change of role counts too, because a log may be older than the trace."""
-        if event.role == "leader":
-            partition = partition_key(event.topic, event.partition)
-            self._high_watermarks[partition] = max(self._high_watermarks[partition], event.high_watermark)
+        partition = partition_key(event.topic, event.partition)
+        self._high_watermarks[partition] = max(self._high_watermarks[partition], event.high_watermark)
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
         self._check(traced, partition_key(event.topic, event.partition), traced.node, event.offset, event.value)

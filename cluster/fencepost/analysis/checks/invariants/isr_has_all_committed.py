@@ -11,7 +11,7 @@ from fencepost.analysis.checks.contract import COMMITTED_LOST
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import COMMITS
 from fencepost.analysis.model.entities import ObservedPartition
-from fencepost.analysis.model.handlers import Handlers
+from fencepost.analysis.model.handlers import Handlers, LeaderOnly
 from fencepost.base.trace.events import HighWatermarkAdvanced, PartitionMetadataApplied, Traced
 
 
@@ -29,11 +29,14 @@ class IsrHasAllCommitted(Invariant):
 
     @property
     def handlers(self) -> Handlers:
-        return {HighWatermarkAdvanced.kind: self._on_high_watermark, PartitionMetadataApplied.kind: self._on_metadata}
+        return {
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_high_watermark),
+            PartitionMetadataApplied.kind: self._on_metadata,
+        }
 
     def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
-        if event.role == "leader" and not self.model.is_ignored(traced.node, event.topic):
-            self._check(traced, self.model.partition(event.topic, event.partition))
+        if self.model.advanced is not None:
+            self._check(traced, self.model.advanced)
 
     def _on_metadata(self, traced: Traced, event: PartitionMetadataApplied) -> None:
         partition = self.model.partition(event.topic, event.partition)
@@ -51,7 +54,7 @@ class IsrHasAllCommitted(Invariant):
             return
         epoch = committed.epoch_at(end - 1)
         for number in newest.electable if self.with_elr else newest.isr:
-            member = self.model.member(partition, number)
+            member = partition.members.get(number)
             if member is None or (member.log.end >= end and member.log.epoch_at(end - 1) == epoch):
                 continue
             missing = member.log.first_difference(committed, end)

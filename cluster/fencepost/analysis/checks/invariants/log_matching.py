@@ -33,9 +33,9 @@ class LogMatching(Invariant):
 
     def _on_event(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
         """Check one replica's new high watermark."""
-        if self.model.is_ignored(traced.node, event.topic):
+        partition = self.model.advanced
+        if partition is None:
             return
-        partition = self.model.partition(event.topic, event.partition)
         if event.role == "leader":
             if partition.diverged_at is not None:
                 self._wrong(traced, event, partition.diverged_at, "commits another record at")

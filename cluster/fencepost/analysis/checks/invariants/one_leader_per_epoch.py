@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import LEADERS
-from fencepost.analysis.model.handlers import Handlers
+from fencepost.analysis.model.handlers import Handlers, LeaderOnly
 from fencepost.base.ids import NO_NODE, TopicPartition
 from fencepost.base.trace.events import BatchAppended, PartitionMetadataApplied, PartitionRoleChanged, Traced
 
@@ -32,13 +32,13 @@ class OneLeaderPerEpoch(Invariant):
     def handlers(self) -> Handlers:
         return {
             PartitionMetadataApplied.kind: self._on_declared,
-            PartitionRoleChanged.kind: self._on_acting,
-            BatchAppended.kind: self._on_acting,
+            PartitionRoleChanged.kind: LeaderOnly(self._on_acting),
+            BatchAppended.kind: LeaderOnly(self._on_acting),
         }
 
     def _on_acting(self, traced: Traced, event: PartitionRoleChanged | BatchAppended) -> None:
         """Compare a leader with the epoch's first leader."""
-        if event.role != "leader" or self.model.is_ignored(traced.node, event.topic):
+        if self.model.is_ignored(traced.node, event.topic):
             return
         epoch = (event.topic, event.partition, self.model.last_life(event.topic), event.leader_epoch)
         first = self._acting.setdefault(epoch, traced.node)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from fencepost.analysis.checks.contract import ISR_UNCOVERED
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import METADATA
-from fencepost.analysis.model.handlers import Handlers
+from fencepost.analysis.model.handlers import Handlers, LeaderOnly
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     HighWatermarkAdvanced,
@@ -33,13 +33,12 @@ class MaximalIsrCovers(Invariant):
 
     @property
     def handlers(self) -> Handlers:
-        kinds = (
-            HighWatermarkAdvanced.kind,
-            IsrChangeAnswered.kind,
-            IsrChangeRequested.kind,
-            PartitionMetadataApplied.kind,
-        )
-        return dict.fromkeys(kinds, self._on_event)
+        return {
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_event),
+            IsrChangeAnswered.kind: self._on_event,
+            IsrChangeRequested.kind: self._on_event,
+            PartitionMetadataApplied.kind: self._on_event,
+        }
 
     def _on_event(
         self,
@@ -47,20 +46,20 @@ class MaximalIsrCovers(Invariant):
         event: HighWatermarkAdvanced | IsrChangeAnswered | IsrChangeRequested | PartitionMetadataApplied,
     ) -> None:
         """Check the partition's leader when it commits, or when its ISR or the controller's changes."""
-        if isinstance(event, HighWatermarkAdvanced) and event.role != "leader":
-            return
         key = (event.topic, event.partition)
         partition = self.model.partition(*key)
         newest = partition.metadata
         if newest is None:
             return
-        leader = self.model.member(partition, newest.leader)
+        leader = partition.members.get(newest.leader)
         if leader is None or leader.role != "leader" or leader.leader_epoch != newest.leader_epoch:
             return
-        if len(leader.isr) < self.model.min_isr(leader.node, event.topic, len(newest.replicas)):
+        waits_for, electable = leader.maximal_isr, newest.electable
+        if waits_for == electable or len(leader.isr) < self.model.min_isr(
+            leader.node, event.topic, len(newest.replicas)
+        ):
             return
-        waits_for = leader.maximal_isr
-        missing = [number for number in newest.electable if number not in waits_for]
+        missing = [number for number in electable if number not in waits_for]
         reported = (*key, newest.partition_epoch)
         if missing and reported not in self._reported:
             self._reported[reported] = None

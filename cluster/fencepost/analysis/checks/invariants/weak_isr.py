@@ -15,7 +15,7 @@ from fencepost.analysis.checks.contract import COMMITTED_LOST
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import COMMITS
 from fencepost.analysis.model.epoch_runs import UNKNOWN_EPOCH, EpochRuns
-from fencepost.analysis.model.handlers import Handlers
+from fencepost.analysis.model.handlers import Handlers, LeaderOnly
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import FollowerProgressed, HighWatermarkAdvanced, Traced
 
@@ -33,21 +33,24 @@ class WeakIsr(Invariant):
 
     @property
     def handlers(self) -> Handlers:
-        return {FollowerProgressed.kind: self._on_fetch, HighWatermarkAdvanced.kind: self._on_high_watermark}
+        return {
+            FollowerProgressed.kind: self._on_fetch,
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_high_watermark),
+        }
 
     def _on_fetch(self, traced: Traced, event: FollowerProgressed) -> None:
         self._progress[(traced.node, event.topic, event.partition, event.follower)] = event
 
     def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
         """Check a leader that advances its high watermark."""
-        if event.role != "leader" or self.model.is_ignored(traced.node, event.topic):
+        partition = self.model.advanced
+        if partition is None:
             return
-        partition = self.model.partition(event.topic, event.partition)
         leader = partition.replicas[traced.node]
         last = event.high_watermark - 1
         epoch = leader.log.epoch_at(last)
         for number in leader.isr:
-            member = self.model.member(partition, number)
+            member = partition.members.get(number)
             if member is None or member is leader or _holds(member.log, last, epoch):
                 continue
             if self._reported_offset(traced.node, number, event) and any(

@@ -146,6 +146,8 @@ def is_retried(batch: LedgerBatch) -> bool:
 
 def is_superseded(batch: LedgerBatch) -> bool:
     """Whether a later leader has appended all of a batch, so that its client no longer awaits a response."""
+    if not batch.attempts:
+        return False
     later = (one for one in _appended(batch) if one.event.leader_epoch > batch.event.leader_epoch)
     return any(includes_all(batch.event, one.event) for one in later)
 

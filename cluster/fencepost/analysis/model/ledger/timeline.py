@@ -16,6 +16,7 @@ from msgspec import Struct, field
 
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.epoch_runs import EpochRuns, holdings
+from fencepost.analysis.model.handlers import LeaderOnly
 from fencepost.analysis.model.ledger.config_history import ConfigHistory
 from fencepost.analysis.model.ranges import END_OF_LOG, Ranges
 from fencepost.analysis.model.setting import Setting
@@ -50,11 +51,11 @@ class Leadership(Struct, eq=False):
     high_watermark: int = 0
     batch_ends: MutableSequence[int] = field(default_factory=lambda: array("q"))
     batch_times_us: MutableSequence[int] = field(default_factory=lambda: array("q"))
+    end: int = 0
+    """The leader's log end offset."""
 
-    @property
-    def end(self) -> int:
-        """The leader's log end offset."""
-        return self.batch_ends[-1] if self.batch_ends else self.inherited.end
+    def __post_init__(self) -> None:
+        self.end = self.batch_ends[-1] if self.batch_ends else self.inherited.end
 
     def appended_us(self, offset: int) -> int:
         """Return when this leader appended an offset, which must be one that it wrote."""
@@ -185,6 +186,8 @@ class PartitionLog(Struct, eq=False):
 
     def survives(self, origin: Leadership, offset: int) -> bool:
         """Whether every election has kept a record, or the last one brought it back."""
+        if origin is self.leaders[-1]:  # there has been no election since
+            return offset >= 0
         return offset in self.surviving(origin)
 
     def was_truncated(self, offset: int) -> bool:
@@ -253,8 +256,8 @@ class Timeline:
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             PartitionMetadataApplied.kind: self._on_metadata,
             PartitionRoleChanged.kind: self._on_role,
-            BatchAppended.kind: self._on_append,
-            HighWatermarkAdvanced.kind: self._on_high_watermark,
+            BatchAppended.kind: LeaderOnly(self._on_append),
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_high_watermark),
             LogStartMoved.kind: self._on_log_start,
             CompactionBegan.kind: self._on_compaction,
             KeylessRecordsCompacted.kind: self._on_keyless,
@@ -380,17 +383,17 @@ class Timeline:
         return leadership
 
     def _on_append(self, traced: Traced, event: BatchAppended) -> None:
-        if event.role == "leader":
-            known = self._leading.get((traced.node, event.topic, event.partition))
-            if known is not None and known[1].epoch == event.leader_epoch:
-                leadership = known[1]
-            else:  # tracing began after the election
-                leadership = self._begin(traced, event, event.base_offset)
-            leadership.batch_ends.append(event.last_offset + 1)
-            leadership.batch_times_us.append(traced.time_us)
+        known = self._leading.get((traced.node, event.topic, event.partition))
+        if known is not None and known[1].epoch == event.leader_epoch:
+            leadership = known[1]
+        else:  # tracing began after the election
+            leadership = self._begin(traced, event, event.base_offset)
+        leadership.end = event.last_offset + 1
+        leadership.batch_ends.append(leadership.end)
+        leadership.batch_times_us.append(traced.time_us)
 
     def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
-        if event.role == "leader" and (known := self._leading.get((traced.node, event.topic, event.partition))):
+        if known := self._leading.get((traced.node, event.topic, event.partition)):
             known[1].high_watermark = event.high_watermark
 
     def _on_log_start(self, traced: Traced, event: LogStartMoved) -> None:

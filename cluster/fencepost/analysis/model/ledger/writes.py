@@ -6,6 +6,7 @@ import dataclasses
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable
+from functools import cache, partial
 from operator import attrgetter
 from typing import Any
 
@@ -27,6 +28,8 @@ from fencepost.base.trace.events import RecordAcknowledged, Traced
 _RETRIES_KEPT = 1000
 """Per partition, in a running cluster. If an older retry is lost, its records count once for each attempt."""
 
+_base_offset = attrgetter("event.base_offset")
+
 
 class Writes:
     """Every attempt to write, indexed by leader and offset."""
@@ -38,6 +41,8 @@ class Writes:
         self._timeline = timeline
         self._connections = connections
         self._transactions = transactions
+        self.is_observed: Callable[[str, str], bool] = partial(is_users_write, timeline.model)
+        """Whether only the brokers report a client's writes to a topic. Built-in workloads report each record."""
         self.is_traced = False
         """Whether the trace has a client's batch. The first releases did not trace them."""
         self.batches: list[LedgerBatch] = []
@@ -61,14 +66,14 @@ class Writes:
             ProduceCompleted.kind: self._on_completed,
         }
 
-    def is_observed(self, client: str, topic: str) -> bool:
-        """Whether only the brokers report a client's writes. Built-in workloads report each record themselves."""
-        return is_users_write(self._timeline.model, client, topic)
-
     def observed(self, since_us: int = 0) -> list[LedgerBatch]:
         """Return the batches that only the brokers report."""
-        batches = (one for one in self.batches if one.appended_us >= since_us)
-        return [one for one in batches if self.is_observed(one.event.client, one.event.topic)]
+        is_observed = cache(self.is_observed)
+        return [
+            one
+            for one in self.batches
+            if one.appended_us >= since_us and is_observed(one.event.client, one.event.topic)
+        ]
 
     def at(self, partition: TopicPartition, offset: int) -> list[LedgerBatch]:
         """Return every batch that ever held an offset, oldest leader first."""
@@ -78,7 +83,7 @@ class Writes:
     def appended_by(self, leader: Leadership, offset: int) -> LedgerBatch | None:
         """Return the batch in which a leader appended an offset."""
         batches = self._by_leader[leader]
-        count = bisect_right(batches, offset, key=attrgetter("event.base_offset"))
+        count = bisect_right(batches, offset, key=_base_offset)
         return batches[count - 1] if count and offset in batches[count - 1].offsets else None
 
     def consumable(self, log: PartitionLog, leader: Leadership, offsets: range) -> Ranges:
@@ -163,8 +168,7 @@ class Writes:
         if event.base_offset < 0:
             self._on_rejected(traced, event)
             return
-        batches = reversed(self.at(partition_key(event.topic, event.partition), event.base_offset))
-        batch = next((one for one in batches if one.event.leader_epoch == event.leader_epoch), None)
+        batch = self._batch_of(event)
         if batch is None:
             if event.is_acknowledged and self._keeps_history:
                 self.unmatched.append((traced.time_us, event))
@@ -182,6 +186,15 @@ class Writes:
         elif batch.acknowledged_us is None and (event.duplicate or not is_superseded(batch)):
             batch.acknowledged_us = traced.time_us
             self.on_acknowledgement(batch)
+
+    def _batch_of(self, response: ProduceCompleted) -> LedgerBatch | None:
+        """Return the latest batch with the offset and the leader epoch of a response."""
+        for log in reversed(self._timeline.logs.get(partition_key(response.topic, response.partition), ())):
+            for leader in reversed(log.appenders(response.base_offset)):
+                batch = self.appended_by(leader, response.base_offset)
+                if batch is not None and batch.event.leader_epoch == response.leader_epoch:
+                    return batch
+        return None
 
     def _on_rejected(self, traced: Traced, event: ProduceCompleted) -> None:
         if self._keeps_history or self._attempts.repeats_acknowledged(event):

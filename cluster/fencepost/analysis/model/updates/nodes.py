@@ -104,7 +104,8 @@ def _close(cluster: ClusterView, node: str) -> None:
     for partition in cluster.partitions.values():
         replica = partition.replicas.get(node)
         if replica is not None:
-            replica.is_open, replica.role, replica.leader_epoch = False, "offline", NO_EPOCH
+            cluster.set_open(partition, replica, is_open=False)
+            replica.role, replica.leader_epoch = "offline", NO_EPOCH
             replica.isr, replica.pending_isr, replica.partition_epoch = (), None, -1
             replica.followers, replica.is_compacting = {}, False
 

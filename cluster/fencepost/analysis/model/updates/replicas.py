@@ -42,10 +42,10 @@ def _on_role(cluster: ClusterView, traced: Traced, event: PartitionRoleChanged) 
         replica.log.restart(event.log_end_offset)
     replica.role, replica.leader_epoch = event.role, event.leader_epoch
     replica.high_watermark = event.high_watermark  # from the checkpoint; it may not advance until new records arrive
-    replica.is_open = event.role != "offline"
     replica.pending_isr, replica.followers = None, {}
     replica.log_start_offset = event.log_start_offset
     partition = cluster.partition(event.topic, event.partition)
+    cluster.set_open(partition, replica, is_open=event.role != "offline")
     if event.role == "leader" and event.leader_epoch >= partition.acting_epoch:
         partition.acting_epoch = event.leader_epoch
         partition.inherited_end = min(partition.committed.end, event.log_end_offset)
@@ -131,8 +131,9 @@ def _on_compaction(
 
 def _on_high_watermark(cluster: ClusterView, traced: Traced, event: HighWatermarkAdvanced) -> None:
     if cluster.stale and (traced.node, event.topic) in cluster.stale:
+        cluster.advanced = None
         return
-    partition = cluster.partition(event.topic, event.partition)
+    partition = cluster.advanced = cluster.partition(event.topic, event.partition)
     partition.diverged_at = None
     replica = partition.replicas.get(traced.node)
     if replica is None:
