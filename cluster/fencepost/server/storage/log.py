@@ -192,7 +192,7 @@ class Log:
         settings = self._settings
         if isinstance(batches, memoryview):
             batches = finish(check_produced(batches, settings, by_coordinator, now_ms))
-        content, checked, validation_error = batches
+        content, checked, validation_error = batches.batches, batches.checked, batches.validation_error
         if validation_error is not None:
             raise validation_error
         self._discard_newer_epochs(leader_epoch)
