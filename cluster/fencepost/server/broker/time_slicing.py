@@ -23,19 +23,18 @@ LongHandler = Callable[[BrokerContext, int, Message], LongWork[Fields]]
 """A `Handler` that is a generator, and yields between time slices."""
 
 
-def start_time_sliced(context: BrokerContext, slot: ResponseSlot, work: LongWork[T], done: Callable[[T], None]) -> None:
-    """Run the first slice of a request now, and the rest in later loop iterations. `done` gets the result."""
+def start_time_sliced(context: BrokerContext, slot: ResponseSlot, work: LongWork[None]) -> None:
+    """Run the first slice of a request now, and the rest in later loop iterations."""
     try:
         next(work)
-    except StopIteration as end:
-        done(end.value)
+    except StopIteration:
         return
     release = slot.hold()
 
     async def resume() -> None:
         is_done = False
         try:
-            done(await run_time_sliced(work))
+            await run_time_sliced(work)
             is_done = True
         finally:
             if not is_done:
@@ -59,11 +58,9 @@ async def run_time_sliced(work: LongWork[T]) -> T:
 def serve_time_sliced(handler: LongHandler) -> Serve:
     """Adapt a long-running handler to `Serve`."""
 
-    def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
+    def respond(context: BrokerContext, request: Request, slot: ResponseSlot) -> LongWork[None]:
         api_key, version = request.api_key, request.version
-        work = handler(context, version, decode_request(api_key, version, request.body))
-        start_time_sliced(
-            context, slot, work, lambda response: slot.respond([encode_response(api_key, version, response)])
-        )
+        response = yield from handler(context, version, decode_request(api_key, version, request.body))
+        slot.respond([encode_response(api_key, version, response)])
 
-    return serve
+    return lambda context, request, slot: start_time_sliced(context, slot, respond(context, request, slot))

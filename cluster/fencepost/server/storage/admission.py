@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.long_work import LongWork
@@ -23,12 +23,14 @@ Checked = list[tuple[int, BatchHeader]]
 """The position and header of each batch."""
 
 
-class Admitted(NamedTuple):
+class Admitted(Struct, frozen=True):
     """Validated batches, recompressed if the topic has its own codec, or the validation error."""
 
     batches: memoryview
     checked: Checked
     validation_error: KafkaError | None = None
+    sent_header: BatchHeader | None = None
+    """The header of the first batch as the producer sent it. A new timestamp or codec changes its CRC."""
 
 
 def check_produced(batches: memoryview, settings: LogSettings, by_coordinator: bool, now_ms: int) -> LongWork[Admitted]:
@@ -40,19 +42,19 @@ def check_produced(batches: memoryview, settings: LogSettings, by_coordinator: b
     checked = check_batches(batches, settings.batch_bytes_max, by_coordinator)
     if not checked:
         raise KafkaError(ErrorCode.INVALID_RECORD, "there is no batch to append")
+    _, sent_header = checked[0]
     if not by_coordinator:
-        batches, checked, _ = yield from _validate_and_recompress(batches, checked, settings, now_ms)
+        batches, checked = yield from _validate_and_recompress(batches, checked, settings, now_ms)
     if len(batches) > settings.segment_bytes:
         raise KafkaError(ErrorCode.RECORD_LIST_TOO_LARGE, f"{len(batches)} bytes do not fit into log.segment.bytes")
-    return Admitted(batches, checked)
+    return Admitted(batches, checked, sent_header=sent_header)
 
 
 def _validate_and_recompress(
     batches: memoryview, checked: Checked, settings: LogSettings, now_ms: int
-) -> LongWork[Admitted]:
-    parts: list[Buffer] = []
+) -> LongWork[tuple[memoryview, Checked]]:
     headers: Checked = []
-    has_changed = False
+    recompressed: dict[int, Buffer] = {}  # by position
     for position, sent in checked:
         if sent.base_offset != 0:
             text = f"a produced batch must have base offset 0, not {sent.base_offset}"
@@ -62,16 +64,13 @@ def _validate_and_recompress(
         if header.max_timestamp != latest_ms or header.uses_log_append_time:
             header = stamp_create_time(batches, position, header, latest_ms)
         headers.append((position, header))
-        if settings.codec is None or settings.codec == header.compression:
-            parts.append(batches[position : position + header.size_bytes])
-        else:
-            recompressed = yield from recompress_batch(batches, position, header, settings.codec, settings.codec_level)
-            parts.append(recompressed)
-            has_changed = True
-    if not has_changed:
-        return Admitted(batches, headers)
+        if (codec := settings.codec) is not None and codec != header.compression:
+            recompressed[position] = yield from recompress_batch(batches, position, header, codec, settings.codec_level)
+    if not recompressed:
+        return batches, headers
+    parts = [recompressed.get(position, batches[position : position + each.size_bytes]) for position, each in headers]
     converted = memoryview(bytearray(b"".join(parts)))
-    return Admitted(converted, check_batches(converted, settings.batch_bytes_max))
+    return converted, check_batches(converted, settings.batch_bytes_max)
 
 
 def stamp_produced(

@@ -95,7 +95,7 @@ def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
                 )
             )
             return
-    start_time_sliced(context, slot, _append(context, request, message, slot, {}), lambda _: None)
+    start_time_sliced(context, slot, _append(context, request, message, slot, {}))
 
 
 def _append(
@@ -223,10 +223,10 @@ class _DelayedProduce(Struct, eq=False):
             is_known = codec == Compression.ZSTD
             result.error = ErrorCode.UNSUPPORTED_COMPRESSION_TYPE if is_known else ErrorCode.UNKNOWN_SERVER_ERROR
             return
-        header = None if self._slot.trace is None else claimed_header(records)  # the append may change its CRC
         clock = self._context.clock
-        admitted = (yield from partition.log.admit(records, clock.wall_ms())) if partition.is_leader else records
-        outcome = partition.append(admitted, self.acks, clock.monotonic_ms(), clock.wall_ms())
+        admitted = (yield from partition.log.admit(records, clock.wall_ms())) if partition.is_leader else None
+        wall_ms = clock.wall_ms()  # validation may have taken several time slices
+        outcome = partition.append(admitted or records, self.acks, clock.monotonic_ms(), wall_ms)
         result.error = outcome.error
         result.error_message = outcome.error_message or None
         result.record_errors = outcome.record_errors
@@ -239,8 +239,9 @@ class _DelayedProduce(Struct, eq=False):
         result.log_start_offset = outcome.log_start_offset
         if outcome.error is not NO_ERROR:
             return
-        if header is not None:
-            self._trace_append(partition, records, header, outcome, result)
+        if self._slot.trace is not None:
+            assert admitted is not None and admitted.sent_header is not None, "only a leader appends, once validated"
+            self._trace_append(partition, records, admitted.sent_header, outcome, result, wall_ms=wall_ms)
         self._wait_for_acks(partition, outcome, result)
 
     def _trace_append(
@@ -250,6 +251,8 @@ class _DelayedProduce(Struct, eq=False):
         header: BatchHeader,
         outcome: AppendOutcome,
         result: ProduceResult,
+        *,
+        wall_ms: int,
     ) -> None:
         trace = self._slot.trace
         assert trace is not None
@@ -279,7 +282,7 @@ class _DelayedProduce(Struct, eq=False):
                     value,
                     trace.connection.number,
                     first_record,
-                    self._context.clock.wall_ms() - header.max_timestamp if has_own_time else 0,
+                    wall_ms - header.max_timestamp if has_own_time else 0,
                     header.base_timestamp,
                 )
             )
