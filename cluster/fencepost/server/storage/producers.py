@@ -65,18 +65,17 @@ class ProducerState:
         return self.batches[-1].last_sequence if self.batches else NO_SEQUENCE
 
 
-class _PendingVerification:
+class _PendingVerification(Struct, eq=False):
     """A pending check with the coordinator that a partition is in a transaction (Kafka: `VerificationStateEntry`).
 
     `bumps_epoch` is set if the producer's epoch is bumped with every transaction (KIP-890).
     """
 
-    __slots__ = ("bumps_epoch", "epoch", "first_sequence")
-
-    def __init__(self, epoch: int, first_sequence: int, bumps_epoch: bool) -> None:
-        self.epoch = epoch
-        self.first_sequence = first_sequence
-        self.bumps_epoch = bumps_epoch
+    epoch: int
+    first_sequence: int
+    bumps_epoch: bool
+    has_passed: bool = False
+    """Whether the producer may start a transaction in this partition."""
 
 
 class ProducerStates:
@@ -87,7 +86,6 @@ class ProducerStates:
         self._ongoing: dict[int, int] = {}  # first offset -> producer ID, in offset order
         self._unreplicated: list[tuple[int, int]] = []  # (first offset, marker offset), in marker order
         self._verifications: dict[int, _PendingVerification] = {}  # by producer ID
-        self._verified: dict[int, None] = {}  # producers that may start a transaction in this partition
         # Verifications that were already pending at the previous `expire`.
         self._old_verifications: dict[int, _PendingVerification] = {}
 
@@ -116,8 +114,8 @@ class ProducerStates:
         original = None if state is None else _find_duplicate(header, state)
         if original is not None:
             return original
-        if header.is_transactional and header.producer_id not in self._verified:
-            self._require_ongoing_transaction(header, state)
+        if header.is_transactional:
+            self._require_verified(header, state)
         if state is None:
             self._check_first_sequence(header)
             return None
@@ -153,7 +151,7 @@ class ProducerStates:
             return
         if header.is_transactional and state.transaction_start < 0:
             state.transaction_start = header.base_offset
-            self._clear_verification(header.producer_id)
+            self._verifications.pop(header.producer_id, None)
             self._ongoing[header.base_offset] = header.producer_id
         if header.base_sequence == NO_SEQUENCE:
             return
@@ -189,7 +187,7 @@ class ProducerStates:
         """Remove verification state that is older than one expiration interval. A later batch is verified again."""
         for producer_id, guard in self._old_verifications.items():
             if self._verifications.get(producer_id) is guard:
-                self._clear_verification(producer_id)
+                del self._verifications[producer_id]
         self._old_verifications = dict(self._verifications)
 
     # --- transactions -----------------------------------------------------------------------------
@@ -246,8 +244,8 @@ class ProducerStates:
         state = self._states[marker.producer_id]
         state.coordinator_epoch = max(state.coordinator_epoch, marker.coordinator_epoch)
         verification = self._verifications.get(marker.producer_id)
-        if verification is None or not verification.bumps_epoch or verification.epoch < marker.producer_epoch:
-            self._clear_verification(marker.producer_id)
+        if verification is not None and (not verification.bumps_epoch or verification.epoch < marker.producer_epoch):
+            del self._verifications[marker.producer_id]
         first_offset, state.transaction_start = state.transaction_start, NO_OFFSET
         if first_offset < 0:
             return None
@@ -283,14 +281,11 @@ class ProducerStates:
 
     def complete_verification(self, producer_id: int, guard: object) -> bool:
         """Allow the producer to start a transaction. Returns False if a marker has invalidated the guard."""
-        if self._verifications.get(producer_id) is not guard:
+        verification = self._verifications.get(producer_id)
+        if verification is None or verification is not guard:
             return False
-        self._verified[producer_id] = None
+        verification.has_passed = True
         return True
-
-    def _clear_verification(self, producer_id: int) -> None:
-        self._verifications.pop(producer_id, None)
-        self._verified.pop(producer_id, None)
 
     def _check_first_sequence(self, header: BatchHeader) -> None:
         """Reject a new producer's batch if an earlier batch is still waiting for verification.
@@ -305,7 +300,11 @@ class ProducerStates:
         if verification.bumps_epoch and header.base_sequence > 0:
             _raise_out_of_order(header, "the first batch of an epoch must have sequence 0")
 
-    def _require_ongoing_transaction(self, header: BatchHeader, state: ProducerState | None) -> None:
+    def _require_verified(self, header: BatchHeader, state: ProducerState | None) -> None:
+        """Reject a transactional batch unless its transaction has passed verification or is already ongoing."""
+        verification = self._verifications.get(header.producer_id)
+        if verification is not None and verification.has_passed:
+            return
         if self.has_ongoing_transaction(header.producer_id, header.producer_epoch):
             return
         if state is not None and header.producer_epoch < state.epoch:
