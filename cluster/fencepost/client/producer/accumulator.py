@@ -59,7 +59,9 @@ class Accumulator:
             return size_bytes
         if capacity_bytes > self.free_bytes:
             return 0
-        batch = ProducerBatch(partition, now_ms, capacity_bytes, self._expected_ratio(partition.topic))
+        batch = ProducerBatch(
+            partition, now_ms, capacity_bytes, self._expected_ratio(partition.topic), queued_ms=now_ms
+        )
         self.free_bytes -= capacity_bytes
         self.incomplete[batch] = None
         if queue is None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from fencepost.base.ids import NO_EPOCH, NO_OFFSET, TopicPartition
 from fencepost.client.errors import ClientError
@@ -58,36 +58,37 @@ class PendingRecord(Struct, frozen=True):
         return size_bytes
 
 
-class ProducerBatch:
-    """Accepts records until it is full or first sent. `ratio` is the expected compression ratio."""
+class ProducerBatch(Struct, eq=False):
+    """Accepts records until it is full or first sent."""
 
-    def __init__(self, partition: TopicPartition, created_ms: int, capacity_bytes: int, ratio: float) -> None:
-        self.partition = partition
-        self.created_ms = created_ms
-        self.capacity_bytes = capacity_bytes
-        self.records: list[PendingRecord] = []
-        self.is_full = False
-        """Whether the batch accepts no more records."""
-        self.is_split = False
-        self.retries = 0
-        self.queued_ms = created_ms
-        self.backoff_until_ms = 0
-        self.leader_epoch = NO_EPOCH
-        """The leader epoch at the last attempt. A retry to a newer leader skips the backoff."""
-        self.producer = NO_PRODUCER
-        self.sequence = -1
-        self.next_sequence = -1
-        """The sequence number after the batch's last record. `set_sequence` sets both."""
-        self.was_renumbered = False
-        """Whether the sequence number has changed since the last attempt, whose error is then obsolete."""
-        self.size_bytes = HEADER.size
-        """The size on the wire, estimated until the batch is compressed."""
-        self.record_count = 0
-        self._body_bytes = 0
-        self._max_timestamp_ms = 0
-        self._ratio = ratio
-        self._body = bytearray()
-        self._compressed: bytes | None = None
+    partition: TopicPartition
+    created_ms: int
+    capacity_bytes: int
+    _ratio: float
+    """The expected compression ratio."""
+    queued_ms: int
+    """When the batch was created, or queued again for a retry."""
+    records: list[PendingRecord] = field(default_factory=list)
+    is_full: bool = False
+    """Whether the batch accepts no more records."""
+    is_split: bool = False
+    retries: int = 0
+    backoff_until_ms: int = 0
+    leader_epoch: int = NO_EPOCH
+    """The leader epoch at the last attempt. A retry to a newer leader skips the backoff."""
+    producer: ProducerId = NO_PRODUCER
+    sequence: int = -1
+    next_sequence: int = -1
+    """The sequence number after the batch's last record. `set_sequence` sets both."""
+    was_renumbered: bool = False
+    """Whether the sequence number has changed since the last attempt, whose error is then obsolete."""
+    size_bytes: int = HEADER.size
+    """The size on the wire, estimated until the batch is compressed."""
+    record_count: int = 0
+    _body: bytearray = field(default_factory=bytearray)
+    _body_bytes: int = 0
+    _max_timestamp_ms: int = 0
+    _compressed: bytes | None = None
 
     def set_sequence(self, producer: ProducerId, sequence: int) -> None:
         """Number the records. No more may be appended."""
@@ -139,8 +140,9 @@ class ProducerBatch:
         parts: list[ProducerBatch] = []
         for record in self.records:
             if not parts or not parts[-1].try_append(record):
-                part = ProducerBatch(self.partition, self.created_ms, capacity_bytes, ratio)
-                part.is_split = True
+                part = ProducerBatch(
+                    self.partition, self.created_ms, capacity_bytes, ratio, queued_ms=self.created_ms, is_split=True
+                )
                 part.try_append(record)
                 parts.append(part)
         parts[-1].is_full = True

@@ -47,31 +47,22 @@ class ClientChannel(Protocol):
         """Stop processing requests until the returned function is called. The request's buffer stays valid."""
 
 
-class ResponseSlot:
+class ResponseSlot(Struct, eq=False):
     """A response's position in its connection's queue. Responses are sent in request order."""
 
-    __slots__ = (
-        "_connection",
-        "_header",
-        "chunks",
-        "is_appended",
-        "on_abandoned",
-        "response_filter",
-        "size_bytes",
-        "trace",
-    )
-
-    def __init__(self, connection: ClientChannel, api_key: int, flexible: bool, correlation_id: int) -> None:
-        self._connection = connection
-        self._header = (api_key, flexible, correlation_id)
-        self.chunks: Sequence[Buffer] | None = None
-        self.size_bytes = 0  # of the request while it is kept, then of the response
-        self.on_abandoned: Callable[[], None] | None = None
-        """Called when the client disconnects, to cancel a delayed operation."""
-        self.response_filter: Callable[[Sequence[Buffer]], Sequence[Buffer]] | None = None
-        """Rewrites the response body to what the client is authorized to see."""
-        self.trace: RequestTrace | None = None
-        self.is_appended = False
+    _connection: ClientChannel
+    _api_key: int
+    _flexible: bool
+    _correlation_id: int
+    chunks: Sequence[Buffer] | None = None
+    size_bytes: int = 0
+    """The size of the request while it is kept, then of the response."""
+    on_abandoned: Callable[[], None] | None = None
+    """Called when the client disconnects, to cancel a delayed operation."""
+    response_filter: Callable[[Sequence[Buffer]], Sequence[Buffer]] | None = None
+    """Rewrites the response body to what the client is authorized to see."""
+    trace: RequestTrace | None = None
+    is_appended: bool = False
 
     def appended(self) -> None:
         """Let the next Produce request begin: this one has appended its batches, and only its response is pending."""
@@ -90,12 +81,11 @@ class ResponseSlot:
 
     def respond(self, body: Sequence[Buffer]) -> None:
         """Queue the response. The chunks must not change afterwards."""
-        api_key, flexible, correlation_id = self._header
         if self.response_filter is not None:
             body = self.response_filter(body)
         if self.trace is not None and self.trace.errors is None:
             self.trace.read_errors(body)
-        self._fill(frame_response(api_key, flexible, correlation_id, body))
+        self._fill(frame_response(self._api_key, self._flexible, self._correlation_id, body))
 
     def respond_raw(self, token: bytes) -> None:
         """Queue a raw SASL token: a size prefix, and no response header."""

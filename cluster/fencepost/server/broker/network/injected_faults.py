@@ -11,35 +11,24 @@ from contextvars import copy_context
 
 from fencepost.base.ports import Buffer
 from fencepost.base.request_faults import RequestFaults, RequestVerdict
-from fencepost.server.broker.request import ClientChannel, ResponseSlot
+from fencepost.server.broker.request import ResponseSlot
 
 
-class FaultyResponseSlot(ResponseSlot):
+class FaultyResponseSlot(ResponseSlot, kw_only=True):
     """The response slot of a request that a fault matched."""
 
-    __slots__ = ("_channel", "_faults", "_verdict")
-
-    def __init__(
-        self,
-        connection: ClientChannel,
-        header: tuple[int, bool, int],
-        verdict: RequestVerdict,
-        faults: RequestFaults,
-    ) -> None:
-        super().__init__(connection, *header)
-        self._channel = connection
-        self._verdict = verdict
-        self._faults = faults
+    verdict: RequestVerdict
+    faults: RequestFaults
 
     def _fill(self, chunks: Sequence[Buffer]) -> None:
-        delay_s = self._verdict.reply_delay_ms / 1000
-        if self._verdict.waits_for_disk:
-            delay_s += self._faults.disk_wait_s()
-        if self._verdict.loses_reply:
-            self._channel.close_on_error("a fault dropped the response")
-        elif self._verdict.holds_reply:
+        delay_s = self.verdict.reply_delay_ms / 1000
+        if self.verdict.waits_for_disk:
+            delay_s += self.faults.disk_wait_s()
+        if self.verdict.loses_reply:
+            self._connection.close_on_error("a fault dropped the response")
+        elif self.verdict.holds_reply:
             copied = [bytes(chunk) for chunk in chunks]
-            self._faults.when_healed(self._verdict.holds_reply, _bound_to_context(lambda: self._release(copied)))
+            self.faults.when_healed(self.verdict.holds_reply, _bound_to_context(lambda: self._release(copied)))
         elif delay_s:
             copied = [bytes(chunk) for chunk in chunks]
             asyncio.get_running_loop().call_later(delay_s, self._release, copied)

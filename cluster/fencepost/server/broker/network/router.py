@@ -69,8 +69,9 @@ def serve_frame(
     flexible = header.version >= api.flexible_from
     slot = ResponseSlot(connection, header.api_key, flexible, header.correlation_id)
     if verdict is not None and context.request_faults is not None:
-        response_header = (header.api_key, flexible, header.correlation_id)
-        slot = FaultyResponseSlot(connection, response_header, verdict, context.request_faults)
+        slot = FaultyResponseSlot(
+            connection, header.api_key, flexible, header.correlation_id, verdict=verdict, faults=context.request_faults
+        )
     body = body_of(frame, header, flexible)
     slot.trace = connection.trace.begin(header.api_key, header.version, body)
     enqueue(slot)
