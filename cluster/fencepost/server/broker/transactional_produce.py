@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.base.long_work import LongWork
-from fencepost.protocol.records import iterate_headers
-from fencepost.protocol.wire import ProduceRequest
+from fencepost.protocol.records import BatchHeader, iterate_headers
+from fencepost.protocol.wire import ProduceRequest, TopicKey
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.partitions import find_partition
 from fencepost.server.broker.producer_queues import QueueTicket
@@ -25,36 +25,47 @@ VerificationErrors = Mapping[TopicPartition, tuple[ErrorCode, str]]
 Producer = tuple[int, int]
 """A producer ID and epoch."""
 
+_Batch = tuple[TopicKey, int, BatchHeader]
+"""The topic and partition of a batch, and its header."""
 
-def unverified_partitions(context: BrokerContext, message: ProduceRequest) -> dict[Producer, dict[Partition, int]]:
+
+def must_wait(context: BrokerContext, message: ProduceRequest) -> int | None:
+    """Return the producer ID if the request must wait for verification, or behind an earlier request; else None."""
+    batches = _transactional_batches(message)
+    for _, _, header in batches:
+        if context.producer_queues.is_waiting(header.producer_id):
+            return header.producer_id
+    for producer_id, _ in _unverified_partitions(context, batches):
+        return producer_id
+    return None
+
+
+def _transactional_batches(message: ProduceRequest) -> list[_Batch]:
+    """Return each partition's first batch, if it is complete and transactional."""
+    batches: list[_Batch] = []
+    for key, parts in message.topics:
+        for number, records in parts:
+            for _, header in iterate_headers(records or b""):
+                if header.is_transactional:
+                    batches.append((key, number, header))
+                break
+    return batches
+
+
+def _unverified_partitions(context: BrokerContext, batches: list[_Batch]) -> dict[Producer, dict[Partition, int]]:
     """Return, by producer, the partitions led here that have no open transaction for it.
 
     Each maps to the base sequence of the pending batch.
     """
     found: dict[Producer, dict[Partition, int]] = {}
-    for key, parts in message.topics:
-        for number, records in parts:
-            partition = find_partition(context, key, number)
-            if records is None or isinstance(partition, ErrorCode) or not partition.is_leader:
-                continue
-            for _, header in iterate_headers(records):
-                producer = (header.producer_id, header.producer_epoch)
-                is_in_transaction = header.is_transactional and header.has_producer_id
-                if is_in_transaction and not partition.log.producers.has_ongoing_transaction(*producer):
-                    found.setdefault(producer, {})[partition] = header.base_sequence
-                break
+    for key, number, header in batches:
+        partition = find_partition(context, key, number)
+        if isinstance(partition, ErrorCode) or not partition.is_leader:
+            continue
+        producer = (header.producer_id, header.producer_epoch)
+        if header.has_producer_id and not partition.log.producers.has_ongoing_transaction(*producer):
+            found.setdefault(producer, {})[partition] = header.base_sequence
     return found
-
-
-def must_wait(context: BrokerContext, message: ProduceRequest) -> int | None:
-    """Return the producer ID if the request must wait for verification, or behind an earlier request; else None."""
-    for _, parts in message.topics:
-        for _, records in parts:
-            for _, header in iterate_headers(records or b""):
-                if header.is_transactional and context.producer_queues.is_waiting(header.producer_id):
-                    return header.producer_id
-                break
-    return next((producer_id for producer_id, _ in unverified_partitions(context, message)), None)
 
 
 async def produce_later(
@@ -86,7 +97,7 @@ async def produce_later(
 
 async def _verify(context: BrokerContext, version: int, message: ProduceRequest) -> VerificationErrors:
     verification_errors: dict[TopicPartition, tuple[ErrorCode, str]] = {}
-    for producer, partitions in unverified_partitions(context, message).items():
+    for producer, partitions in _unverified_partitions(context, _transactional_batches(message)).items():
         adds = version >= ADDS_SINCE
         errors = await admit(context, message.transactional_id or "", producer, partitions, adds=adds)
         for name, error in errors.items():
