@@ -117,13 +117,20 @@ def _encode_result(version: int, result: ProduceResult) -> bytes:
     values = (result.partition, result.error, result.base_offset, result.log_append_time_ms)
     encoded = _RESULT_5.pack(*values, result.log_start_offset) if version >= 5 else _RESULT_3.pack(*values)
     if version >= 8:
-        encoded += length(len(result.record_errors), flexible)
-        if result.record_errors:
-            errors = [INT32.pack(index) + string(text, flexible) + no_tags for index, text in result.record_errors]
-            encoded += b"".join(errors)
-        encoded += string(result.error_message, flexible)
+        has_details = result.record_errors or result.error_message is not None
+        encoded += _encode_error_details(result, flexible) if has_details else _NO_ERROR_DETAILS[flexible]
     leader = result.current_leader if version >= LEADER_HINTS_FROM else None
     return encoded + (no_tags if leader is None else tagged([(0, encode_leader(leader))]))
+
+
+def _encode_error_details(result: ProduceResult, flexible: bool) -> bytes:
+    """Encode the invalid records and the error message (KIP-467)."""
+    no_tags = NO_TAGS if flexible else b""
+    errors = [INT32.pack(index) + string(text, flexible) + no_tags for index, text in result.record_errors]
+    return length(len(errors), flexible) + b"".join(errors) + string(result.error_message, flexible)
+
+
+_NO_ERROR_DETAILS = {flexible: _encode_error_details(ProduceResult(0), flexible) for flexible in (False, True)}
 
 
 @lru_cache(maxsize=256)

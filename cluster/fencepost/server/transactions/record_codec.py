@@ -39,6 +39,7 @@ def write_key(transactional_id: str) -> bytes:
     return INT16.pack(_KEY_VERSION) + string(transactional_id, False)
 
 
+@lru_cache(maxsize=256)
 def read_key(data: bytes) -> str | None:
     """Decode a transactional ID. Returns None for an unknown key version. Raises MalformedMessage."""
     cursor = Cursor(data)
@@ -48,19 +49,18 @@ def read_key(data: bytes) -> str | None:
 def write_transaction(transaction: Transaction) -> bytes:
     """Encode the transaction metadata that the next coordinator needs."""
     head = (transaction.producer_id, transaction.epoch, transaction.timeout_ms, _STATE_NUMBERS[transaction.state])
-    tags: list[tuple[int, bytes]] = []
-    for tag, number in (
-        (_PREVIOUS_PRODUCER_ID, transaction.previous_producer_id),
-        (_NEXT_PRODUCER_ID, transaction.next_producer_id),
-    ):
-        if number != NO_PRODUCER_ID:
-            tags.append((tag, INT64.pack(number)))
-    if transaction.client_version:
-        tags.append((_CLIENT_VERSION, INT16.pack(transaction.client_version)))
     times = _TIMES.pack(transaction.update_ms, transaction.start_ms)
-    return b"".join(
-        (INT16.pack(_VALUE_VERSION), _HEAD.pack(*head), _partitions(transaction.partitions), times, tagged(tags))
-    )
+    tags = _tags(transaction.previous_producer_id, transaction.next_producer_id, transaction.client_version)
+    return INT16.pack(_VALUE_VERSION) + _HEAD.pack(*head) + _partitions(transaction.partitions) + times + tags
+
+
+@lru_cache(maxsize=16)  # the producer IDs are set only when epochs are exhausted
+def _tags(previous_producer_id: int, next_producer_id: int, client_version: int) -> bytes:
+    producer_ids = ((_PREVIOUS_PRODUCER_ID, previous_producer_id), (_NEXT_PRODUCER_ID, next_producer_id))
+    tags = [(tag, INT64.pack(number)) for tag, number in producer_ids if number != NO_PRODUCER_ID]
+    if client_version:
+        tags.append((_CLIENT_VERSION, INT16.pack(client_version)))
+    return tagged(tags)
 
 
 @lru_cache(maxsize=64)  # most transactions of a producer have the same partitions
