@@ -90,6 +90,7 @@ class ConnectionTrace:
     def __init__(self, statistics: RequestStatistics, caller: Caller, host: str, port: int) -> None:
         self.statistics = statistics
         self.tracer = statistics.tracer
+        self.loop = asyncio.get_running_loop()  # before Python 3.12, looking it up takes a system call
         self.number = next(statistics.connection_ids)
         self.client: str | None = None
         self.request_began_s = 0.0
@@ -177,7 +178,7 @@ class RequestTrace(Struct, eq=False):
 
     def waiting(self) -> None:
         """Start Kafka's remote time: the request now waits for followers or for records."""
-        self._waiting_since_s = asyncio.get_running_loop().time()
+        self._waiting_since_s = self.connection.loop.time()
 
     def read_errors(self, body: Sequence[Buffer]) -> None:
         """Record the errors in a response whose handler has not set them."""
