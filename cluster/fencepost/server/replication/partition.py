@@ -328,7 +328,15 @@ class Partition:
         if outcome.error is NO_ERROR and self._host.tracer.enabled:
             topic, number = self.topic_partition
             self._host.tracer.emit(
-                TransactionEnded(topic, number, outcome.base_offset, *marker[:3], self.last_stable_offset)
+                TransactionEnded(
+                    topic,
+                    number,
+                    outcome.base_offset,
+                    marker.producer_id,
+                    marker.producer_epoch,
+                    marker.is_commit,
+                    self.last_stable_offset,
+                )
             )
         return outcome
 
