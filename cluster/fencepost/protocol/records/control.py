@@ -8,11 +8,12 @@ from __future__ import annotations
 from functools import lru_cache
 from struct import Struct
 from struct import error as struct_error
-from typing import NamedTuple
+
+import msgspec
 
 from fencepost.base.ports import Buffer
-from fencepost.protocol.records.header import HEADER, BatchHeader
-from fencepost.protocol.records.record import build_batch, encode_record, read_batch_records
+from fencepost.protocol.records.header import CONTROL_FLAG, HEADER, MAGIC, TRANSACTIONAL_FLAG, BatchHeader, HeaderFields
+from fencepost.protocol.records.record import encode_record, pack_batch, read_batch_records
 
 _KEY = Struct(">hh")
 """Version, type."""
@@ -28,7 +29,7 @@ _ABORT = 0
 _COMMIT = 1
 
 
-class EndMarker(NamedTuple):
+class EndMarker(msgspec.Struct, frozen=True, gc=False):
     """A commit or abort marker. `coordinator_epoch` is the leader epoch of the coordinator that decided it."""
 
     producer_id: int
@@ -39,15 +40,22 @@ class EndMarker(NamedTuple):
 
 def build_marker(marker: EndMarker, timestamp_ms: int) -> bytearray:
     """Build the control batch for a marker, ready for a leader to append."""
-    key, value = _key_and_value(marker.is_commit, marker.coordinator_epoch)
-    return build_batch(
-        [(key, value, ())],
-        timestamp_ms=timestamp_ms,
+    header = HeaderFields(
+        base_offset=0,
+        size_bytes=0,
+        leader_epoch=-1,
+        magic=MAGIC,
+        crc=0,
+        attributes=TRANSACTIONAL_FLAG | CONTROL_FLAG,
+        last_offset_delta=0,
+        base_timestamp=timestamp_ms,
+        max_timestamp=timestamp_ms,
         producer_id=marker.producer_id,
         producer_epoch=marker.producer_epoch,
-        transactional=True,
-        control=True,
+        base_sequence=-1,
+        record_count=1,
     )
+    return pack_batch(header, _encoded_record(marker.is_commit, marker.coordinator_epoch))
 
 
 def read_marker(view: Buffer, position: int, header: BatchHeader) -> EndMarker | None:
@@ -69,10 +77,7 @@ def read_marker(view: Buffer, position: int, header: BatchHeader) -> EndMarker |
     return None
 
 
-def _key_and_value(is_commit: bool, coordinator_epoch: int) -> tuple[bytes, bytes]:
-    return _KEY.pack(_VERSION, _COMMIT if is_commit else _ABORT), _VALUE.pack(_VERSION, coordinator_epoch)
-
-
 @lru_cache(maxsize=256)
 def _encoded_record(is_commit: bool, coordinator_epoch: int) -> bytes:
-    return encode_record(0, 0, *_key_and_value(is_commit, coordinator_epoch), ())
+    key = _KEY.pack(_VERSION, _COMMIT if is_commit else _ABORT)
+    return encode_record(0, 0, key, _VALUE.pack(_VERSION, coordinator_epoch), ())
