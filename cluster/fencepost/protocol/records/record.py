@@ -40,12 +40,12 @@ RecordHeaders = Sequence[tuple[str, bytes | None]]
 
 _Bytes = TypeVar("_Bytes", bytes, memoryview)
 
-_VARINT_BYTES_MAX = 10
+_VARINT_BITS_MAX = 10 * 7
 
 _fields_after_length = attrgetter(*HeaderFields.__struct_fields__[2:])
 
 
-class Record(Struct, frozen=True):
+class Record(Struct, frozen=True, gc=False):
     """A decoded record. `timestamp` is in milliseconds since 1970."""
 
     offset: int
@@ -225,23 +225,31 @@ def encode_record(
     timestamp_delta: int, offset_delta: int, key: bytes | None, value: bytes | None, headers: RecordHeaders
 ) -> bytes:
     """Encode one record of a batch, with its length prefix."""
-    attributes_and_deltas = b"\0" + _varint(timestamp_delta) + _varint(offset_delta)
-    encoded_headers = _varint(len(headers))
-    if headers:
-        encoded_headers += b"".join([_field(name.encode()) + _field(content) for name, content in headers])
-    record = b"".join((attributes_and_deltas, _field(key), _field(value), encoded_headers))
+    record = b"".join(
+        (
+            _NO_ATTRIBUTES,
+            _varint(timestamp_delta),
+            _varint(offset_delta),
+            _NULL if key is None else _sized(key),
+            _NULL if value is None else _sized(value),
+            _encode_headers(headers) if headers else _NO_HEADERS,
+        )
+    )
     return _varint(len(record)) + record
+
+
+def _encode_headers(headers: RecordHeaders) -> bytes:
+    fields = [_sized(name.encode()) + (_NULL if content is None else _sized(content)) for name, content in headers]
+    return _varint(len(headers)) + b"".join(fields)
 
 
 def read_deltas_and_key(plain: _Bytes, cursor: int) -> tuple[int, int, _Bytes | None, int]:
     """Read what follows a record's length. Return the timestamp delta, the offset delta, the key and the cursor."""
     cursor += 1  # skip the attributes, which are unused in v2
-    first, second = plain[cursor], plain[cursor + 1]
-    if first | second < 0x80:  # the common case: both deltas are small
-        timestamp_delta, offset_delta, cursor = _SHORT_VARINTS[first], _SHORT_VARINTS[second], cursor + 2
-    else:
-        timestamp_delta, cursor = read_varint(plain, cursor)
-        offset_delta, cursor = read_varint(plain, cursor)
+    first = plain[cursor]
+    timestamp_delta, cursor = (_SHORT_VARINTS[first], cursor + 1) if first < 0x80 else read_varint(plain, cursor)
+    first = plain[cursor]
+    offset_delta, cursor = (_SHORT_VARINTS[first], cursor + 1) if first < 0x80 else read_varint(plain, cursor)
     key, cursor = read_bytes(plain, cursor)
     return timestamp_delta, offset_delta, key, cursor
 
@@ -255,22 +263,22 @@ def read_bytes(plain: _Bytes, cursor: int) -> tuple[_Bytes | None, int]:
     return plain[cursor : cursor + size_bytes], cursor + size_bytes
 
 
-def _field(content: bytes | None) -> bytes:
-    return _varint(-1) if content is None else _varint(len(content)) + content
+def _sized(content: bytes) -> bytes:
+    return _varint(len(content)) + content
 
 
 def read_varint(plain: Buffer, cursor: int) -> tuple[int, int]:
     """Read a zigzag varint (protobuf's sint64), the encoding of every number inside a record."""
     byte = plain[cursor]
-    if byte < 0x80:  # the common case: small deltas and short lengths
-        return (byte >> 1) ^ -(byte & 1), cursor + 1
-    raw = 0
-    for index in range(_VARINT_BYTES_MAX):
-        byte = plain[cursor + index]
-        raw |= (byte & 0x7F) << (7 * index)
-        if byte < 0x80:
-            return (raw >> 1) ^ -(raw & 1), cursor + index + 1
-    raise ValueError("a varint has more than 10 bytes")
+    raw, shift = byte & 0x7F, 0
+    while byte >= 0x80:
+        shift += 7
+        if shift == _VARINT_BITS_MAX:
+            raise ValueError("a varint has more than 10 bytes")
+        cursor += 1
+        byte = plain[cursor]
+        raw |= (byte & 0x7F) << shift
+    return (raw >> 1) ^ -(raw & 1), cursor + 1
 
 
 _SHORT_VARINTS = tuple(read_varint(bytes((byte,)), 0)[0] for byte in range(0x80))
@@ -286,3 +294,8 @@ def _varint(number: int) -> bytes:
         raw >>= 7
     encoded.append(raw)
     return bytes(encoded)
+
+
+_NULL = _varint(-1)
+_NO_HEADERS = _varint(0)
+_NO_ATTRIBUTES = b"\0"
