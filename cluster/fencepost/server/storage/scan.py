@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from fencepost.base.errors import KafkaError
 from fencepost.base.ports import Buffer, Disk
 from fencepost.protocol.records import BatchHeader, check_copied_batches, read_header
-from fencepost.protocol.records.header import HEADER, LENGTH_OFFSET, MAGIC
+from fencepost.protocol.records.header import HEADER, MAGIC, compute_crc
 
 _BLOCK_BYTES = 1024 * 1024
 
@@ -31,27 +31,20 @@ def walk_batches(disk: Disk, path: str) -> Iterator[tuple[BatchHeader, bool]]:
     block_start = block_end = 0
     while file_bytes - position >= HEADER.size:
         start = position - block_start
-        size_bytes = HEADER.size
-        if position + HEADER.size <= block_end:
-            size_bytes = LENGTH_OFFSET + int.from_bytes(block[start + 8 : start + 12], "big", signed=True)
-            if size_bytes < HEADER.size or position + size_bytes > file_bytes:
-                return
+        header = read_header(block, start) if position + HEADER.size <= block_end else None
+        size_bytes = HEADER.size if header is None else header.size_bytes
+        if size_bytes < HEADER.size or position + size_bytes > file_bytes:
+            return
         # The batch crosses the end of the block, so read a block that starts at it.
-        if position + size_bytes > block_end:
+        if header is None or position + size_bytes > block_end:
             block = memoryview(disk.read(path, position, max(size_bytes, _BLOCK_BYTES)))
             block_start, block_end = position, position + len(block)
             if len(block) < size_bytes:
                 return
             continue
-        batch = block[start : start + size_bytes]
-        header = check_batch(batch)
-        if header is not None:
-            yield header, True
-        else:
-            header = read_header(batch)
-            if header.magic != MAGIC or header.last_offset_delta < 0:
-                return
-            yield header, False
+        if header.magic != MAGIC or header.last_offset_delta < 0:
+            return
+        yield header, compute_crc(block, start, size_bytes) == header.crc
         position += size_bytes
 
 

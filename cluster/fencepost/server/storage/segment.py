@@ -188,8 +188,10 @@ class Segment:
         offset after the last batch. Checksums are not verified.
         """
         start = self.locate(offset)
-        end = self.size_bytes if end_offset >= self.next_offset else self.locate(end_offset)
-        next_offset = min(end_offset, self.next_offset)
+        if end_offset >= self.next_offset:
+            end, next_offset = self.size_bytes, self.next_offset
+        else:
+            end, next_offset = self.locate(end_offset), end_offset
         if end - start > max_bytes:
             end, next_offset = self._last_boundary(start, max_bytes, at_least_one)
         if end <= start:
@@ -386,11 +388,11 @@ class Segment:
             is_expected = header.base_offset == self.next_offset and (
                 is_known_epoch or header.leader_epoch == last_epoch
             )
-            fits = is_valid and _follows(header, self.next_offset, has_gaps) and header.leader_epoch >= last_epoch
-            if fits and is_expected:
+            is_plausible = is_valid and header.leader_epoch >= last_epoch
+            if is_plausible and is_expected:
                 last_epoch = self._accept_batch(header, last_epoch, found)
             else:
-                suspect, is_corrupt = header, not fits
+                suspect, is_corrupt = header, not (is_plausible and _follows(header, self.next_offset, has_gaps))
         if suspect is not None and not is_corrupt and end.allows(suspect):
             self._accept_batch(suspect, last_epoch, found)
         self.aborted.reset(found.has_markers)
