@@ -172,22 +172,22 @@ def encode_fetch_response(
     """Encode a response body as chunks. The record buffers are included without copying."""
     flexible = version >= FLEXIBLE_FROM
     chunks: list[Buffer] = []
-    head: list[bytes] = [_HEAD.pack(throttle_ms, error, session_id) if version >= 7 else throttle_ms.to_bytes(4, "big")]
-    head.append(length(len(topics), flexible))
+    head = bytearray(_HEAD.pack(throttle_ms, error, session_id) if version >= 7 else throttle_ms.to_bytes(4, "big"))
+    head += length(len(topics), flexible)
     for key, results in topics:
-        head += (topic_key(key, flexible), length(len(results), flexible))
+        head += topic_key(key, flexible) + length(len(results), flexible)
         for result in results:
             if result.records:
-                chunks += (b"".join(head) + _before_records(version, result), result.records)
-                head = [_after_records(version, result)]
+                chunks += (head + _before_records(version, result), result.records)
+                head = bytearray(_after_records(version, result))
             else:
-                head.append(result.encoded or _without_records(version, result))
+                head += result.encoded or _without_records(version, result)
         if flexible:
-            head.append(NO_TAGS)
+            head += NO_TAGS
     if flexible:
         named = version >= NODE_ENDPOINTS_FROM and node_endpoints
-        head.append(tagged([(0, encode_endpoints(node_endpoints))]) if named else NO_TAGS)
-    return [*chunks, b"".join(head)]
+        head += tagged([(0, encode_endpoints(node_endpoints))]) if named else NO_TAGS
+    return [*chunks, head]
 
 
 def _without_records(version: int, result: FetchResult) -> bytes:
