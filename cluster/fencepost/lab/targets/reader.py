@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.consumer import Consumer
 from fencepost.client.consumer.records import ConsumerRecord
@@ -59,7 +59,7 @@ async def read_partitions(
             except ClientError:
                 await asyncio.sleep(_RETRY_S)
             else:
-                on_records([each for each in records if each.offset < ends[TopicPartition(each.topic, each.partition)]])
+                on_records([each for each in records if each.offset < ends[partition_key(each.topic, each.partition)]])
                 if follow:
                     await asyncio.sleep(_FOLLOW_PAUSE_S)
         return ends
