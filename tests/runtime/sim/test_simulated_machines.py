@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 
 import pytest
 from toy_machines import simulate
@@ -31,6 +32,25 @@ def test_dead_process_does_not_run_finally_blocks(end: str) -> None:
         return list(ticks)
 
     assert simulate(main) == [0, 1, 2]
+
+
+def test_garbage_collection_does_not_run_finally_blocks_of_dead_process() -> None:
+    async def main(simulation: Simulation) -> list[str]:
+        ended: list[str] = []
+
+        async def wait_forever() -> None:
+            try:
+                await asyncio.Event().wait()
+            finally:
+                ended.append("b1")
+
+        simulation.machine("b1").start().spawn(wait_forever())
+        await asyncio.sleep(1)
+        simulation.machine("b1").kill()
+        gc.collect()
+        return list(ended)
+
+    assert simulate(main) == []
 
 
 def test_paused_process_does_not_run_until_resumed() -> None:

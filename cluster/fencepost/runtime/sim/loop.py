@@ -29,7 +29,7 @@ from fencepost.runtime.sim.await_chains import describe_tasks
 from fencepost.runtime.sim.errors import SimDeadlock, SimEscape, SimLivelock, SimTimeExhausted
 from fencepost.runtime.sim.handles import SimHandle, SimTimer
 from fencepost.runtime.sim.machines import PROCESS, Process
-from fencepost.runtime.sim.recording import NOTES_PER_UPDATE, StepRecorder
+from fencepost.runtime.sim.recording import StepRecorder
 from fencepost.runtime.sim.tasks import Origin, SimFuture, SimTask, abandon, origin_of, set_origin
 
 TICKS_PER_S = 2.0**20
@@ -44,6 +44,9 @@ TEARDOWN_ROUNDS = 3
 
 HEAP_SIZE_MIN = 64
 """The heap size, including cancelled timers, below which purging is not worthwhile."""
+
+INSTANTS_PER_CLEANUP = 64
+"""How often the loop hashes its notes and checks the size of the heap."""
 
 INSTANTS_PER_COLLECTION = 20_000
 COLLECTIONS_PER_FULL_COLLECTION = 32
@@ -175,16 +178,20 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         elif context is not None and process is not None:  # an empty context does not take a task out of its process
             process.adopt(context)
         origin = Origin(self.next_number(), process)
+        task: asyncio.Task[_T]
         if process is None or process.task_factory is None:
-            return self.make_task(coro, origin, loop=self, name=name, context=context, **options)
-        if context is not None:  # older factories take only the loop and the coroutine
-            options["context"] = context
-        task: asyncio.Task[_T] = process.task_factory(self, coro, **options)
-        set_origin(task, origin)
-        if name is not None:
-            task.set_name(name)
-        if self.on_factory_task is not None:
-            self.on_factory_task(task)
+            task = self.make_task(coro, origin, loop=self, name=name, context=context, **options)
+        else:
+            if context is not None:  # older factories take only the loop and the coroutine
+                options["context"] = context
+            task = process.task_factory(self, coro, **options)
+            set_origin(task, origin)
+            if name is not None:
+                task.set_name(name)
+            if self.on_factory_task is not None:
+                self.on_factory_task(task)
+        if process is not None:
+            process.add_task(origin.number, task)
         return task
 
     def set_task_factory(self, factory: Callable[..., Any] | None) -> None:
@@ -311,8 +318,10 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         heap = self._heap
         if self._instants % INSTANTS_PER_COLLECTION == 0:
             self._collect_garbage()
-        if self._instants % HEAP_SIZE_MIN == 0 and len(heap) > self._heap_size_limit:
-            self._drop_cancelled()
+        if self._instants % INSTANTS_PER_CLEANUP == 0:
+            self._recorder.update()
+            if len(heap) > self._heap_size_limit:
+                self._drop_cancelled()
         if self._ready:  # a destructor scheduled a callback, which runs before time advances
             return self._ready.popleft()
         while heap:
@@ -325,11 +334,8 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
             raise SimTimeExhausted(self._report(f"the budget of {self._time_limit - START_S:g} virtual s is used up"))
         self.now = when
         self.elapsed_us = int((when - START_S) * 1e6)
-        recorder = self._recorder
-        if recorder.is_hashing:
-            recorder.notes.append(when)
-            if len(recorder.notes) > NOTES_PER_UPDATE:
-                recorder.update()
+        if self._recorder.is_hashing:
+            self._recorder.notes.append(when)
         while heap and heap[0][0] <= when:
             self._ready.append(heappop(heap)[2])
         return timer
@@ -421,15 +427,23 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         self.is_dissolving = True
         self._failure = None
         for _ in range(TEARDOWN_ROUNDS):
-            for task in self.unfinished_tasks():
-                task.cancel()
+            if not self._cancel_tasks() and not self._ready:
+                break
             with suppress(SimLivelock, SimTimeExhausted):
                 self.run_forever()
-        for task in self.unfinished_tasks():
-            abandon(task)
+        else:
+            for task in self.unfinished_tasks():
+                abandon(task)
         self._ready.clear()
         self._heap.clear()
         self._retained.clear()
+
+    def _cancel_tasks(self) -> bool:
+        """Cancel the unfinished tasks, and return whether there were any."""
+        tasks = self.unfinished_tasks()
+        for task in tasks:
+            task.cancel()
+        return bool(tasks)
 
     # --- killed and paused processes ---
 
@@ -439,9 +453,9 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         if self.on_undelivered is not None:
             self.on_undelivered(handle)
 
-    def retain_tasks_of(self, process: Process) -> None:
+    def retain(self, tasks: list[asyncio.Task[Any]]) -> None:
         """Retain a dead process's tasks, so that no destructor runs their `finally` blocks."""
-        self._retained.extend(self.unfinished_tasks(process))
+        self._retained.extend(tasks)
 
     def run_held(self, handles: list[SimHandle]) -> None:
         """Queue the callbacks that were deferred while a process was paused, in their original order."""

@@ -10,7 +10,9 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from contextvars import Context, ContextVar, copy_context
 from enum import Enum
+from functools import partial
 from typing import Any, Protocol
+from weakref import ref
 
 from fencepost.runtime.node_rules import NodeFaults
 from fencepost.runtime.sim.disk import SimDisk
@@ -44,7 +46,7 @@ class Scheduler(Protocol):
     def bury(self, handle: SimHandle) -> None:
         """Retain a dead process's callback, so that it is neither run nor destroyed."""
 
-    def retain_tasks_of(self, process: Process) -> None:
+    def retain(self, tasks: list[asyncio.Task[Any]]) -> None:
         """Retain a dead process's tasks, so that no destructor runs their `finally` blocks."""
 
 
@@ -63,6 +65,7 @@ class Process:
         self.task_factory: Callable[..., Any] | None = None
         self.exception_handler: Callable[..., object] | None = None
         self.signal_handlers: dict[int, Callable[[], object]] = {}
+        self._tasks: dict[int, ref[asyncio.Task[Any]]] = {}  # by serial number
         self._held: list[SimHandle] = []
         self._scheduler = scheduler
         self.context: Context = copy_context()
@@ -72,6 +75,10 @@ class Process:
         """Run a coroutine as this process."""
         assert self.state is not ProcessState.DEAD
         return self._scheduler.create_task(main, name=name, context=self.context.copy())
+
+    def add_task(self, number: int, task: asyncio.Task[Any]) -> None:
+        """Track a task until it is destroyed. The reference is weak, because a failed task reports its error then."""
+        self._tasks[number] = ref(task, partial(self._tasks.pop, number))
 
     def adopt(self, context: Context) -> None:
         """Make the code that runs in a context part of this process."""
@@ -116,7 +123,8 @@ class Process:
     def die(self) -> None:
         """Stop permanently. Tasks stay referenced so that their destructors do not run."""
         self._become(ProcessState.DEAD)
-        self._scheduler.retain_tasks_of(self)
+        tasks = [reference() for reference in list(self._tasks.values())]  # a collection removes entries
+        self._scheduler.retain([task for task in tasks if task is not None and not task.done()])
         for handle in self._held:
             self._scheduler.bury(handle)
         self._held = []

@@ -13,7 +13,8 @@ from typing import Protocol
 
 from fencepost.base.trace.events import Traced, TraceEvent
 
-NOTES_PER_UPDATE = 4096
+NOTES_PER_BLOCK = 4096
+"""Notes are hashed in blocks. A block ends with the first instant that follows this many notes."""
 
 
 class StepRecorder:
@@ -25,14 +26,24 @@ class StepRecorder:
         self._hash = blake2b(digest_size=16)
 
     def update(self) -> None:
-        """Move the notes into the hash."""
-        self._hash.update(marshal.dumps(self.notes, 2))  # later versions depend on reference counts
-        self.notes.clear()
+        """Move the complete blocks into the hash. The result does not depend on when this is called."""
+        end = NOTES_PER_BLOCK
+        while end < len(self.notes):
+            if isinstance(self.notes[end], float):  # an instant
+                self._hash_block(end + 1)
+                end = NOTES_PER_BLOCK
+            else:
+                end += 1
 
     def digest(self) -> str:
         """Return the hash of all that was noted, in hexadecimal."""
         self.update()
+        self._hash_block(len(self.notes))
         return self._hash.hexdigest() if self.is_hashing else ""
+
+    def _hash_block(self, size: int) -> None:
+        self._hash.update(marshal.dumps(self.notes[:size], 2))  # later versions depend on reference counts
+        del self.notes[:size]
 
 
 class _HasElapsedTime(Protocol):
