@@ -84,9 +84,9 @@ class _FollowerStream:
     async def write(self, context: rpc_types.ServicerContext[FetchRequest, FetchResponse]) -> None:
         """Respond to each fetch when it is due, until the stream has ended with no fetch left to complete."""
         while True:
-            if not self._has_ended and not (self._deadlines_ms and self._is_fetch_due()):
-                self._due = asyncio.Future(loop=self._loop)
-                await self._due
+            due = self._due = asyncio.Future(loop=self._loop)
+            self._maybe_wake_sender()
+            await due
             if not self._deadlines_ms:
                 return
             self._deadlines_ms.popleft()
@@ -100,26 +100,23 @@ class _FollowerStream:
         self._session.close()
 
     def _maybe_wake_sender(self) -> None:
-        """Wake the sender if a response is due or the stream has ended."""
-        if self._due is not None and (self._has_ended or (self._deadlines_ms and self._is_fetch_due())):
-            due, self._due = self._due, None
-            if not due.cancelled():
-                due.set_result(None)
-
-    def _is_fetch_due(self) -> bool:
-        """Whether the oldest fetch is due. Otherwise, set the timer for when it will be."""
-        session = self._session
-        if (session.is_urgent and not session.is_behind) or len(self._deadlines_ms) > 1:
-            return True
-        now_ms = self._clock.monotonic_ms()
-        until_ms = self._deadlines_ms[0]
-        if session.is_urgent:
-            until_ms = min(until_ms, self._linger.until_ms(session.appended_bytes, now_ms))
-        if until_ms <= now_ms:
-            return True
-        if self._timer is None or until_ms < self._timer_at_ms:
-            self._set_timer(now_ms, until_ms)
-        return False
+        """Wake the sender if the oldest fetch is due or the stream has ended. Otherwise, set the timer."""
+        due, session = self._due, self._session
+        if due is None or not (self._deadlines_ms or self._has_ended):
+            return
+        is_due_at_once = self._has_ended or (session.is_urgent and not session.is_behind) or len(self._deadlines_ms) > 1
+        if not is_due_at_once:
+            now_ms = self._clock.monotonic_ms()
+            until_ms = self._deadlines_ms[0]
+            if session.is_urgent:
+                until_ms = min(until_ms, self._linger.until_ms(session.appended_bytes, now_ms))
+            if now_ms < until_ms:
+                if self._timer is None or until_ms < self._timer_at_ms:
+                    self._set_timer(now_ms, until_ms)
+                return
+        self._due = None
+        if not due.cancelled():
+            due.set_result(None)
 
     def _set_timer(self, now_ms: int, at_ms: int) -> None:
         if self._timer is not None:
