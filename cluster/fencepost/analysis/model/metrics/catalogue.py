@@ -105,7 +105,7 @@ _ALL: tuple[Metric, ...] = (
         "Led partitions with a transaction open for five minutes beyond transaction.max.timeout.ms.",
         _NODE,
         changes.STATE_CHANGES,
-        per_broker(lambda one: one.has_late_transaction),
+        gauges.late_transactions,
         changes_with_time=True,
     ),
     _isr_changes(
@@ -120,7 +120,7 @@ _ALL: tuple[Metric, ...] = (
         "The most committed records that any follower on the broker lacks.",
         _NODE,
         (*changes.LOG_CHANGES, *changes.WATERMARK_CHANGES),
-        per_broker(lambda one: one.follower_lag, max),
+        per_broker(Hosted.follower_lag, max),
         max,
     ),
     _of_partition(
@@ -160,7 +160,7 @@ _ALL: tuple[Metric, ...] = (
         "Committed records that an open transaction hides from read_committed consumers.",
         _REPLICA,
         changes.STABLE_OFFSET_CHANGES,
-        per_replica(lambda one: one.stable_offset_lag),
+        per_replica(Hosted.stable_offset_lag),
         max,
     ),
     _of_log("LogStartOffset", "The first offset of a replica.", lambda one: one.replica.log_start_offset),

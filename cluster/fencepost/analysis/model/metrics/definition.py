@@ -46,10 +46,12 @@ class Metric(ABC):
         """Combine the selected series. Returns None if nothing reports the metric."""
 
     def _selected(self, series: Iterable[tuple[Labels, _T]], selection: Selection) -> Iterator[_T]:
-        wanted = [(index, selection[name]) for index, name in enumerate(self.labels) if name in selection]
+        wanted = {index: selection[name] for index, name in enumerate(self.labels) if name in selection}
         if not wanted:
             return map(itemgetter(1), series)
-        return (item for labels, item in series if all(labels[index] == value for index, value in wanted))
+        pick = itemgetter(*wanted)
+        values = pick(wanted)
+        return (item for labels, item in series if pick(labels) == values)
 
 
 @dataclass(frozen=True)

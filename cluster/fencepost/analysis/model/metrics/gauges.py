@@ -9,7 +9,7 @@ from msgspec import Struct
 
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.entities import ObservedNode, ObservedPartition, ObservedReplica
-from fencepost.analysis.model.metrics.definition import Series
+from fencepost.analysis.model.metrics.definition import Labels, Series
 from fencepost.base.config.configs import DEFINITIONS
 from fencepost.base.ids import NO_NODE
 from fencepost.base.trace.events import PartitionMetadataApplied
@@ -23,7 +23,8 @@ class Hosted(Struct, frozen=True):
     """A replica as its broker sees it."""
 
     state: ClusterState
-    now_us: int
+    labels: Labels
+    """The node, topic and partition."""
     partition: ObservedPartition
     replica: ObservedReplica
     metadata: PartitionMetadataApplied
@@ -44,25 +45,23 @@ class Hosted(Struct, frozen=True):
         needed = self.state.min_isr(self.replica.node, self.metadata.topic, len(self.metadata.replicas))
         return len(self.replica.isr) - needed
 
-    @property
-    def has_late_transaction(self) -> bool:
+    def has_late_transaction(self, now_us: int) -> bool:
         """Whether a transaction has been open for longer than any timeout allows."""
         unstable = self.partition.transactions.unstable
         if not (self.leads and unstable):
             return False
         name = "transaction.max.timeout.ms"
         timeout_ms = int(self.state.nodes[self.replica.node].config(name) or DEFINITIONS[name].default)
-        return self.now_us - unstable[0].began_us > (timeout_ms + _LATE_TRANSACTION_MARGIN_MS) * 1000
+        return now_us - unstable[0].began_us > (timeout_ms + _LATE_TRANSACTION_MARGIN_MS) * 1000
 
-    @property
     def stable_offset_lag(self) -> int:
         """The distance from the last stable offset to the high watermark."""
         return self.replica.high_watermark - self.partition.stable_offset(self.replica)
 
-    @property
     def follower_lag(self) -> int:
         """The committed records that a follower lacks."""
-        return 0 if self.leads else max(0, self.partition.committed.end - self.replica.log.end)
+        lag = self.partition.committed.end - self.replica.log.end
+        return lag if lag > 0 and not self.leads else 0
 
 
 def reporting(state: ClusterState, role: str) -> Iterator[ObservedNode]:
@@ -70,44 +69,48 @@ def reporting(state: ClusterState, role: str) -> Iterator[ObservedNode]:
     return (node for node in state.nodes.values() if role in node.roles and node.is_up)
 
 
-def _hosted(state: ClusterState, now_us: int, node: ObservedNode) -> list[Hosted]:
+def _hosted(state: ClusterState, node: ObservedNode) -> list[Hosted]:
     known = {} if state.hosted is None else state.hosted
     if node.name not in known:
-        known[node.name] = list(_find_hosted(state, now_us, node))
+        known[node.name] = list(_find_hosted(state, node))
     return known[node.name]
 
 
-def _find_hosted(state: ClusterState, now_us: int, node: ObservedNode) -> Iterator[Hosted]:
+def _find_hosted(state: ClusterState, node: ObservedNode) -> Iterator[Hosted]:
     for key, metadata in node.beliefs.items():
-        partition = state.partitions.get(key)
-        if partition is not None and node.node_id in metadata.replicas:
+        if node.node_id in metadata.replicas and (partition := state.partitions.get(key)) is not None:
             replica = partition.replicas.get(node.name)
             if replica is not None and replica.is_open:
-                yield Hosted(state, now_us, partition, replica, metadata)
+                yield Hosted(state, (node.name, key.topic, str(key.partition)), partition, replica, metadata)
 
 
-def internal_replicas(state: ClusterState, now_us: int) -> dict[str, list[Hosted]]:
+def internal_replicas(state: ClusterState) -> dict[str, list[Hosted]]:
     """Return each broker's replicas of internal topics. As `state.hosted`, it limits gauges to those."""
     return {
-        node.name: [one for one in _hosted(state, now_us, node) if one.metadata.topic.startswith("__")]
+        node.name: [one for one in _hosted(state, node) if one.metadata.topic.startswith("__")]
         for node in reporting(state, "broker")
     }
 
 
 def per_broker(read: Callable[[Hosted], int], combine: Callable[[list[int]], int] = sum) -> Reader:
     """One series for each broker, over its replicas."""
-    return lambda state, now_us: (
-        ((node.name,), combine([0, *map(read, _hosted(state, now_us, node))])) for node in reporting(state, "broker")
+    return lambda state, _: (
+        ((node.name,), combine([0, *map(read, _hosted(state, node))])) for node in reporting(state, "broker")
     )
 
 
 def per_replica(read: Callable[[Hosted], int]) -> Reader:
     """One series for each replica."""
-    return lambda state, now_us: (
-        ((node.name, hosted.metadata.topic, str(hosted.metadata.partition)), int(read(hosted)))
-        for node in reporting(state, "broker")
-        for hosted in _hosted(state, now_us, node)
-    )
+    return lambda state, _: [
+        (hosted.labels, int(read(hosted))) for node in reporting(state, "broker") for hosted in _hosted(state, node)
+    ]
+
+
+def late_transactions(state: ClusterState, now_us: int) -> Series:
+    """One series for each broker."""
+    for node in reporting(state, "broker"):
+        unstable = (one for one in _hosted(state, node) if one.partition.transactions.unstable)
+        yield (node.name,), sum(one.has_late_transaction(now_us) for one in unstable)
 
 
 def offline_directories(state: ClusterState, _: int) -> Series:

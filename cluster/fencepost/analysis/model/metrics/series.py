@@ -6,11 +6,12 @@ import csv
 import io
 from collections.abc import Iterable, Mapping
 
+from fencepost.analysis.model.changes import STATE_CHANGES
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.handlers import Handlers
 from fencepost.analysis.model.metrics.catalogue import METRICS
 from fencepost.analysis.model.metrics.definition import Counter, Gauge, LatencyMetric, Metric
-from fencepost.analysis.model.metrics.gauges import internal_replicas
+from fencepost.analysis.model.metrics.gauges import Hosted, internal_replicas
 from fencepost.base.ids import NO_NODE
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import Traced
@@ -54,6 +55,8 @@ class MetricSampler:
         self._state = state
         self._values: dict[str, float | None] = {}
         self._kinds: set[str] = set()
+        self._hosted: dict[str, list[Hosted]] = {}
+        """Each broker's replicas, which only `STATE_CHANGES` change."""
         self.internal: dict[str, float | None] = {}
         """For the counts of partitions: how much of the last sample is due to internal topics."""
 
@@ -67,7 +70,9 @@ class MetricSampler:
 
     def sample(self, now_us: int) -> Sample:
         """Return the value of each charted metric; None where no node reports it."""
-        self._state.hosted = {}
+        if not self._kinds.isdisjoint(STATE_CHANGES):
+            self._hosted = {}
+        self._state.hosted = self._hosted
         for name, metric in CHARTED.items():
             is_steady = isinstance(metric, Gauge) and not metric.changes_with_time and name in self._values
             if isinstance(metric, Counter) and _is_rate(metric):
@@ -82,7 +87,7 @@ class MetricSampler:
 
     def _sample_internal(self, now_us: int) -> None:
         state = self._state
-        state.hosted = internal_replicas(state, now_us)
+        state.hosted = internal_replicas(state)
         self.internal = {name: CHARTED[name].value(state, now_us, {}) for name in _REPLICA_COUNTS}
         if (active := state.active_controller()) is not None:
             known = state.node(active).beliefs.values()
