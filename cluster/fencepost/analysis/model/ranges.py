@@ -47,7 +47,7 @@ class Ranges:
     def within(self, first: int, end: int = END_OF_LOG) -> Ranges:
         """Return the offsets from `first` up to `end`, exclusive."""
         found = Ranges()
-        if first < end:
+        if self._bounds and first < end:
             left, right = bisect_right(self._bounds, first), bisect_left(self._bounds, end)
             found._bounds = [first] * (left % 2) + self._bounds[left:right] + [end] * (right % 2)
         return found
@@ -74,12 +74,17 @@ class Ranges:
         return self._bounds[-1] if self._bounds else 0
 
     def __or__(self, other: Ranges) -> Ranges:
-        return Ranges(*self, *other)
+        found = Ranges()
+        found._bounds = self._bounds.copy()
+        if other._bounds:
+            for span in other:
+                found.add(span.start, span.stop)
+        return found
 
     def __sub__(self, other: Ranges) -> Ranges:
         found = Ranges()
         found._bounds = self._bounds.copy()
-        if self:
+        if self._bounds and other._bounds:
             for span in other.within(self.first, self.end):
                 found.remove(span.start, span.stop)
         return found
