@@ -310,9 +310,11 @@ class ClusterView:
         known = self.metadata(partition)
         if known is None:
             return None
-        acting = {one.node: one.leader_epoch for one in self._replicas_of(partition) if one.role == "leader"}
-        zombies = [name for name in self.nodes if acting.get(name, known.leader_epoch) < known.leader_epoch]
-        return next((name for name in zombies if self.nodes[name].is_running), None)
+        replicas = self._replicas_of(partition)
+        zombies = [one.node for one in replicas if one.role == "leader" and one.leader_epoch < known.leader_epoch]
+        if not zombies:
+            return None
+        return next((name for name, node in self.nodes.items() if name in zombies and node.is_running), None)
 
     def replica_lag(self, partition: TopicPartition) -> int | None:
         """How many offsets the slowest replica is behind the leader, or None without a leader."""
@@ -403,10 +405,13 @@ class ClusterView:
         partition = self.partitions.get(key)
         if partition is None:
             return 0
-        end = max((replica.high_watermark for replica in partition.replicas.values()), default=0)
         if (leader := self.acting_leader(key)) is not None:  # a new leader's high watermark lags at first
             end = max(leader.high_watermark, partition.inherited_end)
             position = max(position, leader.log_start_offset)
+        else:
+            end = max([replica.high_watermark for replica in partition.replicas.values()], default=0)
+        if end <= position:
+            return 0
         markers = partition.markers
         return max(0, end - position - (bisect_left(markers, end) - bisect_left(markers, position)))
 
