@@ -424,7 +424,7 @@ class PartitionFold:
         keys["min-isr"] = cluster.min_isr(source, key.topic, len(keys["replicas"]))
         serving = {name: replica for name, replica in replicas.items() if replica.is_open}
         down = [name for name in keys["replicas"] if cluster.node(name).is_restarting and name not in serving]
-        status = tracked.status = PartitionStatus(
+        status = PartitionStatus(
             partition=tracked.name,
             leader=keys["elected"],
             replicas=keys["replicas"],
@@ -447,13 +447,13 @@ class PartitionFold:
             lost=tracked.lost,
             loss_cause=tracked.loss_cause,
         )
-        for name, value in {
-            **keys,
-            "stalled": bool(status.stalled_by) or None,
-            "headline": list(headline(status)),
-        }.items():
+        for name, value in keys.items():
             self._put(f"partition/{tracked.name}/{name}", value)
-        self._put_health(tracked, status.health)
+        if status != tracked.status:
+            tracked.status = status
+            self._put(f"partition/{tracked.name}/stalled", bool(status.stalled_by) or None)
+            self._put(f"partition/{tracked.name}/headline", list(headline(status)))
+            self._put_health(tracked, status.health)
 
     def _put_health(self, tracked: _Tracked, health: str | None) -> None:
         before = self._out.state.get(f"partition/{tracked.name}/health")
