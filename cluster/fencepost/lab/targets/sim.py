@@ -367,7 +367,7 @@ class SimTarget:
         return [name for name in brokers if not self._ready.get(name, False)]
 
     def _is_full(self, topic: TopicSpec) -> bool:
-        names = [TopicPartition(topic.name, number) for number in range(topic.partitions)]
+        names = (TopicPartition(topic.name, number) for number in range(topic.partitions))
         return all(self._isr_sizes.get(name, (-1, 0))[1] == topic.replication_factor for name in names)
 
     async def _create_topics(self, topics: Sequence[TopicSpec]) -> None:
