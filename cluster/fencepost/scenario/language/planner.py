@@ -45,7 +45,7 @@ def make_plan(document: Document, variant: str | None = None, overrides: tuple[s
     """Patch a document with a variant and overrides, and validate it. Raises ScenarioError."""
     base = check_schema(document)
     if variant is None:
-        return _made_plan(document, None, {}, overrides)
+        return _made_plan(document, None, {}, overrides) if overrides else _Planner(document, base, None, {}).plan()
     if variant not in base.variants:
         raise ScenarioError([f"unknown variant {variant!r}{did_you_mean(variant, base.variants)}"])
     chosen = base.variants[variant]
