@@ -8,7 +8,9 @@ from the same rules that explain anomalies (`fencepost.analysis.checks.contract`
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 from random import Random
 
 from fencepost.analysis.checks import Circumstances, ClientSetting, DiskFault, TopicSetting, permission
@@ -77,6 +79,11 @@ class Guarantees:
 
 def explored(document: Document, seed: int) -> Document:
     """Return a scenario's cluster and workload under a schedule drawn from the seed. Raises ScenarioError."""
+    return schedules_of(document)(seed)
+
+
+def schedules_of(document: Document) -> Callable[[int], Document]:
+    """Return `explored` for one scenario, which is validated once for all seeds. Raises ScenarioError."""
     scenario = check_schema(document)
     duration_s = min(FAULTS_S, scenario.duration // US_PER_SECOND)
     problems = []
@@ -86,11 +93,14 @@ def explored(document: Document, seed: int) -> Document:
         problems.append("cluster/topics: explore needs at least one topic")
     if problems:
         raise ScenarioError(problems)
-    changed = {key: value for key, value in document.items() if key not in NOT_EXPLORED}
-    plan = make_plan(changed)
-    promises = guarantees_of(plan)
-    changed["seed"] = seed
-    changed["duration"] = f"{duration_s}s"
+    kept = {key: value for key, value in document.items() if key not in NOT_EXPLORED}
+    plan = make_plan(kept)
+    return partial(_with_schedule, kept, plan, guarantees_of(plan), duration_s)
+
+
+def _with_schedule(document: Document, plan: Plan, promises: Guarantees, duration_s: int, seed: int) -> Document:
+    scenario = plan.scenario
+    changed = {**document, "seed": seed, "duration": f"{duration_s}s"}
     swarm = ScheduleGenerator(plan, Random(f"{seed}/explore"), duration_s, promises.losses_max)
     changed["steps"] = swarm.steps(survives_blackout=promises.survives_blackout)
     cluster: Document = changed.get("cluster", {})

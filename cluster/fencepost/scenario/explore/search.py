@@ -11,7 +11,7 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import Protocol
 
-from fencepost.scenario.explore.budget import explored, guarantees_of, keeps_guarantees
+from fencepost.scenario.explore.budget import explored, guarantees_of, keeps_guarantees, schedules_of
 from fencepost.scenario.explore.reproducer import found_text
 from fencepost.scenario.explore.shrink import shrink
 from fencepost.scenario.explore.trial import Failure, Trial, try_document
@@ -80,7 +80,8 @@ class Exploration:
     def tries(self, seeds: Iterable[int]) -> Iterator[Trial]:
         """Run the seeds and yield their trials as they complete."""
         progress = ExploredSeeds(self._document)
-        wanted = ((explored(self._document, seed), seed, self._replay_of(seed), self._is_hashing) for seed in seeds)
+        schedule = schedules_of(self._document)
+        wanted = ((schedule(seed), seed, self._replay_of(seed), self._is_hashing) for seed in seeds)
         for trial in self._pool.tries(wanted):
             progress.add(trial.seed)
             yield trial
