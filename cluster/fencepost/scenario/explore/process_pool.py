@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 import sys
@@ -84,7 +85,7 @@ class ProcessPool:
             self._executor.shutdown(wait=True)
             self._executor, self._submitted = self._new_executor(), 0
         self._submitted += 1
-        return self._executor.submit(function, *arguments)
+        return self._executor.submit(_call_and_collect, function, *arguments)
 
     def _new_executor(self) -> Executor:
         if _IS_IN_PROCESS:
@@ -138,10 +139,19 @@ def _begin_worker() -> None:
     """Initialize a worker as `Worker` does, except that Ctrl-C ends it at once: it has nothing to clean up."""
     silence_clients()
     keep_existing_objects()
+    gc.disable()  # see `_call_and_collect`
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # otherwise it would only abort this trial and start the next
     if sys.platform != "win32":
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
     Thread(target=_end_with_parent, daemon=True).start()
+
+
+def _call_and_collect(function: Callable[..., _Result], *arguments: object) -> _Result:
+    """Free a run's cluster once the call has returned. Automatic collections come while it is in use, or runs later."""
+    try:
+        return function(*arguments)
+    finally:
+        gc.collect()
 
 
 def _end_with_parent() -> None:
