@@ -325,10 +325,6 @@ class ClusterView:
         others = [self.replica(name, partition) for name in self.replicas(partition)]
         return own.log.end - min(one.log.end if one else 0 for one in others)
 
-    def member(self, partition: ObservedPartition, number: int) -> ObservedReplica | None:
-        """The replica on a broker, if the broker is running and has loaded the log."""
-        return partition.members.get(number)
-
     def set_open(self, partition: ObservedPartition, replica: ObservedReplica, *, is_open: bool) -> None:
         """Record whether a replica's broker is running and has loaded the log."""
         if replica.is_open != is_open:

@@ -308,7 +308,7 @@ class PartitionFold:
             self._changed[tracked] = None  # only now does the leader use the new ISR
         if tracked.partition.metadata is not event:
             return
-        elected = self._cluster.member(tracked.partition, event.leader)
+        elected = tracked.partition.members.get(event.leader)
         if elected is not None and elected is not tracked.leader:
             self._count_lost(tracked, elected)
         self._changed[tracked] = None

@@ -51,7 +51,7 @@ def _on_node_started(cluster: ClusterView, traced: Traced, event: NodeStarted) -
                 meter.before_restart = meter.count
     if cluster.brokers and "broker" in event.roles and traced.node not in cluster.brokers:
         cluster.brokers += (traced.node,)
-    cluster.names.setdefault(event.node_id, traced.node)
+    cluster.names.setdefault(event.node_id, traced.node)  # its replicas are closed, so no `members` change
     _update_leader_gaps(cluster)
 
 
