@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
@@ -59,7 +59,7 @@ class SavedRuns:
         """The folder of the most recently saved run."""
         return None if self._is_broken else self._folder.newest
 
-    def add(self, plan: Plan, done: Run, messages: Sequence[Traced], replay: Replay | None = None) -> None:
+    def add(self, plan: Plan, done: Run, messages: Iterable[Traced], replay: Replay | None = None) -> None:
         """Save one run. Raises OSError if a folder that the user chose cannot be written."""
         self._try(lambda: self._folder.add(plan, done, messages, replay))
 
