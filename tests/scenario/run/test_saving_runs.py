@@ -23,6 +23,7 @@ from fencepost.lab.text_files import file_lines
 from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
 from fencepost.scenario.run import run_files, run_folder
+from fencepost.scenario.run.message_log import MessageLog
 from fencepost.ui.run_jobs import play
 from fencepost.ui.sources import Source
 
@@ -187,12 +188,24 @@ def test_messages_do_not_count_towards_the_limit_of_plain_files(finished, tmp_pa
 
 
 def test_messages_are_compressed_and_complete_without_a_temporary_directory(finished, monkeypatch):
-    monkeypatch.setattr("fencepost.base.trace.selection._BLOCK_SIZE", 100)
+    monkeypatch.setattr("fencepost.scenario.run.message_log._BLOCK_SIZE", 100)
     monkeypatch.setattr("tempfile.tempdir", "/no/such/directory")
     saved = Mock()
     run_and_save("sim", finished[0], 1, "", saved)
     _, _, messages = saved.add.call_args.args
-    assert messages == finished[2] and messages[0] is not finished[2][0]
+    assert list(messages) == finished[2] and next(iter(messages)) is not next(iter(messages))
+
+
+@pytest.mark.parametrize("count", [0, 1, 100, 250])
+def test_a_message_log_is_saved_like_a_list_of_its_messages(finished, tmp_path, monkeypatch, count):
+    monkeypatch.setattr("fencepost.scenario.run.message_log._BLOCK_SIZE", 100)
+    messages, log = finished[2][:count], MessageLog()
+    for traced in messages:
+        log.append(traced)
+    run_files.write_events(tmp_path / "log", log, compress=False)
+    run_files.write_events(tmp_path / "list", messages, compress=False)
+    assert (tmp_path / "log").read_bytes() == (tmp_path / "list").read_bytes()
+    assert (len(list(log)), bool(log)) == (count, count > 0)
 
 
 @pytest.mark.parametrize("content", [b"plain text", gzip.compress(b"line\n" * 100)[:-6]], ids=["plain", "truncated"])

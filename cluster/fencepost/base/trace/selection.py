@@ -78,11 +78,11 @@ class _Block:
 class Trace(Sequence[Traced]):
     """An append-only sequence of events. Reading a long one returns equal events, not the same objects.
 
-    A trace that `is_read_once` is compressed from the start, and one that `is_read_often` never.
+    A trace that `is_read_often` is never compressed.
     """
 
-    def __init__(self, *, is_read_once: bool = False, is_read_often: bool = False) -> None:
-        self._plain_blocks_max = 0 if is_read_once else maxsize if is_read_often else _PLAIN_BLOCKS_MAX
+    def __init__(self, *, is_read_often: bool = False) -> None:
+        self._plain_blocks_max = maxsize if is_read_often else _PLAIN_BLOCKS_MAX
         self._blocks: list[_Block] = []
         self._tail: list[Traced] = []
         self._indexed_tail = _Block([])

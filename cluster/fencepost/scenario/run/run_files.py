@@ -10,6 +10,7 @@ from typing import TypeVar
 
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace_lines import encode_lines
+from fencepost.scenario.run.message_log import MessageLog
 
 _T = TypeVar("_T")
 _BATCH_SIZE = 4096
@@ -30,4 +31,5 @@ def write_chunks(path: Path, chunks: Iterable[bytes], *, compress: bool) -> None
 
 def write_events(path: Path, events: Iterable[Traced], *, compress: bool) -> None:
     """Write events as JSON Lines to a file, or to its `.gz` form."""
-    write_chunks(path, map(encode_lines, in_batches(events)), compress=compress)
+    chunks = events.chunks() if isinstance(events, MessageLog) else map(encode_lines, in_batches(events))
+    write_chunks(path, chunks, compress=compress)

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Sequence
+from collections.abc import Iterable
 from itertools import chain
 from pathlib import Path
 
@@ -30,12 +30,12 @@ from fencepost.analysis.report.junit import junit_xml
 from fencepost.analysis.report.player import head_of
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.events import Traced
-from fencepost.base.trace.selection import Trace
 from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.resolved import resolved_document
 from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.message_log import MessageLog
 from fencepost.scenario.run.run_files import in_batches, write_chunks, write_events
 from fencepost.scenario.run.runner import Run
 
@@ -55,7 +55,7 @@ class ReportRecorder:
     """
 
     def __init__(self, plan: Plan, seed: int) -> None:
-        self.messages = Trace(is_read_once=True)
+        self.messages = MessageLog()
         self._scenario = resolved_document(plan, seed)
         self._head = head_of(self._scenario, variant=plan.variant, seed=seed, target="sim")
         self._duration_us = plan.scenario.duration
@@ -111,7 +111,7 @@ class RunFolder:
         """The path of the HTML report, which `finish` writes."""
         return self.place / REPORT
 
-    def add(self, plan: Plan, done: Run, messages: Sequence[Traced] = (), replay: Replay | None = None) -> None:
+    def add(self, plan: Plan, done: Run, messages: Iterable[Traced] = (), replay: Replay | None = None) -> None:
         """Save one run and its network messages. `replay` is from a `ReportRecorder`."""
         result = done.result
         place = self.place / (result.variant or result.scenario) if self._has_variants else self.place
