@@ -90,9 +90,10 @@ def sentence(node: str, phrases: Sequence[Phrase]) -> tuple[str, int, str]:
             kept[-1] = replace(last, end=one.end)
         elif one != last:
             kept.append(one)
-    more = [f"{len(kept) - _PHRASES_MAX} more"] if len(kept) > _PHRASES_MAX + 1 else []
-    texts = [f"{one.subject or node} {one}" for one in kept[: _PHRASES_MAX + (not more)]]
-    return "; ".join(texts + more), main.weight, main.tone
+    texts = [f"{one.subject or node} {one}" for one in kept]
+    if (more := len(texts) - _PHRASES_MAX) > 1:
+        texts[_PHRASES_MAX:] = [f"{more} more"]
+    return "; ".join(texts), main.weight, main.tone
 
 
 def is_routine_error(event: clients.RequestFailed) -> bool:

@@ -107,11 +107,11 @@ class TracedPipe(Pipe):
             self._missing_bytes -= len(data)
             return ("", False, now_us)
         data, self._head = self._head + data, b""
-        size = int.from_bytes(data[:4], "big") + 4
-        if len(data) < _KAFKA_HEADER_BYTES and len(data) < size:
+        missing_bytes = int.from_bytes(data[:4], "big") + 4 - len(data)
+        if missing_bytes > 0 and len(data) < _KAFKA_HEADER_BYTES:
             self._head = data
             return ("", False, now_us)
-        self._missing_bytes = size - len(data)
+        self._missing_bytes = missing_bytes
         return (*self._kafka_api(data), now_us)
 
     def _kafka_api(self, data: bytes) -> tuple[str, bool]:

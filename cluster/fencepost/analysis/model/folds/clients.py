@@ -184,10 +184,7 @@ class ClientFold:
     def _on_fetched(self, traced: Traced, event: clients.RecordsFetched) -> None:
         self._put(event.client, isolation="read_committed" if event.committed_only else "read_uncommitted")
         self._out.put(f"route/{event.topic}-{event.partition}/{event.client}", traced.node)
-        if self._out.is_external(event.client) and not self._out.is_hidden(event.client):
-            self._put(event.client, read=self._cluster.observed[event.client].consumed)
-            self._put_position(event.client, event, event.last_offset + 1)
-        elif self._out.is_workload(event.client):
+        if self._out.is_workload(event.client):
             partition = f"{event.topic}-{event.partition}"
             position = self._out.state.get(f"position/{partition}/{event.client}")
             unread, _ = self._unread.pop((event.client, partition), (0, 0))
@@ -196,6 +193,9 @@ class ClientFold:
                 self._unread[event.client, partition] = unread, event.last_offset + 1
             elif position == event.first_offset:
                 self._put_position(event.client, event, event.last_offset + 1)
+        elif self._out.is_external(event.client) and not self._out.is_hidden(event.client):
+            self._put(event.client, read=self._cluster.observed[event.client].consumed)
+            self._put_position(event.client, event, event.last_offset + 1)
 
     def _on_share_fetched(self, traced: Traced, event: clients.ShareRecordsFetched) -> None:
         self._put(event.client, read=self._cluster.observed[event.client].consumed)
