@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
@@ -191,7 +192,7 @@ INTENTIONAL_DIFFERENCES = {
 @pytest.mark.java
 def test_error_responses_match_those_of_kafka() -> None:
     try:
-        distribution = find_distribution()
+        distribution = find_distribution(fetch=os.environ.get("FENCEPOST_JAVA_TESTS", "") not in ("", "0"))
     except LabError as error:
         pytest.skip(error.cause)
     compared = [
