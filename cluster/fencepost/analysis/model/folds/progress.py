@@ -29,6 +29,8 @@ from fencepost.base.trace.clients import OffsetListed, RecordProcessed, RecordsF
 from fencepost.base.trace.events import PhaseBegan, RecordConsumed, Traced
 
 _RANGES_SHOWN = 8
+_AFTER_SNAPSHOT_US = 1
+"""The snapshot of a running cluster has time zero."""
 
 
 class _Shown(Struct):
@@ -53,7 +55,9 @@ class ProgressFold:
         self._ledger = out.ledger
         self._reads = out.ledger.reads
         self._shown: dict[ReadCursor, _Shown] = {}
-        self._since_us = 1  # the snapshot of a running cluster has time zero
+        self._since_us = _AFTER_SNAPSHOT_US
+        self._followed_from: dict[ReadCursor, int] = {}
+        """The first offset that each group read after the snapshot, which omits all but its last fetch."""
 
     @property
     def handlers(self) -> Handlers:
@@ -114,6 +118,8 @@ class ProgressFold:
     def _read(self, cursor: ReadCursor, first: int, end: int, is_reported: bool) -> None:
         logs = self._ledger.timeline.logs.get(cursor.key)
         basis = logs[-1].leaders[-1] if logs and logs[-1].leaders else None, is_reported, cursor.is_shared
+        if cursor not in self._followed_from and self._out.cluster.now_us >= _AFTER_SNAPSHOT_US:
+            self._followed_from[cursor] = first
         shown = self._shown.get(cursor)
         if shown is None or shown.basis != basis:
             highest = 0 if shown is None or shown.basis[1] != is_reported else shown.highest
@@ -136,7 +142,8 @@ class ProgressFold:
             rewound = (run for run in cursor.redeliveries if run.follows_rewind)
             fetched_again = offsets_of(rewound, origin, offsets) & found.done
             repeated = found.repeated if progress.is_reported else fetched_again
-            for name, records in (("skipped", found.skipped), ("repeated", repeated)):
+            unseen_end = min(origin.end_before(_AFTER_SNAPSHOT_US), self._followed_from.get(cursor, END_OF_LOG))
+            for name, records in (("skipped", found.skipped.within(unseen_end)), ("repeated", repeated)):
                 known = shown.offsets[name, origin]
                 known.remove(offsets.start, offsets.stop)
                 for span in records:
