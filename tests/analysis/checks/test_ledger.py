@@ -1,5 +1,7 @@
 """The outcomes of records, the causes of moves, and the evidence that a check needs for each client."""
 
+import dataclasses
+
 import pytest
 from msgspec.structs import replace
 from tests.analysis.checks.traced_partition import BEGUN, SETTING, append, check_invariant, commit, metadata, role
@@ -21,6 +23,8 @@ from fencepost.base.trace.events import (
     NodeStarted,
     PartitionMetadataApplied,
     PhaseBegan,
+    RecordAcknowledged,
+    RecordSent,
     TopicDeleted,
     Traced,
 )
@@ -736,12 +740,31 @@ def test_batch_that_a_leader_takes_for_a_retry_of_another_producers_is_lost():
     assert lost_on_page(steps) == 2
 
 
-def test_deletion_does_not_excuse_records_whose_commit_marker_was_lost():
-    ended = transactions.TransactionEnded("orders", 0, 2, 0, 0, True, 0)
-    steps = [*OPEN, transaction("PrepareCommit"), append("b1", "leader", 2, 2), ("b1", ended), commit("b1", 3)]
-    steps += [append("b2", "follower", 0, 1), metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 2)]
+MARKER_LOST = [
+    transaction("PrepareCommit"),
+    append("b1", "leader", 2, 2),
+    ("b1", transactions.TransactionEnded("orders", 0, 2, 0, 0, True, 0)),
+    commit("b1", 3),
+    append("b2", "follower", 0, 1),
+    metadata("b2", 2, 1, (2,), at=2),
+    role("b2", "leader", 1, 2),
+]
+
+
+@pytest.mark.parametrize("is_aborted", [False, True], ids=["never ended", "aborted instead"])
+@pytest.mark.parametrize("is_workload", [False, True], ids=["observed", "workload"])
+def test_deletion_does_not_excuse_records_whose_commit_marker_was_lost(is_workload, is_aborted):
+    sent = [("shop", RecordSent("orders", 0, f"v{offset}")) for offset in (0, 1) if is_workload]
+    acked = [("shop", RecordAcknowledged("orders", 0, f"v{offset}", offset)) for offset in (0, 1) if is_workload]
+    aborted = [transaction("Ongoing"), transaction("PrepareAbort"), *marker(2, is_commit=False)] * is_aborted
+    steps = [*BEGUN, *sent, *OPEN, *MARKER_LOST[:4], *acked, *MARKER_LOST[4:], *aborted]
     steps += [("b2", LogStartMoved("orders", 0, "leader", 2, "delete-records")), ("lab", PhaseBegan("read-back"))]
-    assert lost_on_page(steps) == check_invariant("no-lost-acks", [*BEGUN, *steps]).count == 2
+    setting = dataclasses.replace(SETTING, clients={"shop": ClientSetting(transactional=True)} if is_workload else {})
+    assert check_invariant("no-lost-acks", steps, setting).count == 2
+
+
+def test_live_check_does_not_pass_while_a_commit_marker_is_missing():
+    assert evaluate("no-lost-acks", [*OPEN, *MARKER_LOST]).checks[0].outcome == "unknown"
 
 
 OUT_OF_RANGE = "b1", clients.RequestFailed("app", "Fetch", "OFFSET_OUT_OF_RANGE")
@@ -753,6 +776,21 @@ def test_reset_is_recognized_although_the_log_has_grown_back_to_the_rejected_pos
     steps += [*write(8, 13, node="b2", epoch=1), commit("b2", 13, 1), lookup(-1, 13, node="b2")]
     (group,) = evaluate("worked-at-least-once", steps).groups
     assert (group.skipped, group.pending) == (5, 0)
+
+
+@pytest.mark.parametrize("later", [lookup(-2, 0, node="b2"), lookup(-1, 12, node="b2")], ids=["earliest", "latest"])
+def test_lookup_after_a_reset_is_no_second_reset(later):
+    steps = [*STARTED, fetch(4, 10), *processed(*range(4, 10)), committed(10), append("b2", "follower", 0, 7)]
+    steps += [metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 8), OUT_OF_RANGE]
+    steps += [*write(8, 9, node="b2", epoch=1), commit("b2", 9, 1), lookup(-1, 9, node="b2")]
+    steps += [*write(9, 12, node="b2", epoch=1), commit("b2", 12, 1), later]
+    (group,) = evaluate("worked-at-least-once", steps).groups
+    assert (group.skipped, group.pending) == (1, 3)
+
+
+def test_old_rejection_does_not_turn_a_lookup_into_a_reset():
+    steps = [*stored(0, 5), OUT_OF_RANGE, *stored(5, 10), *join(10), *stored(10, 15), lookup(-1, 15)]
+    assert evaluate("worked-at-least-once", steps).groups[0].skipped == 0
 
 
 def test_rejected_resumption_does_not_undo_a_reset():
@@ -771,3 +809,14 @@ def test_record_ahead_of_a_resend_may_have_failed_while_its_producer_was_disconn
     rejected = "b1", clients.ProduceCompleted("shop", "orders", 0, -1, 1, -1, 1, 77, error="NOT_ENOUGH_REPLICAS", **tea)
     steps = [*write(0, 1, connection=1, first_record=7, first_timestamp=1), rejected, *sent(1, 8), *sent(2, 9)]
     assert evaluate("per-partition-order", [*steps, commit("b1", 3)], client="shop").checks[0].outcome == outcome
+
+
+@pytest.mark.parametrize(("last", "skipped"), [(fetch(11, 12), 0), (fetch(13, 14), 2)], ids=["continues", "seeks"])
+@pytest.mark.parametrize("earlier", [[*join(-1), lookup(-2, 0)], [*join(4), fetch(4, 5)]], ids=["reset", "resumed"])
+def test_page_shows_no_skip_for_the_fetches_that_its_snapshot_omits(earlier, last, skipped):
+    frames = Frames()
+    started = [(f"b{number}", NodeStarted(number, ("broker",))) for number in (1, 2, 3)]
+    frames.take(Traced(0, *step) for step in [*started, *BEGUN, *stored(0, 10), *earlier, fetch(9, 10)])
+    steps = [*stored(10, 14), fetch(10, 11), committed(11), last]
+    frames.take(Traced(time_us, *step) for time_us, step in enumerate(steps, 1))
+    assert (frames.state.get("skipped/orders-0/billing") or {"total": 0})["total"] == skipped

@@ -125,7 +125,7 @@ class LogAccounts:
             if own := offsets[counted_elsewhere(batch, lambda one: one.log is batch.log and one.survives) :]:
                 yield gone if absence == "gone" else "unknown" if absence == "undecided" else "aborted", own
             return
-        if self._has_lost_marker(batch):
+        if self.has_lost_marker(batch):
             yield "lost", offsets
             return
         is_visible = transactions.is_visible(batch)
@@ -162,7 +162,7 @@ class LogAccounts:
         unstable = self._model.partitions[key].transactions.unstable
         return bool(unstable) and batch.event.base_offset >= unstable[0].first_offset
 
-    def _has_lost_marker(self, batch: LedgerBatch) -> bool:
+    def has_lost_marker(self, batch: LedgerBatch) -> bool:
         """Whether a committed batch can no longer get its marker. A deleted topic may only have lacked the time."""
         is_settled = self._evidence.read_back and batch.log.removal is None
         return is_settled and batch.acknowledged_us is not None and self._transactions.has_lost_marker(batch)
@@ -186,6 +186,8 @@ class LogAccounts:
             return f"{log.key}@{first} is gone, and is lost if its open transaction commits"
         if not self._has_leader(log.key):
             return f"{log.key} has no leader, so it is not known yet which records survive"
+        if self._transactions.has_lost_marker(batch):
+            return f"{log.key}@{first} has lost its commit marker, and is lost unless the marker is written again"
         if not log.was_committed(batch.leader, batch.offsets[-1]):
             return f"{log.key}@{first} was acknowledged but is not replicated yet"
         was_read = log.key in self._evidence.stable_offsets

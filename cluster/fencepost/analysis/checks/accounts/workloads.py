@@ -90,6 +90,8 @@ def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounts, finding: Fin
     if not batches or not batches[0].survives:  # any later batch at that offset has other records
         return "lost"
     batch = batches[0]
+    if logs.has_lost_marker(batch) or ledger.transactions.absence(batch, is_final=True) == "gone":
+        return "lost"
     if not logs.is_removed(batch, offset):
         return "blocked" if logs.is_blocked(batch) and ledger.transactions.is_visible(batch) else "lost"
     others = (one for one in known.repeats.get(finding.value, ()) if one != offset)

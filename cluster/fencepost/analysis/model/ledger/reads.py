@@ -384,13 +384,15 @@ class LedgerReads:
         if log is None or not log.leaders or client not in self._out_of_range_us:
             return
         rejected_us, leader = self._out_of_range_us[client], log.leaders[-1]
-        end = leader.end_before(rejected_us + 1) if leader.began_us <= rejected_us else leader.end  # it may have grown
         for cursor in self.cursors[key].values():
             is_candidate = client in cursor.clients and cursor.may_be_member(listing.connection)
             if not is_candidate or cursor.fetched_us > rejected_us:
                 continue
             offer = self._offers[client, key].get(cursor) if cursor.is_resuming else None
             position = cursor.position if offer is None else offer.offset
+            # The log may have grown since the rejection, which concerns only a position that is older than it.
+            moved_us = max((one.time_us for one in cursor.moves[-1:]), default=0) if offer is None else offer.time_us
+            end = leader.end_before(rejected_us + 1) if max(moved_us, leader.began_us) <= rejected_us else leader.end
             if position >= 0 and not log.start_offset <= position <= end:
                 self._settle(cursor, log)
                 self._offers[client, key].pop(cursor, None)
