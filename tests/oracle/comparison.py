@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from tests.oracle.libraries import GROUP, SHARE_GROUP, TOPIC
 from tests.oracle.truth import processed_late
+from tests.oracle.workers import DELIVERY_LIMIT
 
 _AT_LEAST_ONCE = ("no-lost-acks", "worked-at-least-once")
 
@@ -92,7 +93,9 @@ def _share_violations(design, facts, truth):
     passed = [one for one in truth.group if one[1] < share.frontiers.get(one[0], 0)]
     gone = [one for one in truth.group if truth.log[one] == "removed"]
     unfinished = [one for one in passed if not (done[one] or share.rejected[one])]
-    unconfirmed = [one for one in (*passed, *gone, *share.exhausted) if one not in share.confirmed]
+    # A record is also archived if its member ends, or its lock expires, during the last delivery.
+    at_limit = [one for one, count in share.delivered.items() if count >= DELIVERY_LIMIT]
+    unconfirmed = [one for one in (*passed, *gone, *share.exhausted, *at_limit) if one not in share.confirmed]
     unworked = [one for one in share.accepted if not share.processed[one]]
     never_delivered = [one for one in passed if not share.delivered[one] and one not in gone]
     # A coordinator that has lost its state reports no start offset, while the partition's leader still has one.
