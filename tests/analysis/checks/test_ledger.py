@@ -811,6 +811,48 @@ def test_record_ahead_of_a_resend_may_have_failed_while_its_producer_was_disconn
     assert evaluate("per-partition-order", [*steps, commit("b1", 3)], client="shop").checks[0].outcome == outcome
 
 
+@pytest.mark.parametrize("was_rejected", [False, True], ids=["first attempt", "retry"])
+@pytest.mark.parametrize(
+    ("host", "is_in_use", "outcome"),
+    [("shop", False, "unknown"), ("shop", True, "holds"), ("other", False, "holds")],
+    ids=["abandoned connection", "two producers on one host", "two hosts"],
+)
+def test_request_on_an_older_connection_may_have_been_overtaken(host, is_in_use, outcome, was_rejected):
+    tea = {"first_record": 9, "first_timestamp": 5}
+    rejected = clients.ProduceCompleted("shop", "orders", 0, -1, 1, -1, 1, 7, error="NOT_LEADER_OR_FOLLOWER", **tea)
+    steps = [(node, clients.ClientConnected("shop", 0, "shop")) for node in ("b2", "b1")]
+    steps += [("b2", rejected)] * was_rejected + [("b1", clients.ClientConnected("shop", 1, host))]
+    steps += write(0, 1, connection=1, first_record=8, first_timestamp=6)
+    steps += write(1, 2, checksum=7, age_ms=3000, **tea)
+    steps += write(2, 3, first_record=7, first_timestamp=3005) if is_in_use else write(2, 3, "feeder")
+    result = evaluate("per-partition-order", [*steps, commit("b1", 3)], client="shop")
+    assert result.checks[0].outcome == outcome
+
+
+@pytest.mark.parametrize(
+    ("steps", "anomaly"),
+    [([lookup(-2, 0, 2), fetch(0, 4, 2), *processed(0)], "group-repeat"), ([lookup(-1, 10, 2)], "group-skip")],
+    ids=["earliest", "latest"],
+)
+def test_fetch_of_a_former_owner_does_not_hide_the_reset_of_the_new_one(steps, anomaly):
+    hosts = [("b1", clients.ClientConnected("app", number, f"billing-{host}")) for number, host in enumerate("1121")]
+    (node, assigned), offset = join(-1, "m2")
+    moved = [EXPIRED, (node, replace(assigned, connection=2)), offset, fetch(4, 5, 3), *processed(4)]
+    result = evaluate("worked-at-least-once", [*hosts, *STARTED, *moved, *steps])
+    assert [(one.name, one.cause) for one in result.anomalies] == [(anomaly, "offset-expired")]
+
+
+@pytest.mark.parametrize(
+    ("steps", "cause"),
+    [([fetch(4, 5, 2)], "offset-expired"), ([fetch(4, 5, 2), fetch(5, 6, 2), *processed(4, 5)], "seek")],
+    ids=["in flight", "continued"],
+)
+def test_reset_may_wait_behind_one_fetch_from_the_earlier_position(steps, cause):
+    reset = [lookup(-2, 0, 2), fetch(0, 4, 2), *processed(0)]
+    result = evaluate("worked-at-most-once", [*STARTED, EXPIRED, *join(-1, "m2"), *steps, *reset])
+    assert [one.cause for one in result.anomalies] == [cause]
+
+
 @pytest.mark.parametrize(("last", "skipped"), [(fetch(11, 12), 0), (fetch(13, 14), 2)], ids=["continues", "seeks"])
 @pytest.mark.parametrize("earlier", [[*join(-1), lookup(-2, 0)], [*join(4), fetch(4, 5)]], ids=["reset", "resumed"])
 def test_page_shows_no_skip_for_the_fetches_that_its_snapshot_omits(earlier, last, skipped):

@@ -255,7 +255,7 @@ class Causes:
 
     def _is_outside_transaction(self, batch: LedgerBatch) -> bool:
         """Whether a batch was created before its producer's last transaction ended, and appended afterwards."""
-        created_us = batch.appended_us - (batch.event.age_ms + 1) * 1000
+        created_us = batch.created_us - 1000  # its age is rounded down
         return any(
             isinstance(one.event, TransactionStateChanged)
             and one.event.producer_id == batch.event.producer_id

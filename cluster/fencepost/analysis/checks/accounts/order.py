@@ -67,6 +67,25 @@ class _BatchSlice(Struct, frozen=True):
         return self.repetition is not None and self.repetition.kind == "resend"
 
 
+class _Producers:
+    """Tells the connections of different producers apart.
+
+    A broker may see two connections of one producer at once, if the producer abandoned the first while its requests
+    were held up on the way. So an overlap counts only if the first carried records that are newer than the second.
+    """
+
+    def __init__(self, batches: Iterable[LedgerBatch]) -> None:
+        self._created_us: dict[ObservedConnection, int] = {}
+        for batch in batches:
+            self._created_us[batch.connection] = max(batch.created_us, self._created_us.get(batch.connection, 0))
+
+    def differ(self, one: ObservedConnection, other: ObservedConnection) -> bool:
+        """Whether two connections cannot belong to one producer."""
+        first, second = sorted((one, other), key=lambda connection: connection.opened_us)
+        is_in_use = self._created_us.get(first, 0) > second.opened_us
+        return one.is_on_other_host(other) or (is_in_use and one.is_other_instance(other))
+
+
 def _rank(attempt: Attempt) -> tuple[int, int]:
     return attempt.arrived_us, attempt.event.first_timestamp
 
@@ -105,16 +124,19 @@ def overtaken_records(evidence: Evidence) -> Iterator[Overtaken]:
             key = one.event.client, TopicPartition(one.event.topic, one.event.partition)
             failed[key].append(one)
             first_used_us[key].setdefault(one.connection, one.arrived_us)
+    producers = _Producers(evidence.observed)
     for key, batches in stored.items():
         yield from _by_sequence(batches)
         copies = StoredCopies(batches if failed[key] else (), evidence.records)
         found = {attempt: copies.find(attempt) for attempt in sorted(failed[key], key=_rank)}
         parts = _parts(batches, filter(None, found.values()))
         untraced = [one for one, copy in found.items() if _has_untraced_records(one, copy)]
-        retried = list(_by_attempt(parts, untraced, _after_reconnection(found, batches, first_used_us[key])))
+        after_reconnection = _after_reconnection(found, batches, first_used_us[key])
+        retried = list(_by_attempt(parts, untraced, after_reconnection, producers))
         yield from retried
         known = {(one.batch, one.offsets) for one in retried}
-        yield from (one for one in _by_timestamp(parts, first_used_us[key]) if (one.batch, one.offsets) not in known)
+        older = _by_timestamp(parts, first_used_us[key], producers)
+        yield from (one for one in older if (one.batch, one.offsets) not in known)
 
 
 def _by_sequence(batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
@@ -178,7 +200,10 @@ def _positions(batches: Sequence[LedgerBatch], copy: StoredCopy) -> Iterator[tup
 
 
 def _by_attempt(
-    parts: Sequence[_BatchSlice], untraced: Sequence[Attempt], after_reconnection: Container[Attempt]
+    parts: Sequence[_BatchSlice],
+    untraced: Sequence[Attempt],
+    after_reconnection: Container[Attempt],
+    producers: _Producers,
 ) -> Iterator[Overtaken]:
     """Find the records that overtook a failed attempt. `untraced` are the attempts with unrecognizable records."""
     for number, late in enumerate(parts):
@@ -197,10 +222,12 @@ def _by_attempt(
             if ahead.batch.log is late.batch.log and _rank(ahead.first) > _rank(late.first) and not is_older:
                 may_be_resend = follows_untraced and (ahead.repetition is None or ahead.is_assumed)
                 may_be_resend |= late.is_resend and late.first in after_reconnection
-                yield from _of_one_producer(late, ahead, may_be_resend=may_be_resend)
+                yield from _of_one_producer(late, ahead, producers, may_be_resend=may_be_resend)
 
 
-def _of_one_producer(late: _BatchSlice, ahead: _BatchSlice, *, may_be_resend: bool) -> Iterator[Overtaken]:
+def _of_one_producer(
+    late: _BatchSlice, ahead: _BatchSlice, producers: _Producers, *, may_be_resend: bool
+) -> Iterator[Overtaken]:
     overtaken = Overtaken(late.batch, late.offsets, ahead.batch, ahead.offsets, repetition=late.repetition)
     place = f"{late.batch.log.key}@{late.offsets[0]}"
     if may_be_resend:
@@ -211,14 +238,17 @@ def _of_one_producer(late: _BatchSlice, ahead: _BatchSlice, *, may_be_resend: bo
     others = {ahead.first.connection, ahead.batch.connection}
     if own & others:
         yield overtaken
-    elif not late.is_resend and not any(one.is_other_instance(other) for one in own for other in others):
+    elif not late.is_resend and not any(producers.differ(one, other) for one in own for other in others):
         client = shown(late.batch.event.client)
         yield replace(overtaken, doubt=f"{place} may have been overtaken, unless several producers are named {client}")
 
 
-def _by_timestamp(parts: Sequence[_BatchSlice], first_used_us: Mapping[ObservedConnection, int]) -> Iterator[Overtaken]:
-    """Detect possible retries by timestamp. After a reconnection, it is the only sign of a request lost in transit."""
+def _by_timestamp(
+    parts: Sequence[_BatchSlice], first_used_us: Mapping[ObservedConnection, int], producers: _Producers
+) -> Iterator[Overtaken]:
+    """Detect possible retries by timestamp. After a reconnection, it is the only sign of a lost or delayed request."""
     newest: dict[ObservedConnection, _BatchSlice] = {}
+    latest_timestamp = -1
     seen: set[tuple[int, int]] = set()
     for part in parts:
         event = part.batch.event
@@ -226,10 +256,15 @@ def _by_timestamp(parts: Sequence[_BatchSlice], first_used_us: Mapping[ObservedC
         if event.producer_id >= 0 or identity in seen:
             continue
         seen.add(identity)
-        ahead = newest.setdefault(part.batch.connection, part)
-        if event.first_timestamp >= ahead.batch.event.first_timestamp:
-            newest[part.batch.connection] = part
-        elif sum(at <= part.batch.arrived_us for at in first_used_us.values()) > 1:
-            place = f"{part.batch.log.key}@{part.offsets[0]}"
-            doubt = f"{place} is older than @{ahead.offsets[0]}, and may be the retry of a request that was lost"
-            yield Overtaken(part.batch, part.offsets, ahead.batch, ahead.offsets, doubt)
+        connection, timestamp = part.batch.connection, event.first_timestamp
+        if timestamp >= newest.setdefault(connection, part).batch.event.first_timestamp:
+            newest[connection] = part
+        latest_timestamp = max(latest_timestamp, timestamp)
+        if timestamp == latest_timestamp or sum(at <= part.batch.arrived_us for at in first_used_us.values()) < 2:
+            continue
+        for other, ahead in newest.items():
+            is_newer = ahead.batch.log is part.batch.log and ahead.batch.event.first_timestamp > timestamp
+            if is_newer and not producers.differ(connection, other):
+                place = f"{part.batch.log.key}@{part.offsets[0]}"
+                doubt = f"{place} is older than @{ahead.offsets[0]}, and its request may have been lost or delayed"
+                yield Overtaken(part.batch, part.offsets, ahead.batch, ahead.offsets, doubt)

@@ -60,6 +60,11 @@ class LedgerBatch(_Linked):
         return self.appended_us
 
     @property
+    def created_us(self) -> int:
+        """When its newest record was created, if the timestamp and the leader's clock are right."""
+        return self.appended_us - self.event.age_ms * 1000
+
+    @property
     def offsets(self) -> range:
         """The offsets of the batch's records."""
         return range(self.event.base_offset, self.event.base_offset + self.event.count)

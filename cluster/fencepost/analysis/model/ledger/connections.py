@@ -32,9 +32,13 @@ class ObservedConnection(Struct, eq=False):
             return self.host
         return ""
 
+    def is_on_other_host(self, other: ObservedConnection) -> bool:
+        """Whether two connections are known to come from different hosts."""
+        return bool(self.host and other.host) and self.host != other.host
+
     def is_other_instance(self, other: ObservedConnection) -> bool:
         """Whether two connections cannot belong to one client, which has one host and one connection per broker."""
-        if self.host and other.host and self.host != other.host:
+        if self.is_on_other_host(other):
             return True
         first, second = sorted((self, other), key=lambda one: one.opened_us)
         overlap = first.closed_us is None or second.opened_us < first.closed_us

@@ -180,6 +180,11 @@ class ReadCursor(Struct, eq=False):
         """Whether a connection can belong to one of the partition's owners, as far as its host shows."""
         return not (self.hosts and connection.machine) or not self.hosts.isdisjoint(("", connection.machine))
 
+    def is_owned_elsewhere(self, connection: ObservedConnection) -> bool:
+        """Whether the partition's owner is known to be on another machine than a connection."""
+        machine = "" if self.owner is None else self.owner.connection.machine
+        return bool(machine and connection.machine) and machine != connection.machine
+
     def is_read_by_other(self, connection: ObservedConnection) -> bool:
         """Whether the latest fetch came from another instance than a connection's."""
         return self.connection is not None and self.connection.is_other_instance(connection)

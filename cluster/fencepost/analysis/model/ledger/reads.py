@@ -294,12 +294,14 @@ class LedgerReads:
             if move.cause == "seek" and move.lookup is None and has_dropped_buffer(cursor, connection, offset):
                 move = replace(move, cause="refetch")
             cursor.move(move, log)
-        if offer is not None:
-            self._followed[client, cursor] = offer
-        self._offers[client, key].pop(cursor, None)
         cursor.clients[client] = None
         if cursor.hosts:
             cursor.hosts.add(connection.machine)
+        if not is_resumed and cursor.is_owned_elsewhere(connection):
+            return cursor, None  # the owner has yet to follow its lookup
+        if offer is not None:
+            self._followed[client, cursor] = offer
+        self._offers[client, key].pop(cursor, None)
         cursor.is_resuming = cursor.has_new_owner = False
         return cursor, offer
 
@@ -369,6 +371,8 @@ class LedgerReads:
         self._reset_invalid_position(key, listing)
         offers = self._offers[event.client, key].items()
         waiting = [offer for cursor, offer in offers if offer.offset < 0 and not self._is_outsider(cursor, connection)]
+        if stream is not None and stream.bypassed is not None and stream.bypassed.offset < 0:
+            waiting.append(stream.bypassed)  # the lookup waited behind a fetch from the earlier position
         own = [offer for offer in waiting if offer.resets and offer.resets[0].connection is connection]
         for offer in (own or [offer for offer in waiting if not offer.resets])[:1]:
             if all(one.timestamp != event.timestamp for one in offer.resets):  # a later one only measures the lag

@@ -81,8 +81,7 @@ class Repetitions:
         """Whether a batch may be a retry. A connection preserves order, so that takes a reconnection or a failure."""
         key = late.event.client, late.event.topic, late.event.partition
         # A request that waited behind another on a connection that broke was never traced.
-        created_us = late.appended_us - late.event.age_ms * 1000
-        predates_connection = created_us < late.connection.opened_us or created_us < late.leader.began_us
+        predates_connection = late.created_us < max(late.connection.opened_us, late.leader.began_us)
         return (
             may_be_retry(overtaker, late)
             or bool(late.attempts)
