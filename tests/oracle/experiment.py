@@ -131,6 +131,7 @@ class _Experiment:
         facts = self._facts
         positions = await self._until_idle(self._members, 1.0) if self._design.drains else {}
         facts.has_drained = bool(positions)
+        idle = {number: offset for one in self._members for number, offset in (one.positions or {}).items()}
         await self._fault("stop" if positions else "kill", self._member_names())
         if self._workers:
             await self._finish_workers()
@@ -142,7 +143,9 @@ class _Experiment:
         async with self._auditor(GROUP) as auditor:
             for number in range(self._partitions):
                 committed = facts.committed[number] = await auditor.committed(TopicPartition(TOPIC, number))
-                facts.frontiers[number] = positions.get(number, committed or 0)
+                # Without a committed offset, a member that resets to the end never returns below an earlier position.
+                uncommitted = idle.get(number, 0) if self._design.consumer.reset == "latest" else 0
+                facts.frontiers[number] = positions.get(number, uncommitted if committed is None else committed)
         async with self._auditor(isolation_level="read_committed") as auditor:
             ends = await auditor.end_offsets([TopicPartition(TOPIC, one) for one in range(self._partitions)])
             facts.stable_offsets = {partition.partition: offset for partition, offset in ends.items()}

@@ -27,6 +27,16 @@ def _addresses(bootstrap):
     return [(host, int(port)) for host, port in (one.split(":") for one in bootstrap.split(","))]
 
 
+async def _end_transaction(end):
+    """After a fatal error, aiokafka fails an assertion instead of raising that error."""
+    try:
+        await end()
+    except AssertionError as error:
+        if "TransactionState.FATAL_ERROR ->" not in str(error):
+            raise
+        raise IllegalOperation(str(error)) from error
+
+
 class AiokafkaProducer:
     def __init__(self, bootstrap, client_id, design, transactional_id):
         self._client = aiokafka.AIOKafkaProducer(
@@ -39,8 +49,13 @@ class AiokafkaProducer:
             **_COMMON,
         )
         self.start, self.close = self._client.start, self._client.stop
-        self.begin, self.commit = self._client.begin_transaction, self._client.commit_transaction
-        self.abort = self._client.abort_transaction
+        self.begin = self._client.begin_transaction
+
+    async def commit(self):
+        await _end_transaction(self._client.commit_transaction)
+
+    async def abort(self):
+        await _end_transaction(self._client.abort_transaction)
 
     async def partition_count(self):
         return len(await self._client.partitions_for(TOPIC))
