@@ -25,6 +25,7 @@ from fencepost.base.trace.events import (
     PhaseBegan,
     RecordAcknowledged,
     RecordSent,
+    StepFired,
     TopicDeleted,
     Traced,
 )
@@ -811,46 +812,84 @@ def test_record_ahead_of_a_resend_may_have_failed_while_its_producer_was_disconn
     assert evaluate("per-partition-order", [*steps, commit("b1", 3)], client="shop").checks[0].outcome == outcome
 
 
-@pytest.mark.parametrize("was_rejected", [False, True], ids=["first attempt", "retry"])
+HELD = "lab", StepFired("delay", "hold", ("shop -> b1",))
+
+
+@pytest.mark.parametrize(
+    "trouble",
+    [HELD, ("b2", clients.ProduceCompleted("shop", "orders", 0, -1, 1, -1, 1, 7, error="NOT_LEADER_OR_FOLLOWER"))],
+    ids=["fault", "rejected attempt"],
+)
 @pytest.mark.parametrize(
     ("host", "is_in_use", "outcome"),
     [("shop", False, "unknown"), ("shop", True, "holds"), ("other", False, "holds")],
     ids=["abandoned connection", "two producers on one host", "two hosts"],
 )
-def test_request_on_an_older_connection_may_have_been_overtaken(host, is_in_use, outcome, was_rejected):
-    tea = {"first_record": 9, "first_timestamp": 5}
-    rejected = clients.ProduceCompleted("shop", "orders", 0, -1, 1, -1, 1, 7, error="NOT_LEADER_OR_FOLLOWER", **tea)
+def test_request_on_an_older_connection_may_have_been_overtaken(host, is_in_use, outcome, trouble):
     steps = [(node, clients.ClientConnected("shop", 0, "shop")) for node in ("b2", "b1")]
-    steps += [("b2", rejected)] * was_rejected + [("b1", clients.ClientConnected("shop", 1, host))]
+    steps += [trouble, ("b1", clients.ClientConnected("shop", 1, host))]
     steps += write(0, 1, connection=1, first_record=8, first_timestamp=6)
-    steps += write(1, 2, checksum=7, age_ms=3000, **tea)
+    steps += write(1, 2, checksum=7, first_record=9, first_timestamp=5)
     steps += write(2, 3, first_record=7, first_timestamp=3005) if is_in_use else write(2, 3, "feeder")
     result = evaluate("per-partition-order", [*steps, commit("b1", 3)], client="shop")
     assert result.checks[0].outcome == outcome
 
 
 @pytest.mark.parametrize(
-    ("steps", "anomaly"),
-    [([lookup(-2, 0, 2), fetch(0, 4, 2), *processed(0)], "group-repeat"), ([lookup(-1, 10, 2)], "group-skip")],
-    ids=["earliest", "latest"],
+    ("faults", "timestamp", "outcome"),
+    [([HELD], 5, "unknown"), ([HELD], 6, "unknown"), ([HELD], 7, "holds"), ([], 5, "holds")],
+    ids=["older", "same millisecond", "newer", "no fault"],
 )
-def test_fetch_of_a_former_owner_does_not_hide_the_reset_of_the_new_one(steps, anomaly):
-    hosts = [("b1", clients.ClientConnected("app", number, f"billing-{host}")) for number, host in enumerate("1121")]
+def test_request_is_only_delayed_by_a_fault_and_is_no_newer_than_its_overtaker(faults, timestamp, outcome):
+    steps = [*(("b1", clients.ClientConnected("shop", number, "shop")) for number in (0, 1)), *faults]
+    steps += write(0, 1, connection=1, first_record=8, first_timestamp=6)
+    steps += write(1, 2, first_record=9, first_timestamp=timestamp)
+    assert evaluate("per-partition-order", [*steps, commit("b1", 2)], client="shop").checks[0].outcome == outcome
+
+
+def moved_without_offset(hosts):
+    """The offset expires, and connection 2 gets the partition. The former owner fetches once more, on connection 3."""
+    connected = [("b1", clients.ClientConnected("app", number, hosts[number == 2])) for number in range(4)]
+    stable = "b1", groups.GroupStateChanged("billing", state="Stable", generation=1, members=("m2",), leader="m2")
     (node, assigned), offset = join(-1, "m2")
-    moved = [EXPIRED, (node, replace(assigned, connection=2)), offset, fetch(4, 5, 3), *processed(4)]
-    result = evaluate("worked-at-least-once", [*hosts, *STARTED, *moved, *steps])
-    assert [(one.name, one.cause) for one in result.anomalies] == [(anomaly, "offset-expired")]
+    moved = [EXPIRED, stable, (node, replace(assigned, connection=2)), offset]
+    return [*connected, *STARTED, *moved, fetch(4, 5, 3), *processed(4)]
+
+
+TWO_HOSTS, ONE_HOST, ADDRESSES = ("billing-1", "billing-2"), ("billing", "billing"), ("10.0.0.1", "10.0.0.2")
+
+
+@pytest.mark.parametrize("hosts", [TWO_HOSTS, ONE_HOST, ADDRESSES])
+def test_fetch_of_a_former_owner_does_not_turn_a_reset_into_a_seek(hosts):
+    steps = [*moved_without_offset(hosts), lookup(-2, 0, 2), fetch(0, 4, 2), *processed(0)]
+    assert [one.cause for one in evaluate("worked-at-most-once", steps).anomalies] == ["offset-expired"]
 
 
 @pytest.mark.parametrize(
-    ("steps", "cause"),
-    [([fetch(4, 5, 2)], "offset-expired"), ([fetch(4, 5, 2), fetch(5, 6, 2), *processed(4, 5)], "seek")],
-    ids=["in flight", "continued"],
+    ("hosts", "connection", "outcome"),
+    [(TWO_HOSTS, 2, "violated"), (ONE_HOST, 2, "unknown"), (ADDRESSES, 2, "unknown"), (TWO_HOSTS, 3, "holds")],
+    ids=["two hosts", "one host", "addresses", "the former owner measures the lag"],
 )
-def test_reset_may_wait_behind_one_fetch_from_the_earlier_position(steps, cause):
-    reset = [lookup(-2, 0, 2), fetch(0, 4, 2), *processed(0)]
-    result = evaluate("worked-at-most-once", [*STARTED, EXPIRED, *join(-1, "m2"), *steps, *reset])
+def test_fetch_of_a_former_owner_does_not_hide_a_reset_to_the_end(hosts, connection, outcome):
+    steps = [*moved_without_offset(hosts), lookup(-1, 10, connection)]
+    assert evaluate("worked-at-least-once", steps).checks[0].outcome == outcome
+
+
+@pytest.mark.parametrize(
+    ("steps", "cause", "outcome"),
+    [
+        ([], "offset-expired", "unknown"),
+        (processed(4), "seek", "holds"),
+        ([committed(5), *processed(4)], "seek", "holds"),
+        ([fetch(5, 6, 2), *processed(4, 5)], "seek", "holds"),
+    ],
+    ids=["in flight", "processed", "committed", "continued"],
+)
+def test_reset_may_wait_behind_an_unused_fetch_from_the_earlier_position(steps, cause, outcome):
+    steps = [*STARTED, EXPIRED, *join(-1, "m2"), fetch(4, 5, 2), *steps]
+    result = evaluate("worked-at-most-once", [*steps, lookup(-2, 0, 2), fetch(0, 4, 2), *processed(0)])
     assert [one.cause for one in result.anomalies] == [cause]
+    assert evaluate("worked-at-least-once", [*steps, lookup(-1, 10, 2)]).checks[0].outcome == outcome
 
 
 @pytest.mark.parametrize(("last", "skipped"), [(fetch(11, 12), 0), (fetch(13, 14), 2)], ids=["continues", "seeks"])

@@ -23,6 +23,7 @@ from fencepost.analysis.model.ledger import LedgerBatch
 from fencepost.analysis.model.ledger.attempts import Repetition, StoredCopies, StoredCopy
 from fencepost.analysis.model.ledger.batch import Attempt
 from fencepost.analysis.model.ledger.connections import ObservedConnection
+from fencepost.analysis.model.ledger.repetitions import Repetitions
 from fencepost.analysis.model.retries import Match, compare
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
@@ -67,23 +68,29 @@ class _BatchSlice(Struct, frozen=True):
         return self.repetition is not None and self.repetition.kind == "resend"
 
 
-class _Producers:
-    """Tells the connections of different producers apart.
+class _Connections:
+    """The connections over which one client ID has written to a partition.
 
-    A broker may see two connections of one producer at once, if the producer abandoned the first while its requests
-    were held up on the way. So an overlap counts only if the first carried records that are newer than the second.
+    A producer abandons a connection whose requests are held up on the way. They may still arrive, after newer records
+    on its next connection. The broker then sees two connections at once, as if there were two producers.
     """
 
     def __init__(self, batches: Iterable[LedgerBatch]) -> None:
-        self._created_us: dict[ObservedConnection, int] = {}
+        self._timestamps: dict[ObservedConnection, int] = {}
         for batch in batches:
-            self._created_us[batch.connection] = max(batch.created_us, self._created_us.get(batch.connection, 0))
+            newest = self._timestamps.get(batch.connection, -1)
+            self._timestamps[batch.connection] = max(newest, batch.event.first_timestamp)
 
-    def differ(self, one: ObservedConnection, other: ObservedConnection) -> bool:
-        """Whether two connections cannot belong to one producer."""
-        first, second = sorted((one, other), key=lambda connection: connection.opened_us)
-        is_in_use = self._created_us.get(first, 0) > second.opened_us
-        return one.is_on_other_host(other) or (is_in_use and one.is_other_instance(other))
+    def may_be_abandoned(self, connection: ObservedConnection, ahead: LedgerBatch) -> bool:
+        """Whether a connection is older than a batch, and has carried no newer records."""
+        is_older = connection.opened_us <= ahead.arrived_us and connection is not ahead.connection
+        return is_older and self._timestamps.get(connection, -1) <= ahead.event.first_timestamp
+
+    def is_other_producer(self, connection: ObservedConnection, other: ObservedConnection, ahead: LedgerBatch) -> bool:
+        """Whether a connection cannot belong to the producer that sent a batch over the `other`."""
+        if connection.is_on_other_host(other):
+            return True
+        return connection.is_other_instance(other) and not self.may_be_abandoned(connection, ahead)
 
 
 def _rank(attempt: Attempt) -> tuple[int, int]:
@@ -124,18 +131,18 @@ def overtaken_records(evidence: Evidence) -> Iterator[Overtaken]:
             key = one.event.client, TopicPartition(one.event.topic, one.event.partition)
             failed[key].append(one)
             first_used_us[key].setdefault(one.connection, one.arrived_us)
-    producers = _Producers(evidence.observed)
     for key, batches in stored.items():
         yield from _by_sequence(batches)
         copies = StoredCopies(batches if failed[key] else (), evidence.records)
         found = {attempt: copies.find(attempt) for attempt in sorted(failed[key], key=_rank)}
         parts = _parts(batches, filter(None, found.values()))
         untraced = [one for one, copy in found.items() if _has_untraced_records(one, copy)]
+        connections = _Connections(batches)
         after_reconnection = _after_reconnection(found, batches, first_used_us[key])
-        retried = list(_by_attempt(parts, untraced, after_reconnection, producers))
+        retried = list(_by_attempt(parts, untraced, after_reconnection, connections))
         yield from retried
         known = {(one.batch, one.offsets) for one in retried}
-        older = _by_timestamp(parts, first_used_us[key], producers)
+        older = _by_timestamp(parts, first_used_us[key], connections, evidence.ledger.repetitions)
         yield from (one for one in older if (one.batch, one.offsets) not in known)
 
 
@@ -203,7 +210,7 @@ def _by_attempt(
     parts: Sequence[_BatchSlice],
     untraced: Sequence[Attempt],
     after_reconnection: Container[Attempt],
-    producers: _Producers,
+    connections: _Connections,
 ) -> Iterator[Overtaken]:
     """Find the records that overtook a failed attempt. `untraced` are the attempts with unrecognizable records."""
     for number, late in enumerate(parts):
@@ -222,11 +229,11 @@ def _by_attempt(
             if ahead.batch.log is late.batch.log and _rank(ahead.first) > _rank(late.first) and not is_older:
                 may_be_resend = follows_untraced and (ahead.repetition is None or ahead.is_assumed)
                 may_be_resend |= late.is_resend and late.first in after_reconnection
-                yield from _of_one_producer(late, ahead, producers, may_be_resend=may_be_resend)
+                yield from _of_one_producer(late, ahead, connections, may_be_resend=may_be_resend)
 
 
 def _of_one_producer(
-    late: _BatchSlice, ahead: _BatchSlice, producers: _Producers, *, may_be_resend: bool
+    late: _BatchSlice, ahead: _BatchSlice, connections: _Connections, *, may_be_resend: bool
 ) -> Iterator[Overtaken]:
     overtaken = Overtaken(late.batch, late.offsets, ahead.batch, ahead.offsets, repetition=late.repetition)
     place = f"{late.batch.log.key}@{late.offsets[0]}"
@@ -238,33 +245,48 @@ def _of_one_producer(
     others = {ahead.first.connection, ahead.batch.connection}
     if own & others:
         yield overtaken
-    elif not late.is_resend and not any(producers.differ(one, other) for one in own for other in others):
+    elif not late.is_resend and not any(
+        connections.is_other_producer(one, other, ahead.batch) for one in own for other in others
+    ):
         client = shown(late.batch.event.client)
         yield replace(overtaken, doubt=f"{place} may have been overtaken, unless several producers are named {client}")
 
 
 def _by_timestamp(
-    parts: Sequence[_BatchSlice], first_used_us: Mapping[ObservedConnection, int], producers: _Producers
+    parts: Sequence[_BatchSlice],
+    first_used_us: Mapping[ObservedConnection, int],
+    connections: _Connections,
+    repetitions: Repetitions,
 ) -> Iterator[Overtaken]:
     """Detect possible retries by timestamp. After a reconnection, it is the only sign of a lost or delayed request."""
+    if len(first_used_us) < 2:
+        return
+    reconnected_us = sorted(first_used_us.values())[1]
     newest: dict[ObservedConnection, _BatchSlice] = {}
     latest_timestamp = -1
-    seen: set[tuple[int, int]] = set()
+    seen: set[tuple[int, int, int]] = set()
     for part in parts:
-        event = part.batch.event
-        identity = event.first_timestamp, event.first_record
-        if event.producer_id >= 0 or identity in seen:
+        batch, timestamp = part.batch, part.batch.event.first_timestamp
+        identity = timestamp, batch.event.first_record, batch.event.checksum if batch.event.first_record < 0 else 0
+        if batch.event.producer_id >= 0 or identity in seen:
             continue
         seen.add(identity)
-        connection, timestamp = part.batch.connection, event.first_timestamp
-        if timestamp >= newest.setdefault(connection, part).batch.event.first_timestamp:
-            newest[connection] = part
+        if timestamp <= latest_timestamp and reconnected_us <= batch.arrived_us:
+            # Only a fault holds up a request for so long that its producer moves to another connection.
+            had_fault = repetitions.had_fault(batch, batch.connection.opened_us)
+            candidates = newest.values() if had_fault else filter(None, [newest.get(batch.connection)])
+            for ahead in (one for one in candidates if _may_be_newer(one.batch, batch, connections)):
+                place = f"{batch.log.key}@{part.offsets[0]}"
+                doubt = f"{place} may have been sent before @{ahead.offsets[0]}, in a request that was lost or delayed"
+                yield Overtaken(batch, part.offsets, ahead.batch, ahead.offsets, doubt)
         latest_timestamp = max(latest_timestamp, timestamp)
-        if timestamp == latest_timestamp or sum(at <= part.batch.arrived_us for at in first_used_us.values()) < 2:
-            continue
-        for other, ahead in newest.items():
-            is_newer = ahead.batch.log is part.batch.log and ahead.batch.event.first_timestamp > timestamp
-            if is_newer and not producers.differ(connection, other):
-                place = f"{part.batch.log.key}@{part.offsets[0]}"
-                doubt = f"{place} is older than @{ahead.offsets[0]}, and its request may have been lost or delayed"
-                yield Overtaken(part.batch, part.offsets, ahead.batch, ahead.offsets, doubt)
+        if timestamp >= newest.setdefault(batch.connection, part).batch.event.first_timestamp:
+            newest[batch.connection] = part
+
+
+def _may_be_newer(ahead: LedgerBatch, late: LedgerBatch, connections: _Connections) -> bool:
+    """Whether the producer of a batch may have sent, after it, one that is stored before it."""
+    if ahead.log is not late.log or connections.is_other_producer(late.connection, ahead.connection, ahead):
+        return False
+    is_older = late.event.first_timestamp < ahead.event.first_timestamp
+    return is_older or connections.may_be_abandoned(late.connection, ahead)

@@ -33,6 +33,11 @@ class Offer(Struct):
     cause_us: int
     resets: list[Listing] = field(default_factory=list)
 
+    @property
+    def lowest_reset(self) -> Listing:
+        """The lookup that a consumer followed, unless it skipped even more. The others measure the lag."""
+        return min(self.resets, key=lambda one: one.offset)
+
     def leads_to(self, offset: int) -> bool:
         """Whether a consumer that follows this response continues at an offset."""
         return offset == self.offset or any(one.offset == offset for one in self.resets)

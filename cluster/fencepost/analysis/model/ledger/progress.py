@@ -131,7 +131,8 @@ class GroupProgress:
 
         behind_commit = (rest - skipped).below(self._outdated_commit(log))
         behind_seek -= skipped
-        behind_reset = (rest - skipped).below(passed(origin, self._ledger.reads.possible_reset(cursor)))
+        reset = self._ledger.reads.possible_reset(cursor)
+        behind_reset = (rest - skipped).below(passed(origin, reset and TimedOffset(reset.offset, reset.time_us)))
         unknown |= behind_commit | behind_seek | behind_lost | behind_reset
 
         repeated = offsets_of(cursor.repeats, origin, offsets) & done

@@ -163,7 +163,7 @@ class LedgerReads:
         offer, client = max(offers, key=lambda pair: pair[0].time_us)
         time_us, offset, lookup = offer.time_us, offer.offset, None
         if offer.resets:
-            reset = min(offer.resets, key=lambda one: one.offset)
+            reset = offer.lowest_reset
             time_us, offset, lookup = reset.time_us, reset.offset, reset.timestamp
         abandons_fetches = lookup is not None and cursor.has_new_owner  # even if it resumes where they ended
         if offset == -1 or (offset == cursor.position and not abandons_fetches):
@@ -172,16 +172,19 @@ class LedgerReads:
             return None
         return Move(offer.cause, time_us, client, cursor.position, offset, lookup, offer.cause_us, cursor.has_new_owner)
 
-    def possible_reset(self, cursor: ReadCursor) -> TimedOffset | None:
-        """Return where the successor of a consumer that assigns itself a partition may have reset its position.
+    def possible_reset(self, cursor: ReadCursor) -> Listing | None:
+        """Return where a consumer may have reset its position, if it may only have measured the group's lag.
 
-        Until it receives a record, it looks like a client that only measures the group's lag.
+        The two look alike until it receives a record, if it assigns itself a partition and has a predecessor, or if the
+        latest fetch is from the earlier position.
         """
+        bypassed = self._bypassed(cursor)
+        if bypassed and bypassed.resets and self._awaited_reset(cursor, bypassed.resets[0].connection):
+            return bypassed.lowest_reset
         offers = (self._offers[client, cursor.key].get(cursor) for client in cursor.clients)
         for offer in filter(None, offers):
             if cursor.owner is None and offer.resets and offer.time_us == cursor.replaced_us:
-                reset = min(offer.resets, key=lambda one: one.offset)
-                return TimedOffset(reset.offset, reset.time_us)
+                return offer.lowest_reset
         return None
 
     def _log(self, key: TopicPartition, node: str = "") -> PartitionLog | None:
@@ -206,6 +209,7 @@ class LedgerReads:
         else:
             if stream is not None:
                 self._restore_offer(stream, client, first)
+            self._restore_reset(connection, key, first)
             cursor, offer = self._reposition(connection, log, first, time_us)
             own = cursor.client_fetches.get(client)
             is_bypassed = offer is not None and not offer.leads_to(first) and own is not None and first <= own.stop
@@ -258,6 +262,13 @@ class LedgerReads:
             self._offers[client, cursor.key].setdefault(cursor, offer)
             if cursor.moves and (cursor.moves[-1].time_us, cursor.moves[-1].cause) == (stream.fetched_us, "seek"):
                 cursor.moves[-1] = replace(cursor.moves[-1], cause="refetch")
+
+    def _restore_reset(self, connection: ObservedConnection, key: TopicPartition, offset: int) -> None:
+        """If a connection follows its own reset, the fetch that bypassed it on another one was a former owner's."""
+        for cursor in self.cursors[key].values():
+            offer = self._bypassed(cursor)
+            if offer and any(one.connection is connection and one.offset == offset for one in offer.resets):
+                self._offers[connection.client, key].setdefault(cursor, offer)
 
     def _reposition(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
@@ -370,13 +381,35 @@ class LedgerReads:
             return
         self._reset_invalid_position(key, listing)
         offers = self._offers[event.client, key].items()
-        waiting = [offer for cursor, offer in offers if offer.offset < 0 and not self._is_outsider(cursor, connection)]
-        if stream is not None and stream.bypassed is not None and stream.bypassed.offset < 0:
-            waiting.append(stream.bypassed)  # the lookup waited behind a fetch from the earlier position
+        waiting = [offer for cursor, offer in offers if offer.offset < 0 and self._may_reset(cursor, connection)]
+        waiting += filter(None, (self._awaited_reset(cursor, connection) for cursor in self.cursors[key].values()))
         own = [offer for offer in waiting if offer.resets and offer.resets[0].connection is connection]
         for offer in (own or [offer for offer in waiting if not offer.resets])[:1]:
             if all(one.timestamp != event.timestamp for one in offer.resets):  # a later one only measures the lag
                 offer.resets.append(listing)
+
+    def _may_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
+        """Whether a lookup can come from the consumer that has to reset a group's position."""
+        is_former_owner = self.members.has_owner(cursor) and cursor.is_owned_elsewhere(connection)
+        return not is_former_owner and not self._is_outsider(cursor, connection)
+
+    def _bypassed(self, cursor: ReadCursor) -> Offer | None:
+        """Return the lookup that a cursor's latest fetch did not follow."""
+        stream = None if cursor.connection is None else self._streams.get((cursor.connection, cursor.key))
+        return stream.bypassed if stream is not None and stream.cursor is cursor else None
+
+    def _awaited_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> Offer | None:
+        """Return a response without an offset, if a connection may still reset its position after the latest fetch.
+
+        That fetch may have been in flight, or a former owner's. A consumer that used it has chosen its own position.
+        """
+        offer, fetcher = self._bypassed(cursor), cursor.connection
+        if offer is None or offer.offset >= 0 or fetcher is None or fetcher.client != connection.client:
+            return None
+        is_committed = cursor.commit is not None and cursor.commit.time_us > cursor.fetched_us
+        is_used = is_committed or cursor.last_processed in cursor.last_fetch
+        may_reset = self._may_reset(cursor, connection) and (not is_used or cursor.is_read_by_other(connection))
+        return offer if may_reset else None
 
     def _is_outsider(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
         """Whether a connection is from another host than the members of a group that owns the partition."""

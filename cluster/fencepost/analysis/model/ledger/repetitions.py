@@ -85,7 +85,7 @@ class Repetitions:
         return (
             may_be_retry(overtaker, late)
             or bool(late.attempts)
-            or (predates_connection and self._had_fault(late, 0))
+            or (predates_connection and self.had_fault(late, 0))
             or any(
                 (one.event.client, one.event.topic, one.event.partition) == key
                 and one.arrived_us <= overtaker.appended_us
@@ -101,9 +101,9 @@ class Repetitions:
         between = range(original.appended_us, copy.connection.opened_us + 1)
         if any(one.fired_us in between and self._ends(one, copy) for one in self._faults()):
             return False
-        return original.acknowledged_us is None or self._had_fault(copy, original.appended_us)
+        return original.acknowledged_us is None or self.had_fault(copy, original.appended_us)
 
-    def _had_fault(self, batch: LedgerBatch, since_us: int) -> bool:
+    def had_fault(self, batch: LedgerBatch, since_us: int) -> bool:
         """Whether a fault that a batch's client survived was active between a time and the batch's append."""
         return any(
             one.fired_us <= batch.appended_us and (one.ended_us is None or one.ended_us >= since_us)
