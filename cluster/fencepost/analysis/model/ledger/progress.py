@@ -131,8 +131,7 @@ class GroupProgress:
 
         behind_commit = (rest - skipped).below(self._outdated_commit(log))
         behind_seek -= skipped
-        reset = self._ledger.reads.possible_reset(cursor)
-        behind_reset = (rest - skipped).below(passed(origin, reset and TimedOffset(reset.offset, reset.time_us)))
+        behind_reset = (rest - skipped).below(passed(origin, self._ledger.reads.possible_reset(cursor)))
         unknown |= behind_commit | behind_seek | behind_lost | behind_reset
 
         repeated = offsets_of(cursor.repeats, origin, offsets) & done

@@ -172,7 +172,7 @@ class LedgerReads:
             return None
         return Move(offer.cause, time_us, client, cursor.position, offset, lookup, offer.cause_us, cursor.has_new_owner)
 
-    def possible_reset(self, cursor: ReadCursor) -> Listing | None:
+    def possible_reset(self, cursor: ReadCursor) -> TimedOffset | None:
         """Return where a consumer may have reset its position, if it may only have measured the group's lag.
 
         The two look alike until it receives a record, if it assigns itself a partition and has a predecessor, or if the
@@ -180,11 +180,11 @@ class LedgerReads:
         """
         bypassed = self._bypassed(cursor)
         if bypassed and bypassed.resets and self._awaited_reset(cursor, bypassed.resets[0].connection):
-            return bypassed.lowest_reset
+            return TimedOffset(bypassed.lowest_reset.offset, bypassed.lowest_reset.time_us)
         offers = (self._offers[client, cursor.key].get(cursor) for client in cursor.clients)
         for offer in filter(None, offers):
             if cursor.owner is None and offer.resets and offer.time_us == cursor.replaced_us:
-                return offer.lowest_reset
+                return TimedOffset(offer.lowest_reset.offset, offer.lowest_reset.time_us)
         return None
 
     def _log(self, key: TopicPartition, node: str = "") -> PartitionLog | None:
