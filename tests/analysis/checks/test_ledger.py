@@ -847,6 +847,14 @@ def test_request_is_only_delayed_by_a_fault_and_is_no_newer_than_its_overtaker(f
     assert evaluate("per-partition-order", [*steps, commit("b1", 2)], client="shop").checks[0].outcome == outcome
 
 
+def test_burst_that_continues_at_a_new_leader_is_in_order():
+    steps = [*((node, clients.ClientConnected("shop", 0, "shop")) for node in ("b1", "b2")), HELD]
+    steps += [*write(0, 1, first_record=8, first_timestamp=6), commit("b1", 1), append("b2", "follower", 0, 0)]
+    steps += [metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 1)]
+    steps += [*write(1, 2, node="b2", epoch=1, first_record=9, first_timestamp=6), commit("b2", 2, 1)]
+    assert evaluate("per-partition-order", steps, client="shop").checks[0].outcome == "holds"
+
+
 def moved_without_offset(hosts):
     """The offset expires, and connection 2 gets the partition. The former owner fetches once more, on connection 3."""
     connected = [("b1", clients.ClientConnected("app", number, hosts[number == 2])) for number in range(4)]
@@ -890,6 +898,12 @@ def test_reset_may_wait_behind_an_unused_fetch_from_the_earlier_position(steps, 
     result = evaluate("worked-at-most-once", [*steps, lookup(-2, 0, 2), fetch(0, 4, 2), *processed(0)])
     assert [one.cause for one in result.anomalies] == [cause]
     assert evaluate("worked-at-least-once", [*steps, lookup(-1, 10, 2)]).checks[0].outcome == outcome
+
+
+def test_lookup_between_a_fetch_and_its_processing_is_no_reset():
+    steps = [*STARTED, EXPIRED, *join(-1, "m2"), fetch(4, 5, 2), lookup(-2, 0, 2), *processed(4)]
+    result = evaluate("worked-at-most-once", [*steps, lookup(-2, 0, 2), fetch(0, 4, 2), *processed(0)])
+    assert [one.cause for one in result.anomalies] == ["seek"]
 
 
 @pytest.mark.parametrize(("last", "skipped"), [(fetch(11, 12), 0), (fetch(13, 14), 2)], ids=["continues", "seeks"])

@@ -82,9 +82,10 @@ class _Connections:
             self._timestamps[batch.connection] = max(newest, batch.event.first_timestamp)
 
     def may_be_abandoned(self, connection: ObservedConnection, ahead: LedgerBatch) -> bool:
-        """Whether a connection is older than a batch, and has carried no newer records."""
+        """Whether a connection reached a leader before a batch did, and has carried no newer records."""
         is_older = connection.opened_us <= ahead.arrived_us and connection is not ahead.connection
-        return is_older and self._timestamps.get(connection, -1) <= ahead.event.first_timestamp
+        had_led = any(one.node == connection.node and one.began_us <= ahead.arrived_us for one in ahead.log.leaders)
+        return is_older and had_led and self._timestamps.get(connection, -1) <= ahead.event.first_timestamp
 
     def is_other_producer(self, connection: ObservedConnection, other: ObservedConnection, ahead: LedgerBatch) -> bool:
         """Whether a connection cannot belong to the producer that sent a batch over the `other`."""

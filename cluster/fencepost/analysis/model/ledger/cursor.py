@@ -176,6 +176,12 @@ class ReadCursor(Struct, eq=False):
     aborts: list[tuple[int, int]] = field(default_factory=list)
     """The producer ID of each abort, and the first offset that the group had received and not committed then."""
 
+    @property
+    def has_used_last_fetch(self) -> bool:
+        """Whether a report or a commit shows that the latest fetch was not discarded."""
+        is_committed = self.commit is not None and self.commit.time_us > self.fetched_us
+        return is_committed or self.last_processed in self.last_fetch
+
     def may_be_member(self, connection: ObservedConnection) -> bool:
         """Whether a connection can belong to one of the partition's owners, as far as its host shows."""
         return not (self.hosts and connection.machine) or not self.hosts.isdisjoint(("", connection.machine))

@@ -258,6 +258,9 @@ class LedgerReads:
     def _restore_offer(self, stream: _Stream, client: str, offset: int) -> None:
         """If a consumer follows a lookup one fetch late, it discarded that fetch and did not seek."""
         cursor, offer = stream.cursor, stream.bypassed
+        if offer is not None and cursor.has_used_last_fetch:  # so the lookups after it only measured the lag
+            own, fetched_us = cursor.connection, stream.fetched_us
+            offer.resets = [one for one in offer.resets if one.connection is not own or one.time_us <= fetched_us]
         if offer is not None and offer.leads_to(offset):
             self._offers[client, cursor.key].setdefault(cursor, offer)
             if cursor.moves and (cursor.moves[-1].time_us, cursor.moves[-1].cause) == (stream.fetched_us, "seek"):
@@ -406,10 +409,8 @@ class LedgerReads:
         offer, fetcher = self._bypassed(cursor), cursor.connection
         if offer is None or offer.offset >= 0 or fetcher is None or fetcher.client != connection.client:
             return None
-        is_committed = cursor.commit is not None and cursor.commit.time_us > cursor.fetched_us
-        is_used = is_committed or cursor.last_processed in cursor.last_fetch
-        may_reset = self._may_reset(cursor, connection) and (not is_used or cursor.is_read_by_other(connection))
-        return offer if may_reset else None
+        has_chosen = cursor.has_used_last_fetch and not cursor.is_read_by_other(connection)
+        return offer if self._may_reset(cursor, connection) and not has_chosen else None
 
     def _is_outsider(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
         """Whether a connection is from another host than the members of a group that owns the partition."""
