@@ -329,6 +329,24 @@ def test_deleted_records_return_with_a_leader_that_still_has_them(start, skipped
     assert (result.records[0].removed, result.groups[0].skipped) == (start, skipped)
 
 
+@pytest.mark.parametrize(
+    ("end", "skipped"), [([KILLED], 0), ([], 2), ([committed(6), KILLED], 2)], ids=["killed", "running", "committed"]
+)
+def test_successor_gets_the_returned_records_that_a_reset_had_passed(end, skipped):
+    deleted = "b1", LogStartMoved("orders", 0, "leader", 6, "delete-records")
+    reset = [("b1", clients.RequestFailed("app", "Fetch", "OFFSET_OUT_OF_RANGE")), lookup(-2, 6), fetch(6, 10)]
+    steps = [*STARTED, append("b2", "follower", 0, 9), deleted, *reset, *elected_with_start_offset(0), *end]
+    assert evaluate("worked-at-least-once", steps).groups[0].skipped == skipped
+
+
+@pytest.mark.parametrize(("end", "outcome"), [(9, "unknown"), (10, "violated")], ids=["beyond the end", "at the end"])
+def test_member_that_resumes_beyond_the_log_end_has_skipped_nothing_yet(end, outcome):
+    steps = [*STARTED, fetch(4, 10), *processed(*range(4, 10)), committed(10), append("b2", "follower", 0, 7)]
+    steps += [metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 8), *write(8, end, node="b2", epoch=1)]
+    steps += [commit("b2", end, 1), *join(8, "m2"), *join(10, "m3")]
+    assert evaluate("worked-at-least-once", steps).checks[0].outcome == outcome
+
+
 def transaction(state):
     return "b2", transactions.TransactionStateChanged("shop", state, 0, 0)
 

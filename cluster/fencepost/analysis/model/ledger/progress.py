@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from msgspec import Struct
 
 from fencepost.analysis.model.ledger import Ledger
-from fencepost.analysis.model.ledger.cursor import Move, ReadCursor, TimedOffset, offsets_of
+from fencepost.analysis.model.ledger.cursor import EARLIEST, Move, ReadCursor, TimedOffset, offsets_of
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog
 from fencepost.analysis.model.ranges import END_OF_LOG, Ranges
 from fencepost.base.units import US_PER_SECOND
@@ -113,6 +113,7 @@ class GroupProgress:
         unfetched = (rest - delivered).below(passed(origin, self._position(log)))
         behind_seek = unfetched.within(self._abandoned_seek())
         moved_past = (unfetched - behind_seek) | rest.below(self._reset_offset(origin))
+        moved_past -= self._restored(log)
         skipped = rest.below(committed) | moved_past
         removed = (rest - delivered if self.is_running else rest).below(self._removed_below(log, origin))
         behind_lost = (rest - removed) & self._unsettled_offsets(log, origin)
@@ -220,6 +221,8 @@ class GroupProgress:
             return Ranges()
         committed = self._committed(log, origin)
         later = [one for one in self.moves if one.time_us > last.time_us]
+        if later and later[-1].time_us >= log.leaders[-1].began_us and later[-1].offset > log.leaders[-1].end:
+            return Ranges(range(later[-1].offset))  # its first fetch from there will be rejected
         if any(one.cause in ("offset-lost", "offset-expired") for one in later):
             return Ranges(range(min(one.offset for one in later), committed))
         if self.is_running:
@@ -272,6 +275,13 @@ class GroupProgress:
                 is_reset = move.lookup is not None and move.cause != "seek"
                 return passed(origin, TimedOffset(move.offset, move.time_us)) if is_reset else 0
         return 0
+
+    def _restored(self, log: PartitionLog) -> Ranges:
+        """Return the offsets that were deleted when a member reset to the earliest one, but that its successor gets."""
+        if not log.restored_from or self.is_running or log.removal is not None:
+            return Ranges()
+        starts = (one.offset for one in self.moves if one.lookup == EARLIEST and one.cause != "seek")
+        return Ranges(range(log.start_offset, max(starts, default=0)))
 
     def _removed_below(self, log: PartitionLog, origin: Leadership) -> int:
         """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
