@@ -97,8 +97,10 @@ class _Experiment:
         shop.limit = design.backlog
         await self._sim.client(shop.name, shop.run)
         await asyncio.sleep(_STEP_S)
-        self._facts.backlog_ends = {
-            number: max(self._log(number), default=-1) + 1 for number in range(self._partitions)
+        self._facts.backlog = {
+            (number, entry.offset, entry.value)
+            for number in range(self._partitions)
+            for entry in self._log(number).values()
         }
         self._launch(self._members[0].name, self._members[0].run)
         for worker in self._workers:

@@ -55,8 +55,8 @@ class Facts:
     share: ShareFacts = field(default_factory=ShareFacts)
     prefetched: set = field(default_factory=set)
     """The partition and offset of a position that a consumer left by seeking forward. Its library may fetch it."""
-    backlog_ends: dict = field(default_factory=dict)
-    """The end offsets before the group first subscribed."""
+    backlog: set = field(default_factory=set)
+    """The records in the log before the group first subscribed."""
     rewound_to: dict = field(default_factory=dict)
     """The offsets to which an operator first rewound the group."""
     frontiers: dict = field(default_factory=dict)

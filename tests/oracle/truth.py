@@ -103,7 +103,7 @@ def _group_outcome(design, facts, record):
     partition, offset, _ = record
     if facts.processed[record]:
         return "processed" if facts.processed[record] == 1 else "repeated"
-    is_backlog = offset < facts.backlog_ends.get(partition, 0)
+    is_backlog = record in facts.backlog
     is_wanted = facts.delivered[record] or offset >= facts.rewound_to.get(partition, offset + 1)
     if is_backlog and design.consumer.reset == "latest" and not is_wanted:
         return "before_subscription"
