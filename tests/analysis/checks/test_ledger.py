@@ -759,6 +759,15 @@ def test_batch_that_a_leader_takes_for_a_retry_of_another_producers_is_lost():
     assert lost_on_page(steps) == 2
 
 
+def test_discarded_batch_is_not_part_of_the_next_producers_transaction():
+    kept = [append("b2", "follower", 0, 1), metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 2)]
+    response = clients.ProduceCompleted("shop", "orders", 0, 0, 2, 0, 1, 99, duplicate=True, producer_id=0)
+    confirmed = "b2", transactions.TransactionAcknowledged("shop", 0, True, 0)
+    steps = [*OPEN, transaction("PrepareCommit"), *kept, transaction("Empty"), ("b2", response), transaction("Empty")]
+    steps += [transaction("Ongoing"), transaction("PrepareCommit"), confirmed, *marker(2, is_commit=True)]
+    assert str(evaluate("no-lost-acks", steps).records[0]) == "orders: 2 stored, 2 aborted, 0 lost"
+
+
 MARKER_LOST = [
     transaction("PrepareCommit"),
     append("b1", "leader", 2, 2),

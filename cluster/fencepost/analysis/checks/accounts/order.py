@@ -31,7 +31,10 @@ from fencepost.base.plain_text import shown
 
 @dataclass(frozen=True, slots=True)
 class Overtaken:
-    """Records of `batch` were sent before records of `overtaker` but stored after them. `doubt` is set if uncertain."""
+    """Records of `batch` were sent before records of `overtaker` but stored after them. `doubt` is set if uncertain.
+
+    `has_other_overtakers`: batches that are not listed may have overtaken it too.
+    """
 
     batch: LedgerBatch
     offsets: range
@@ -39,6 +42,7 @@ class Overtaken:
     overtaker_offsets: range
     doubt: str = ""
     repetition: Repetition | None = None
+    has_other_overtakers: bool = False
 
     @property
     def has_untraced_records(self) -> bool:
@@ -263,7 +267,8 @@ def _by_timestamp(
     if len(first_used_us) < 2:
         return
     reconnected_us = sorted(first_used_us.values())[1]
-    newest: dict[ObservedConnection, _BatchSlice] = {}
+    # The two newest parts of each connection. Listing every pair would take quadratic time.
+    newest: defaultdict[ObservedConnection, list[_BatchSlice]] = defaultdict(list)
     latest_timestamp = -1
     seen: set[tuple[int, int, int]] = set()
     for part in parts:
@@ -275,14 +280,16 @@ def _by_timestamp(
         if timestamp <= latest_timestamp and reconnected_us <= batch.arrived_us:
             # Only a fault holds up a request for so long that its producer moves to another connection.
             had_fault = repetitions.had_fault(batch, batch.connection.opened_us)
-            candidates = newest.values() if had_fault else filter(None, [newest.get(batch.connection)])
-            for ahead in (one for one in candidates if _may_be_newer(one.batch, batch, connections)):
-                place = f"{batch.log.key}@{part.offsets[0]}"
-                doubt = f"{place} may have been sent before @{ahead.offsets[0]}, in a request that was lost or delayed"
-                yield Overtaken(batch, part.offsets, ahead.batch, ahead.offsets, doubt)
+            for candidates in newest.values() if had_fault else [newest[batch.connection]]:
+                if newer := [one for one in candidates if _may_be_newer(one.batch, batch, connections)]:
+                    place, ahead = f"{batch.log.key}@{part.offsets[0]}", newer[-1]
+                    doubt = f"{place} may have been sent before @{ahead.offsets[0]}, in a lost or delayed request"
+                    yield Overtaken(
+                        batch, part.offsets, ahead.batch, ahead.offsets, doubt, has_other_overtakers=len(newer) > 1
+                    )
         latest_timestamp = max(latest_timestamp, timestamp)
-        if timestamp >= newest.setdefault(batch.connection, part).batch.event.first_timestamp:
-            newest[batch.connection] = part
+        own = newest[batch.connection]
+        own[:] = sorted((*own, part), key=lambda one: one.batch.event.first_timestamp)[-2:]
 
 
 def _may_be_newer(ahead: LedgerBatch, late: LedgerBatch, connections: _Connections) -> bool:

@@ -115,7 +115,9 @@ class PerKeyOrder(Invariant):
             reason = f"{place} was resent late, and the keys of the other records in its failed batch are not known"
             self.doubts.append(replace(doubt, reason=late.doubt or reason))
         for record in evidence.records[batch]:
-            if record.key is None or record.offset not in late.offsets or record.key not in ahead:
+            if record.key is None or record.offset not in late.offsets:
+                continue
+            if record.key not in ahead and not late.has_other_overtakers:
                 continue
             if late.doubt:
                 self.doubts.append(doubt)

@@ -183,9 +183,9 @@ class LedgerTransactions:
             self._ongoing.add(event.producer_id)
         elif event.state == "Empty":
             self._initialized_us[event.transactional_id].append(traced.time_us)
-            if event.producer_id in self._ongoing:  # a coordinator lost the open transaction
-                self._decided[event.producer_id] += 1
-                self._ongoing.discard(event.producer_id)
+            # Earlier writes belong to no later transaction, even if the coordinator has lost or never had theirs.
+            self._decided[event.producer_id] += 1
+            self._ongoing.discard(event.producer_id)
 
     def _on_transaction_acknowledged(self, traced: Traced, event: TransactionAcknowledged) -> None:
         """A coordinator that has lost the start of a transaction takes its end for a retry of the previous one's."""
