@@ -203,6 +203,19 @@ def test_report_of_a_queued_lost_record_is_no_evidence_for_its_successor(reports
     assert evaluate("worked-at-least-once", steps).checks[0].outcome == outcome
 
 
+@pytest.mark.parametrize(
+    ("record", "timestamp", "outcome"),
+    [(9, 5, "unknown"), (9, 6, "unknown"), (8, 6, "holds")],
+    ids=["retry", "resend", "another record"],
+)
+def test_group_may_process_a_lost_record_and_its_copy(record, timestamp, outcome):
+    steps = [*join(-1), lookup(-2, 0), *stored(0, 2), *write(2, 3, value="tea", first_record=9, first_timestamp=5)]
+    steps += [commit("b1", 3), fetch(0, 3), *processed(0, 1, 2), *REUSED[:3]]
+    steps += write(2, 3, node="b2", epoch=1, value="tea", first_record=record, first_timestamp=timestamp)
+    steps += [commit("b2", 3, 1), fetch(2, 3, node="b2", epoch=1), *processed(2)]
+    assert evaluate("worked-at-most-once", steps).checks[0].outcome == outcome
+
+
 def test_commit_of_an_earlier_reader_does_not_hide_a_replaced_member():
     read = "b1", clients.RecordsFetched("job", "orders", 0, 0, 3, 4, 0, 4, 4, connection=2)
     steps = [*join(-1), lookup(-2, 0), *stored(0, 4), read, fetch(0, 4), committed(4), *join(4, "m2")]

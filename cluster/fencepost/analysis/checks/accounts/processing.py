@@ -10,6 +10,7 @@ from msgspec import Struct
 
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.model.ledger import LedgerBatch
+from fencepost.analysis.model.ledger.batch import Attempt
 from fencepost.analysis.model.ledger.cursor import ReadCursor, Report
 from fencepost.analysis.model.ledger.timeline import Leadership
 from fencepost.analysis.model.ranges import Ranges
@@ -157,6 +158,27 @@ def repeats_of_aborted(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, Proc
             yield aborted[message], copy
         elif evidence.ledger.transactions.absence(batch, is_final=evidence.read_back) == "aborted":
             aborted[message] = copy
+
+
+def repeats_of_lost(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, ProcessedCopy]]:
+    """Yield each record that a group processed although the log lost it, with one from a retry or resend of its batch.
+
+    The log then has a single copy, so no check of duplicates shows that the work may have been done twice.
+    """
+    lost: dict[tuple[str, Attempt], ProcessedCopy] = {}
+    kept: list[tuple[LedgerBatch, ProcessedCopy]] = []
+    for cursor in reporting_cursors(evidence):
+        for report in cursor.first_reports:
+            batch = evidence.ledger.writes.appended_by(report.origin, report.offset)
+            if batch is not None and batch.survives:
+                kept.append((batch, ProcessedCopy(cursor, report)))
+            elif batch is not None:
+                for attempt in (batch, *batch.possible_retries):
+                    lost.setdefault((cursor.group, attempt), ProcessedCopy(cursor, report))
+    for batch, copy in kept if lost else ():
+        originals = (lost.get((copy.cursor.group, one)) for one in (batch, *batch.attempts, *batch.equals))
+        if original := next(filter(None, originals), None):
+            yield original, copy
 
 
 def _record_at(evidence: Evidence, batch: LedgerBatch, offset: int) -> Record | None:

@@ -6,11 +6,13 @@ and the copy that its producer sent next count as one record.
 
 from __future__ import annotations
 
-from fencepost.analysis.checks.accounts.processing import repeats_of_aborted
+from fencepost.analysis.checks.accounts.processing import repeats_of_aborted, repeats_of_lost
 from fencepost.analysis.checks.client_invariant import ClientInvariant
 from fencepost.analysis.checks.evidence import Evidence
+from fencepost.analysis.checks.history import Doubt
 from fencepost.analysis.checks.invariant import Violation
 from fencepost.analysis.checks.subjects import DELIVERED
+from fencepost.analysis.model.ledger.cursor import ReadCursor
 from fencepost.base.plain_text import shown
 
 
@@ -23,15 +25,26 @@ class WorkedAtMostOnce(ClientInvariant):
     anomalies = ("group-repeat", "share-repeat")
 
     def at_end(self, evidence: Evidence) -> None:
-        """Also report the records that were processed before their transaction was repeated."""
+        """Also report the records that were processed before their transaction or their lost write was repeated."""
         super().at_end(evidence)
         for first, (cursor, report) in repeats_of_aborted(evidence):
             aborted = f"{first.cursor.key}@{first.report.offset}"
             message = (
                 f"group {shown(cursor.group)} processed {cursor.key}@{report.offset} after its aborted copy {aborted}"
             )
-            names = () if cursor.connection is None else evidence.ledger.connections.names(cursor.connection)
-            clients = *cursor.clients, *names
+            clients = _clients(evidence, cursor)
             self.violated(
                 Violation(report.time_us, message, cursor.key, report.offset, clients=clients, group=cursor.group)
             )
+        for first, (cursor, report) in repeats_of_lost(evidence):
+            reason = (
+                f"group {shown(cursor.group)} processed {first.cursor.key}@{first.report.offset}, which the log then "
+                f"lost, and {cursor.key}@{report.offset}, which may be a second copy of it"
+            )
+            clients = _clients(evidence, cursor)
+            self.doubts.append(Doubt(reason, topic=cursor.key.topic, clients=clients, group=cursor.group))
+
+
+def _clients(evidence: Evidence, cursor: ReadCursor) -> tuple[str, ...]:
+    names = () if cursor.connection is None else evidence.ledger.connections.names(cursor.connection)
+    return *cursor.clients, *names
