@@ -168,6 +168,18 @@ CASES = {
     "acks=0": Case(
         STRANDED_LEADER, ("clients/shop/acks=0",), "unseen", contract.ACKS_0.reason, ("clients/shop/acks=all",)
     ),
+    "acks=0, but committed": Case(
+        SHOP + "steps: [{id: blank, at: 3s, wipe: brokers, for: 1s}]",
+        ("clients/shop/acks=0", "clients/shop/count=20", "clients/shop/config/linger.ms=250"),
+        "unseen",
+        "at least min.insync.replicas replicas",
+    ),
+    "acks=0, compressed and committed": Case(
+        SHOP + "steps: [{id: blank, at: 3s, wipe: brokers, for: 1s}]",
+        ("clients/shop/acks=0", "clients/shop/count=20", "clients/shop/config/compression.type=gzip"),
+        "unseen",
+        contract.ACKS_0.unproven().reason,
+    ),
     "acks=0, but deleted": Case(
         SHOP + "steps: [{id: purge, at: 2s, delete-records: {partition: orders-0}}]",
         ("clients/shop/acks=0",),
@@ -813,3 +825,59 @@ def test_late_record_with_a_new_timestamp_is_a_resend_only_if_no_library_retries
         commit("b1", 2),
     ]
     assert reasons(evaluate("per-partition-order", steps).to_json(), "nonmonotonic-send") == [cause.reason]
+
+
+def anomaly_of(text, name, *overrides):
+    (found,) = (one for one in simulate(text, *overrides)[1].result.anomalies if one.name == name)
+    return found
+
+
+def test_record_that_a_paused_member_finishes_after_its_successor_is_no_redelivery():
+    config = "{auto.offset.reset: earliest, session.timeout.ms: 6000, heartbeat.interval.ms: 1000}"
+    member = f"{{consume: orders, group: g, work: 1s, commit: after, config: {config}"
+    text = f"""\
+clients:
+  shop: {{produce: orders, rate: 0.5/s, count: 3}}
+  old: {member}}}
+  new: {member}, starts: 5s}}
+steps: [{{id: stall, at: 4500ms, pause: old, for: 10s}}]
+"""
+    assert anomaly_of(text, "group-repeat", "duration=17s").reason == contract.FORMER_OWNER.reason
+
+
+def test_reset_has_the_time_of_its_lookup_and_not_that_of_the_next_record():
+    text = """\
+clients:
+  billing: {consume: orders, group: g, commit: after, config: {metadata.max.age.ms: 3000}}
+steps:
+  - {id: grow, at: 1s, add-partitions: {topic: orders, total: 2}}
+  - {id: early, at: 1500ms, produce: {topic: orders, partition: 1}}
+  - {id: late, at: 7s, produce: {topic: orders, partition: 1}}
+"""
+    assert "billing resumed orders-1 at offset 1 at 3." in anomaly_of(text, "group-skip").event
+
+
+def test_blocked_records_cite_the_lost_marker_and_not_a_later_record():
+    text = """\
+clients:
+  shop: {produce: orders, rate: 10/s, count: 2, transactional-id: shop, transaction: 3s}
+steps:
+  - {id: lag, at: 1500ms, stop: b2, for: 4s}
+  - {id: plain, at: 4s, produce: {topic: orders, count: 3}}
+  - {id: fail, at: 5s, stop: b1, for: 3s}
+  - {id: later, at: 7s, produce: {topic: orders}}
+"""
+    blocked = anomaly_of(text, "blocked", "cluster/topics/orders/replicas=[[b1, b2]]", UNCLEAN, "duration=10s")
+    assert blocked.event.endswith("without offset 2")
+
+
+def test_record_that_no_broker_stored_is_not_called_acknowledged():
+    text = SHOP + "expect: [{id: durable, finally: no-lost-acks}]"
+    settings = "clients/shop/acks=0", "clients/shop/count=1", f"{TOPIC}max.message.bytes=20"
+    shown = terminal_text(simulate(text, *settings)[1].result)
+    assert "shop counted shop-000000 as delivered, and it is not in orders-0" in shown
+
+
+def test_append_to_a_full_disk_is_reported_as_that():
+    text = SHOP + "steps: [{id: full, at: 1s, disk-full: b1, for: 1s}]"
+    assert "The disk of b1 was full" in terminal_text(simulate(text, "duration=3s")[1].result)

@@ -22,6 +22,7 @@ from fencepost.analysis.checks.consumer_causes import ConsumerCauses
 from fencepost.analysis.checks.contract import Circumstances, PermittedAnomaly, permission
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Finding
+from fencepost.analysis.checks.history.operations import OK
 from fencepost.analysis.checks.history.versions import KeyVersions
 from fencepost.analysis.checks.loss_causes import LossCauses, first_permission
 from fencepost.analysis.checks.producer_causes import ProducerCauses
@@ -115,6 +116,11 @@ class Causes:
         sender = self._versions[finding.key].senders.get(finding.value)
         if sender is None:
             return contract.ACKS_0.unproven()
+        committed = self._committed_without_acks.get((finding.process, finding.partition), {})
+        if place := committed.get(finding.value):  # any setting of acks would have lost it
+            return self._producers.dropped(*place)
+        if (unreadable := committed.get("")) and unreadable[0].appended_us >= sender.invoked_us:
+            return contract.ACKS_0.unproven()
         when = self._losses.at(sender.invoked_us, RecordSent, node=finding.process, value=finding.value)
         sent = facts.SentWithoutAcks(when, str(finding.value))
         may_be_deleted = self._cleaned_us.get((finding.process, finding.partition), -1) >= sender.invoked_us
@@ -123,6 +129,28 @@ class Causes:
         first = bisect_left(attempts, sender.invoked_us, key=lambda one: one.arrived_us)
         rejected = [one for one in attempts[first : first + 1] if isinstance(one, Rejection)]
         return found.because(*(self._producers.attempted("the next batch", one) for one in rejected))
+
+    @cached_property
+    def _committed_without_acks(self) -> Mapping[tuple[str, TopicPartition], dict[object, tuple[LedgerBatch, int]]]:
+        """By client, partition and value: the acks=0 records that an election dropped after they were committed.
+
+        The trace has a batch's first value, and the others were sent next. A compressed batch has the empty value.
+        """
+        found: dict[tuple[str, TopicPartition], dict[object, tuple[LedgerBatch, int]]] = {}
+        for (client, partition), attempts in self._attempts.items():
+            batches = (one for one in attempts if isinstance(one, LedgerBatch) and one.event.acks == 0)
+            lost = [one for one in batches if not one.survives and one.log.was_committed(one.leader, one.offsets[0])]
+            if not lost or str(partition) not in self._versions:
+                continue
+            senders = self._versions[str(partition)].senders
+            sent = [value for value, one in senders.items() if one.process == client and one.outcome == OK]
+            positions = {value: position for position, value in enumerate(sent)}
+            places = found[client, partition] = {}
+            for batch in lost:
+                first = positions.get(batch.event.value)
+                values = [""] if first is None else sent[first : first + batch.event.count]
+                places |= {value: (batch, offset) for value, offset in zip(values, batch.offsets, strict=False)}
+        return found
 
     @cached_property
     def _attempts(self) -> Mapping[tuple[str, TopicPartition], list[Attempt]]:
@@ -215,9 +243,18 @@ class Causes:
             first_permission(map(self._aborted_by_operator, own))
             or first_permission(map(self._ended_early, own))
             or first_permission(map(self._missed_marker, suspects))
+            or first_permission(map(self._marker_lost, suspects))
             or self._losses.state_lost({*state, finding.partition}, since_us)
             or (contract.UNVERIFIED_TRANSACTION.unproven() if is_unverified else None)
         )
+
+    def _marker_lost(self, batch: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain a transaction whose records have outlived its committed marker."""
+        marker, log = self._transactions.marker(batch), batch.log
+        if marker is None or not batch.survives or log.survives(marker.leader, marker.event.offset):
+            return None
+        is_committed = log.was_committed(marker.leader, marker.event.offset)
+        return self._losses.dropped(log, marker.leader, marker.event.offset) if is_committed else None
 
     def _find_missed_marker(self, batch: LedgerBatch) -> PermittedAnomaly | None:
         """Explain a transaction whose marker was compacted while a later leader had only its records."""

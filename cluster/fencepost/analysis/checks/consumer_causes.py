@@ -84,7 +84,9 @@ class ConsumerCauses:
         if unexplained := self._processed_twice_by_successor(finding, cursor):
             return unexplained
         if move.cause == "committed-offset":
-            return self._redelivered(finding, cursor, move)
+            is_replayed = self.events.was_processed(cursor, finding.offset, move.time_us)
+            former_owner = None if is_replayed else self._by_former_owner(finding, cursor)
+            return former_owner or self._redelivered(finding, cursor, move)
         found = self._moved(finding, cursor, move)
         if found is None and move.cause == "offset-lost":  # at-least-once delivery allows a stale coordinator
             committed = self.events.last_commit(cursor, move.cause_us)
@@ -117,14 +119,20 @@ class ConsumerCauses:
             return contract.COMMIT_BEHIND.because(processed, committed, resumed)
         return contract.REDELIVERY.because(committed, resumed)
 
+    def _by_former_owner(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
+        """Explain a repeat by two members that both fetched a record, one of which lost the partition to the other."""
+        fetches = self.events.fetches_by_members(cursor, finding.offset, finding.time_us)[-2:]
+        if not fetches[1:] or not fetches[0].is_of_other_instance(fetches[1]):
+            return None
+        assigned = self.events.reassignment(cursor, {one.fact.client for one in fetches}, finding.time_us)
+        return None if assigned is None else contract.FORMER_OWNER.because(assigned, *(one.fact for one in fetches))
+
     def _repeated_without_move(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
         """Explain a repeat that no change of the group's position accounts for."""
         fetches = self.events.fetches_by_members(cursor, finding.offset, finding.time_us)[-2:]
         observed = [one.fact for one in fetches]
-        if fetches[1:] and fetches[0].is_of_other_instance(fetches[1]):
-            assigned = self.events.reassignment(cursor, {one.fact.client for one in fetches}, finding.time_us)
-            if assigned is not None:
-                return contract.FORMER_OWNER.because(assigned, *observed)
+        if former_owner := self._by_former_owner(finding, cursor):
+            return former_owner
         if self._reads.is_built_in(cursor):
             return None
         if not any(finding.offset in one.offsets and one.time_us <= finding.time_us for one in cursor.redeliveries):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from functools import cached_property
+from itertools import chain
 from typing import TypeVar
 
 from msgspec import Struct
@@ -24,7 +25,7 @@ from fencepost.base.trace.clients import (
     RequestFailed,
 )
 from fencepost.base.trace.event import Traced, TraceEvent
-from fencepost.base.trace.events import BatchAppended, LogTruncated, PartitionRoleChanged
+from fencepost.base.trace.events import BatchAppended, LogTruncated, PartitionRoleChanged, RecordConsumed
 from fencepost.base.trace.faults import OffsetsReset
 from fencepost.base.trace.groups import (
     ConsumerAssigned,
@@ -88,9 +89,14 @@ class ReadEvents:
     # --- positions ---------------------------------------------------------------------------------
 
     def positioned(self, cursor: ReadCursor, move: Move) -> facts.Positioned:
-        """Return a move. The trace shows it by the next fetch or, if none had records, by the lookup before it."""
+        """Return a move. A reset happens at its lookup. The trace shows any other by the next fetch, if it has one."""
         kinds = RecordsFetched, OffsetFetched, OffsetListed, OffsetCommitted, OffsetsReset
-        when = self._at(move.time_us, *kinds, client=move.client, **cursor.key._asdict())
+        time_us = move.time_us
+        if move.lookup is not None and move.cause != "seek":
+            for one, event in self._of_members(OffsetListed, cursor, move.time_us):
+                if (event.client, event.timestamp, event.offset) == (move.client, move.lookup, move.offset):
+                    time_us = one.time_us
+        when = self._at(time_us, *kinds, client=move.client, **cursor.key._asdict())
         return facts.Positioned(when, move.client, cursor.key, move.offset, move.cause in ("seek", "refetch"))
 
     def lookups(self, cursor: ReadCursor, move: Move) -> list[facts.LookedUp]:
@@ -170,6 +176,19 @@ class ReadEvents:
             return None
         earlier = sorted(reports, key=lambda one: one.time_us)[-2]
         return facts.Processed(self._refer(earlier, offset=offset, **cursor.key._asdict()), cursor.key, offset)
+
+    def was_processed(self, cursor: ReadCursor, offset: int, until_us: int) -> bool:
+        """Whether a group's application, or one of its built-in members, had processed a record by a time."""
+        reports = (self._reports.get(RecordProcessed(group, *cursor.key, offset), ()) for group in (cursor.group, ""))
+        consumed = (one for one in self._consumed.get((*cursor.key, offset), ()) if one.node in cursor.clients)
+        return any(one.time_us <= until_us for one in chain(*reports, consumed))
+
+    @cached_property
+    def _consumed(self) -> Mapping[tuple[str, int, int], list[Traced[RecordConsumed]]]:
+        found = defaultdict(list)
+        for one in select(self._trace, RecordConsumed):
+            found[one.event.topic, one.event.partition, one.event.offset].append(one)
+        return found
 
     @cached_property
     def _reports(self) -> Mapping[RecordProcessed, list[Traced[RecordProcessed]]]:

@@ -88,5 +88,5 @@ def _describe(traced: Traced) -> str:
             return f"{shown(event.client)} could not log in: {shown(event.reason or event.error, 200)}"
         case RequestFailed(injected=False) if event.client not in OWN_CLIENTS:
             is_obstacle = event.error in _REJECTIONS or event.error.endswith("_AUTHORIZATION_FAILED")
-            return f"{shown(event.client)} got {event.error} from {event.api}" if is_obstacle else ""
+            return f"{shown(event.client)} was sent {event.error} for {event.api}" if is_obstacle else ""
     return ""

@@ -373,7 +373,8 @@ class Replicas:
         """Take the partition offline, and its log directory too."""
         failed = self._partitions[topic_partition]
         if self.tracer.enabled:
-            self.tracer.emit(DiskFailed(*topic_partition, isinstance(error, DiskError) and error.errno == errno.ENOSPC))
+            cause = error if isinstance(error, DiskError) else error.__cause__  # an append wraps it
+            self.tracer.emit(DiskFailed(*topic_partition, isinstance(cause, DiskError) and cause.errno == errno.ENOSPC))
         failed.go_offline(ErrorCode.KAFKA_STORAGE_ERROR)
         self._role_changed(failed)
         self.fail_directory(self._directory_of(topic_partition), error)

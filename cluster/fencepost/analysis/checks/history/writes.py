@@ -48,8 +48,9 @@ def unseen(versions: Versions, findings: Findings) -> None:
             operation = known.senders[value]
             if operation.outcome == OK and not known.may_be_compacted(value):
                 offset = known.offsets.get(value, -1)
-                place = f"{key}@{offset}" if offset >= 0 else key
-                message = f"{value} was acknowledged to {operation.process} at {place} and is gone"
+                message = f"{value} was acknowledged to {operation.process} at {key}@{offset} and is gone"
+                if offset < 0:  # with acks=0, no broker has acknowledged it
+                    message = f"{operation.process} counted {value} as delivered, and it is not in {key}"
                 time_us = operation.ended_us
                 process = operation.process
                 findings.add(Finding("unseen", message, key, offset, value, process, time_us, acknowledged=True))
