@@ -245,6 +245,21 @@ def test_id_that_every_dead_letter_quotes_in_plain_text_is_no_duplicate():
     assert (result.status, result.dead_lettered > 1) == ("pass", True)
 
 
+@pytest.mark.parametrize(
+    ("template", "status"),
+    [("order {0} failed after order {1} was dropped", "inconclusive"), ('{{"failed": [{0}, {1}]}}', "pass")],
+)
+def test_one_dead_letter_settles_two_inputs_only_if_each_has_a_field(template, status):
+    run = simulate("copy", "dead-letters")
+    dropped, kept, *_ = (one for one in run.recording.outputs if one.topic == "dead")
+    text = template.format(*(json.loads(one.value)["failed"] for one in (kept, dropped)))
+    outputs = [one for one in run.recording.outputs if one not in (dropped, kept)]
+    run.recording = replace(run.recording, outputs=[*outputs, replace(kept, value=text.encode())])
+    result = run.result()
+    assert result.status == status
+    assert ("may only quote" in result.inconclusive) == (status == "inconclusive")
+
+
 # --- evidence --------------------------------------------------------------------------------------
 
 

@@ -14,7 +14,13 @@ _LIST = re.compile(r"[\W0-9]+")
 def dead_letter_numbers(
     letter: ServiceRecord, records: RecordFormat, inputs: Sequence[TrackedInput]
 ) -> tuple[int, ...]:
-    """Return the inputs whose ID is in a field of its own, or else those that it includes whole, or else all."""
+    """Return the inputs that a dead letter is certainly for, or else all that it mentions."""
+    certain = certain_numbers(letter, records, inputs)
+    return certain or records.numbers_in(" ".join(records.id_texts(letter, anywhere=True)), len(inputs))
+
+
+def certain_numbers(letter: ServiceRecord, records: RecordFormat, inputs: Sequence[TrackedInput]) -> tuple[int, ...]:
+    """Return the only input, or those whose ID is in a field of its own, or else those that it includes whole."""
     count, texts = len(inputs), records.id_texts(letter, anywhere=True)
     mentioned = records.numbers_in(" ".join(texts), count)
     if len(mentioned) <= 1:
@@ -34,7 +40,7 @@ def dead_letter_numbers(
         # A batch may have the key of its first input, and all of them as text in its value.
         batches = {field for number in own for field in places(number)}
         return tuple(number for number in mentioned if number in own or places(number) & batches)
-    return tuple(filter(places, mentioned)) or mentioned
+    return tuple(filter(places, mentioned))
 
 
 def _fields(text: str) -> Iterator[str]:

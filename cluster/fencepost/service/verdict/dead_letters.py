@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from fencepost.scenario.language.contract import RESULTS
+from fencepost.service.recording.dead_letter_ids import certain_numbers
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, counted
 from fencepost.service.verdict.assessment import Assessment
@@ -35,6 +36,31 @@ def may_be_extra_output(seen: Assessment, entries: Sequence[TrackedInput]) -> bo
     tracker, stated = seen.tracker, seen.verify.contract.dead_letter
     is_stated = any(letter.topic in stated for entry in entries for letter in tracker.dead_letters(entry))
     return not is_stated and not any(map(tracker.incomplete, entries))
+
+
+def quotation_doubt(seen: Assessment) -> str:
+    """Name an input that may be lost, because the only sign of it is in the text of another one's dead letter.
+
+    Text with several IDs does not show which inputs it is for, so each such dead letter accounts for only one.
+    """
+    tracker = seen.tracker
+    if seen.verify.guarantee == "at-most-once":
+        return ""
+    shared = (one for one in tracker.shared_outputs if one.topic in tracker.dead_letter_topics)
+    unclear = {one for one in shared if not certain_numbers(one, seen.records, tracker.inputs)}
+    unused = set(unclear)
+    dead = (entry for entry in seen.comparison.checked() if tracker.dead_letters(entry))
+    for entry in sorted(dead, key=lambda one: len(tracker.dead_letters(one))):
+        letters = tracker.dead_letters(entry)
+        if not unclear.issuperset(letters) or not (seen.has_only_values or tracker.incomplete(entry)):
+            continue
+        if unused.isdisjoint(letters):
+            return (
+                f"a dead letter in {letters[0].topic} has several IDs, and may only quote ID {tracker.id_text(entry)}; "
+                "put the ID of each failed input in the key, a header or a JSON field"
+            )
+        unused.remove(next(one for one in letters if one in unused))
+    return ""
 
 
 def partial_outputs(seen: Assessment) -> Iterator[ServiceFinding]:

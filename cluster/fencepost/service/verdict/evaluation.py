@@ -240,6 +240,8 @@ class _Evaluation:
             return doubt
         if doubt := self._recovery_doubt() or state_doubt or seen.comparison.field_doubt():
             return doubt
+        if doubt := dead_letters.quotation_doubt(seen):
+            return doubt
         if unused_via := sorted(set(verify.via) - {batch.event.topic for batch in self._activity.batches}):
             return f"the service wrote nothing to {unused_via[0]}; check --via"
         if not verify.has_input and not self._activity.batches:
