@@ -23,8 +23,8 @@ from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Finding
 from fencepost.analysis.checks.history.operations import OK
 from fencepost.analysis.checks.history.versions import KeyVersions
-from fencepost.analysis.checks.inference.causes import InferredCauses
 from fencepost.analysis.checks.loss_causes import LossCauses, first_permission
+from fencepost.analysis.checks.observed_causes import ObservedCauses
 from fencepost.analysis.checks.producer_causes import ProducerCauses
 from fencepost.analysis.checks.recorded.causes import RecordedCauses
 from fencepost.analysis.checks.recorded.cursors import RecordedCursor
@@ -52,7 +52,7 @@ class Causes:
         self._setting = evidence.setting
         self._versions = versions
         self._losses = losses
-        self._consumers = consumers = InferredCauses(evidence, versions, losses)
+        self._consumers = consumers = ObservedCauses(evidence, versions, losses)
         self._recorded = RecordedCauses(evidence, losses)
         self._cursors = {(one.group, one.key): one for one in evidence.cursors}
         self._producers = ProducerCauses(evidence, versions, losses)

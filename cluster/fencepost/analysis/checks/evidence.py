@@ -6,13 +6,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from fencepost.analysis.checks.accounts.overtaken import Overtaken
 from fencepost.analysis.checks.history import Findings
 from fencepost.analysis.checks.recorded.sends import SentRecords
 from fencepost.analysis.checks.scope import CheckScope
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.ledger import Ledger, LedgerBatch
-from fencepost.analysis.model.ledger.cursor import ReadCursor
+from fencepost.analysis.model.ledger.cursor import BeforeAbort, ReadCursor
+from fencepost.analysis.model.ledger.overtaken import Overtaken
 from fencepost.analysis.model.ledger.timeline import Timeline
 from fencepost.analysis.model.outcomes import GroupRecords, TopicRecords
 from fencepost.analysis.model.setting import Setting
@@ -113,6 +113,7 @@ class Evidence:
     overtaken: Sequence[Overtaken] = ()
     cursors: Sequence[ReadCursor] = ()
     """Each group's progress in each partition, from histories where they are complete."""
+    before_abort: Mapping[ReadCursor, BeforeAbort] = field(default_factory=dict)
 
     topics: Sequence[TopicRecords] = ()
     groups: Sequence[GroupRecords] = ()

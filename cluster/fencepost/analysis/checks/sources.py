@@ -8,26 +8,31 @@ from dataclasses import replace
 
 from fencepost.analysis.checks import remedies
 from fencepost.analysis.checks.accounts.groups import group_cursors
-from fencepost.analysis.checks.accounts.overtaken import Overtaken
 from fencepost.analysis.checks.evidence import Evidence
-from fencepost.analysis.checks.inference.order import overtaken_records
 from fencepost.analysis.checks.recorded.cursors import RecordedCursors
 from fencepost.analysis.checks.recorded.sends import SentRecords
 from fencepost.analysis.model.ledger import LedgerBatch
+from fencepost.analysis.model.ledger.inference.aborts import reported_before_abort
+from fencepost.analysis.model.ledger.inference.final_logs import FinalLogs
+from fencepost.analysis.model.ledger.inference.order import overtaken_records
+from fencepost.analysis.model.ledger.overtaken import Overtaken
 from fencepost.analysis.model.ledger.timeline import PartitionLog
 
 
 def with_client_activity(evidence: Evidence) -> Evidence:
-    """Return the evidence with its `sent`, `overtaken` and `cursors`."""
+    """Return the evidence with its `sent`, `overtaken`, `cursors` and `before_abort`."""
     histories, cursors = evidence.ledger.histories, group_cursors(evidence.ledger)
     if histories.instances:
         recorded = RecordedCursors(evidence)
         cursors = [recorded.of(one) or one for one in cursors]
     sent = SentRecords(histories.sends.values(), evidence.records)
-    return replace(evidence, sent=sent, overtaken=list(_overtaken(evidence, sent)), cursors=cursors)
+    logs = FinalLogs(evidence.ledger, evidence.observed, evidence.records, evidence.since_us)
+    overtaken = list(_overtaken(evidence, sent, logs))
+    before_abort = {one: reported_before_abort(logs, one) for one in cursors}
+    return replace(evidence, sent=sent, overtaken=overtaken, cursors=cursors, before_abort=before_abort)
 
 
-def _overtaken(evidence: Evidence, sent: SentRecords) -> Iterator[Overtaken]:
+def _overtaken(evidence: Evidence, sent: SentRecords, logs: FinalLogs) -> Iterator[Overtaken]:
     visible = list(filter(evidence.ledger.transactions.is_visible, evidence.observed))
     by_log: defaultdict[PartitionLog, list[LedgerBatch]] = defaultdict(list)
     for batch in visible if evidence.ledger.histories.sends else ():
@@ -36,7 +41,7 @@ def _overtaken(evidence: Evidence, sent: SentRecords) -> Iterator[Overtaken]:
         yield from sent.overtaken(sorted(batches, key=lambda one: one.event.base_offset))
     yield from sent.possible_resends()
     uncovered = {(one.event.client, one.log.key) for one in visible if not sent.covers(one)}
-    for late in overtaken_records(evidence, uncovered):
+    for late in overtaken_records(logs, uncovered):
         if not (sent.covers(late.batch) and sent.covers(late.overtaker)):
             needs_history = evidence.is_running and not late.batch.is_confirmed
             remedy = remedies.WATCH_PRODUCER if needs_history else remedies.READ_BACK

@@ -14,7 +14,6 @@ from itertools import pairwise
 from typing import Any
 
 from fencepost.analysis.checks import remedies
-from fencepost.analysis.checks.accounts.aborts import reported_before_abort
 from fencepost.analysis.checks.accounts.logs import batch_finding, compacted
 from fencepost.analysis.checks.accounts.processing import PROCESSING_ORDER, reused_offsets, uncommitted
 from fencepost.analysis.checks.coverage import how_to_report
@@ -148,7 +147,7 @@ class _Account:
         self._progress = GroupProgress(ledger, cursor, evidence.since_us)
         names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
         self._clients = (*cursor.clients, *names)
-        self._before_abort, self._possibly_undone = reported_before_abort(evidence, cursor)
+        self._before_abort, self._possibly_undone = evidence.before_abort[cursor]
         self._redone = 0
 
     def settle(self) -> Consumption:

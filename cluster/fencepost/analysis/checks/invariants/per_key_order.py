@@ -13,13 +13,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fencepost.analysis.checks import remedies
-from fencepost.analysis.checks.accounts.overtaken import Overtaken
 from fencepost.analysis.checks.accounts.processing import PROCESSING_ORDER, LateReport, late_reports
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Doubt
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import KEYED_IN_ORDER
 from fencepost.analysis.model.handlers import Handlers
+from fencepost.analysis.model.ledger.overtaken import Overtaken
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import RecordConsumed, RecordSent, Traced

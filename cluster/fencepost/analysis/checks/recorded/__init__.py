@@ -7,5 +7,5 @@
     cursors        a group's progress in a partition, built from the three above
     causes         why a group skipped or repeated a record
 
-Records that no history covers are left to `checks.inference`, which this package does not import.
+Records that no history covers are left to `ledger.inference`, which this package does not import.
 """

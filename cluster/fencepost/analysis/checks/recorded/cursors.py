@@ -9,7 +9,6 @@ from heapq import merge
 
 from msgspec import field
 
-from fencepost.analysis.checks.accounts.aborts import is_carried_over
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Doubt
 from fencepost.analysis.checks.recorded.polls import (
@@ -26,6 +25,7 @@ from fencepost.analysis.checks.recorded.transactions import Rollback, Transactio
 from fencepost.analysis.model.ledger.cursor import Move, ReadCursor, Report, TimedOffset
 from fencepost.analysis.model.ledger.histories import Instance
 from fencepost.analysis.model.ledger.timeline import Leadership
+from fencepost.analysis.model.ledger.transactions import is_carried_over
 from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import RecordProcessed

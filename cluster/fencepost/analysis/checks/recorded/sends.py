@@ -12,10 +12,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Literal, NamedTuple
 
 from fencepost.analysis.checks import remedies
-from fencepost.analysis.checks.accounts.overtaken import Overtaken
 from fencepost.analysis.model.ledger.attempts import StoredRecords
 from fencepost.analysis.model.ledger.batch import LedgerBatch, record_at
 from fencepost.analysis.model.ledger.histories import Instance, Send
+from fencepost.analysis.model.ledger.overtaken import Overtaken
 from fencepost.base.trace.recorder import checksum_of
 
 _EQUAL_SENDS_MAX = 64

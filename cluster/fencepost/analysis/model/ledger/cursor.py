@@ -52,6 +52,13 @@ class Abort(NamedTuple):
     time_us: int
 
 
+class BeforeAbort(NamedTuple):
+    """The offsets that were `reported` and uncommitted at an abort, and those with no sign of being done again."""
+
+    reported: Ranges
+    possibly_undone: Ranges
+
+
 class LedgerCommit(Struct):
     """A committed offset. `is_by_operator`: it was not written by a consumer of the group."""
 

@@ -205,3 +205,8 @@ class LedgerTransactions:
 
 
 _time_us = attrgetter("time_us")
+
+
+def is_carried_over(aborted: Counter[Any], committed: Counter[Any]) -> bool:
+    """Whether output that also covers new input has each aborted record. Records that are alike prove nothing."""
+    return aborted < committed and all(count == 1 for count in committed.values())

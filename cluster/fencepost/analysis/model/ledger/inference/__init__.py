@@ -2,6 +2,9 @@
 
     reads         which group a fetch belongs to
     lookups       why its position jumped
+    jumps         which jump led to a repeat or a skip
+    aborts        which reported work an abort may have undone
+    order         in which order it sent its records
     repetitions   whether the library or the application sent a record again
     copies        where the records of a failed batch were stored later
 

@@ -17,14 +17,14 @@ from dataclasses import replace
 
 from msgspec import Struct
 
-from fencepost.analysis.checks.accounts.overtaken import Overtaken
-from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.model.ledger import LedgerBatch
 from fencepost.analysis.model.ledger.attempts import Repetition
 from fencepost.analysis.model.ledger.batch import Attempt
 from fencepost.analysis.model.ledger.connections import ObservedConnection
 from fencepost.analysis.model.ledger.inference.copies import StoredCopies, StoredCopy
+from fencepost.analysis.model.ledger.inference.final_logs import FinalLogs
 from fencepost.analysis.model.ledger.inference.repetitions import Repetitions
+from fencepost.analysis.model.ledger.overtaken import Overtaken
 from fencepost.analysis.model.retries import Match, compare
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
@@ -80,13 +80,13 @@ def _rank(attempt: Attempt) -> tuple[int, int]:
     return attempt.arrived_us, attempt.event.first_timestamp
 
 
-def overtaken_records(evidence: Evidence, streams: Container[tuple[str, TopicPartition]]) -> Iterator[Overtaken]:
+def overtaken_records(logs: FinalLogs, streams: Container[tuple[str, TopicPartition]]) -> Iterator[Overtaken]:
     """Yield every pair of batches that is, or may be, out of order, for some client IDs and partitions."""
-    writes, transactions = evidence.ledger.writes, evidence.ledger.transactions
+    writes, transactions = logs.ledger.writes, logs.ledger.transactions
     stored: defaultdict[tuple[str, TopicPartition], list[LedgerBatch]] = defaultdict(list)
     failed: defaultdict[tuple[str, TopicPartition], list[Attempt]] = defaultdict(list)
     first_used_us: defaultdict[tuple[str, TopicPartition], dict[ObservedConnection, int]] = defaultdict(dict)
-    for batch in evidence.observed:
+    for batch in logs.observed:
         key = batch.event.client, batch.log.key
         first_used_us[key].setdefault(batch.connection, batch.arrived_us)
         if transactions.is_visible(batch):
@@ -94,7 +94,7 @@ def overtaken_records(evidence: Evidence, streams: Container[tuple[str, TopicPar
         elif batch.acknowledged_us is None and not batch.survives:
             failed[key].append(batch)
     for one in writes.rejections:
-        if one.arrived_us >= evidence.since_us:
+        if one.arrived_us >= logs.since_us:
             key = one.event.client, TopicPartition(one.event.topic, one.event.partition)
             failed[key].append(one)
             first_used_us[key].setdefault(one.connection, one.arrived_us)
@@ -102,7 +102,7 @@ def overtaken_records(evidence: Evidence, streams: Container[tuple[str, TopicPar
         if key not in streams:
             continue
         yield from _by_sequence(batches)
-        copies = StoredCopies(batches if failed[key] else (), evidence.records)
+        copies = StoredCopies(batches if failed[key] else (), logs.records)
         found = {attempt: copies.find(attempt) for attempt in sorted(failed[key], key=_rank)}
         parts = _parts(batches, filter(None, found.values()))
         untraced = [one for one, copy in found.items() if _has_untraced_records(one, copy)]
@@ -111,7 +111,7 @@ def overtaken_records(evidence: Evidence, streams: Container[tuple[str, TopicPar
         retried = list(_by_attempt(parts, untraced, after_reconnection, connections))
         yield from retried
         known = {(one.batch, one.offsets) for one in retried}
-        older = _by_timestamp(parts, first_used_us[key], connections, evidence.ledger.repetitions)
+        older = _by_timestamp(parts, first_used_us[key], connections, logs.ledger.repetitions)
         yield from (one for one in older if (one.batch, one.offsets) not in known)
 
 

@@ -17,12 +17,13 @@ from fencepost.analysis.checks.history import Finding
 from fencepost.analysis.checks.history.versions import KeyVersions
 from fencepost.analysis.checks.loss_causes import LossCauses, first_permission
 from fencepost.analysis.checks.read_events import ENDS
-from fencepost.analysis.model.ledger.cursor import LedgerCommit, Move, ReadCursor, RecordRange
+from fencepost.analysis.model.ledger.cursor import LedgerCommit, Move, ReadCursor
+from fencepost.analysis.model.ledger.inference.jumps import may_have_sought_over, repeating_move, seek_after_commit
 from fencepost.analysis.model.ledger.timeline import DiskFault
 from fencepost.analysis.model.setting import TopicSetting
 
 
-class InferredCauses(ConsumerCauses):
+class ObservedCauses(ConsumerCauses):
     """Each public method explains the findings of some anomalies, or returns None."""
 
     def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], losses: LossCauses) -> None:
@@ -41,12 +42,8 @@ class InferredCauses(ConsumerCauses):
         cursor = self._cursor(finding)
         if cursor.is_shared:
             return contract.SHARED_CLIENT_ID
-        runs = [one for one in cursor.redeliveries if finding.offset in one.offsets and one.time_us <= finding.time_us]
-        moves = [
-            one for one in cursor.moves if one.offset <= finding.offset and runs and one.time_us <= runs[-1].time_us
-        ]
-        move = next((one for one in reversed(moves) if one.cause != "refetch" and one.previous >= 0), None)
-        if move is None or not _may_cause_repeat(cursor, move, runs[-1], finding.offset):
+        move = repeating_move(cursor, finding.offset, finding.time_us)
+        if move is None:
             return self._repeated_without_move(finding, cursor)
         if unexplained := self._processed_twice_by_successor(finding, cursor):
             return unexplained
@@ -139,25 +136,13 @@ class InferredCauses(ConsumerCauses):
         self, finding: Finding, cursor: ReadCursor, event: Move | LedgerCommit, commit: facts.Committed | None
     ) -> PermittedAnomaly | None:
         if not self._reads.is_built_in(cursor):
-            # Empty fetches are not traced, so a seek may show only after the commit of its position.
-            commit_us = event.time_us if isinstance(event, LedgerCommit) else event.cause_us
-            later = (one for one in self._reads.moves(cursor) if one.time_us > commit_us and one.cause != "refetch")
-            seek = next(later, None)
-            if seek is not None and seek.cause == "seek" and seek.previous <= finding.offset < seek.offset:
+            seek = seek_after_commit(self._reads.moves(cursor), event)
+            if seek is not None and seek.previous <= finding.offset < seek.offset:
                 return self._sought(finding, cursor, seek)
             lookup = None if commit is None else self.events.end_lookup(cursor, commit)
             if lookup is not None and cursor.latest_delivery(finding.offset) is None:
                 return contract.END_COMMITTED.because(lookup, commit)
-            # A seek over a prefetched record looks the same as a record that the application dropped.
-            skipped, resumed = cursor.latest_delivery(finding.offset), cursor.latest_delivery(finding.again_at)
-            is_one_read = skipped is not None and resumed is not None and skipped.move is resumed.move
-            # That also holds if the seek's target was prefetched too, and is fetched again after the commit.
-            is_sought = seek is not None and (seek.cause, seek.offset, seek.is_new_owner) == (
-                "seek",
-                event.offset,
-                False,
-            )
-            may_be_seek = is_one_read or (is_sought and skipped is not None and resumed is not None)
+            may_be_seek = may_have_sought_over(cursor, finding.offset, finding.again_at, event.offset, seek)
             return (contract.PASSED_OVER if may_be_seek else contract.UNPROCESSED_COMMIT).because(commit)
         members = [one for one in self._setting.clients.values() if one.group == cursor.group]
         # A workload abandons records only when it exits, so another member must resume before any record is processed.
@@ -197,11 +182,3 @@ class InferredCauses(ConsumerCauses):
         logs = self._evidence.ledger.timeline.logs.get(finding.partition, ())
         case = Circumstances(self._setting.client(finding.process), TopicSetting(), self._setting, DiskFault())
         return permission(finding.anomaly, case) if any(len(log.leaders) > 1 for log in logs) else None
-
-
-def _may_cause_repeat(cursor: ReadCursor, move: Move, again: RecordRange, offset: int) -> bool:
-    """Whether a move came after a record's first delivery, or left a former owner that fetched the record too."""
-    first = next((one for one in cursor.deliveries if one.origin is again.origin and offset in one.offsets), again)
-    if first is again or move.time_us > first.time_us:
-        return True
-    return move.is_new_owner and (first.client != again.client or len(cursor.clients) == 1)
