@@ -27,7 +27,8 @@ def run(steps: dict[str, Step], brokers: int = 2) -> RunResult:
 
 
 def misses(result: RunResult) -> set[str]:
-    found = {part for check in result.checks if check.id == "faults" for part in check.detail.split("; ")}
+    details = (check.detail.rpartition(". Correct the step")[0] for check in result.checks if check.id == "faults")
+    found = {part for detail in details for part in detail.split("; ")}
     assert result.verdict == ("inconclusive" if found else "as-expected")
     return found
 

@@ -112,4 +112,5 @@ def test_unfired_fault_makes_unexpected_outcomes_unknown_except_safety_violation
     assert evaluated.outcome == reported
     assert evaluated == check or evaluated.detail == f"{outcome}, but without crash"
     assert (steps.id, steps.outcome, steps.is_as_expected) == ("steps", "unknown", False)
+    assert steps.detail == "without crash. Correct the step, or mark it `optional`"
     assert checks_without_steps([], [check]) == (check,)

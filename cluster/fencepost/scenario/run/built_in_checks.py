@@ -12,7 +12,7 @@ from fencepost.analysis.report.result import ProvenFact
 from fencepost.analysis.report.story import ObservedAppend
 from fencepost.base.trace.event import Traced
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.run.verdicts import NOT_READ_BACK, VIOLATIONS_SHOWN_MAX
+from fencepost.scenario.run.verdicts import NEEDS_READ_BACK, NOT_READ_BACK, VIOLATIONS_SHOWN_MAX
 
 _WITH_HISTORY = (
     "unseen",
@@ -37,7 +37,7 @@ def check_contract(judgements: Sequence[Judgement], is_read: bool) -> CheckResul
         statement="clients saw nothing that the configuration does not permit",
         outcome="violated" if bugs else "holds" if is_read else "unknown",
         expected="holds",
-        detail=detail if is_read else NOT_READ_BACK,
+        detail=detail if is_read else NEEDS_READ_BACK,
         violations=tuple(f"{judgement.anomaly}: {judgement.first}" for judgement in bugs),
         violation_count=sum(judgement.count for judgement in bugs),
     )

@@ -20,8 +20,10 @@ from fencepost.scenario.run.observer import Moments
 from fencepost.scenario.run.watches import MomentTimes, Watch, current_values, scope_of
 
 NOT_READ_BACK = "not everything could be read back"
+NEEDS_READ_BACK = f"{NOT_READ_BACK}. To decide it, remove the cause that the check `recovered` reports"
 NO_RECORDS = "no evidence: no record was sent. Send one before the check"
 _CUT_SHORT = "the run ended before the deadline. Raise `duration`"
+_CORRECT_STEP = "Correct the step, or mark it `optional`"
 
 _TOLERANCE_US = 500_000
 """Steps fire a little late on real processes, so a window that should end with the run may outlast it."""
@@ -45,7 +47,7 @@ class CheckEvaluator:
     def of_invariant(self, check: PlannedCheck, invariant: Invariant) -> CheckResult:
         """Evaluate an invariant within the check's time window."""
         if not invariant.can_finish(self.evidence):
-            return _result(check, "unknown", NOT_READ_BACK)
+            return _result(check, "unknown", NEEDS_READ_BACK)
         evidence = replace(self.evidence, scope=check.scope)
         checked = invariant.subject.count(evidence, *scope_of(check, self.moments))
         if violations := [violation for violation in invariant.violations if self._in_scope(check, violation)]:
@@ -99,7 +101,7 @@ class CheckEvaluator:
         holds = check.expression.is_true(scope) != (check.kind == "never")
         for invariant in used.read:
             if not invariant.can_finish(self.evidence):
-                return _result(check, "unknown", NOT_READ_BACK)
+                return _result(check, "unknown", NEEDS_READ_BACK)
             if not invariant.count and (
                 unproven := _unproven(check, invariant, self.evidence, invariant.subject.count(self.evidence))
             ):
@@ -229,7 +231,8 @@ def checks_without_steps(
         gaps.append(CheckResult("steps", "finally", statement, "unknown", "holds", detail))
     if idle:
         gaps.append(CheckResult("faults", "finally", "every fault took effect", "unknown", "holds", "; ".join(idle)))
-    return (*(check if not gaps or _is_certain(check) else _doubted(check, gaps[0].detail) for check in checks), *gaps)
+    doubted = (check if not gaps or _is_certain(check) else _doubted(check, gaps[0].detail) for check in checks)
+    return (*doubted, *(replace(gap, detail=f"{gap.detail}. {_CORRECT_STEP}") for gap in gaps))
 
 
 def _is_certain(check: CheckResult) -> bool:
