@@ -174,7 +174,7 @@ class ShareCauses:
         decisions = self._answers(finding, traced, again, "accept", "release")
         others = [one for one in self._of_partition(finding) if traced.time_us < one.time_us <= until_us]
         loads = [one for one in others if isinstance(one.event, SharePartitionLoaded)]
-        closes = [one for one in others if _closes_session(one, lock.member)]
+        closes = [one for one in others if one.node == traced.node and _closes_session(one, lock.member)]
         end = min((*decisions, *loads, *closes), key=lambda one: one.time_us, default=None)
         if end in decisions and end in self._acknowledgements(finding, "accept"):
             return self._acceptance_undone(finding, end, loads)

@@ -2,9 +2,10 @@
 
 A history has every seek and every poll. So any other jump is the library's: it resumed at a committed offset, or reset
 its position. Libraries do not announce that, but brokers trace the lookups that it takes. Applications make the same
-lookups to measure their lag, so one counts only in two cases:
+lookups to measure their lag, so one counts only in these cases:
 
 - A poll continues at its offset.
+- It belongs to a seek, and the group commits its offset without having polled the records before that.
 - The library needed it, after an assignment or an invalid position, and no poll contradicts it.
 """
 
@@ -22,6 +23,7 @@ from fencepost.analysis.model.ledger.connections import ObservedConnection
 from fencepost.analysis.model.ledger.cursor import Move, MoveCause, ReadCursor
 from fencepost.analysis.model.ledger.histories import Instance
 from fencepost.analysis.model.ledger.moves import diverges_at
+from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.trace.clients import OffsetListed, RequestFailed
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, OffsetFetched
 from fencepost.base.trace.histories import EARLIEST, LATEST, SeekCalled
@@ -58,6 +60,7 @@ class Positions:
         self._members = members
         self._jumps: list[_Jump] = []
         self._latest: dict[Instance, Delivery] = {}
+        self._polled = Ranges()
         self._needs: dict[Instance, _Need] = {}
         self._unplaced = set(members.values() if observed.owner is None else ())
         """The consumers that have been given the partition, and have no position yet."""
@@ -68,7 +71,15 @@ class Positions:
 
     def moves(self) -> list[tuple[int, Move]]:
         """Return the moves that happened, each with the number of its step."""
-        return [(one.number, one.move) for one in self._jumps if one.is_expected or one.is_followed]
+        happened = (one for one in self._jumps if one.is_expected or one.is_followed or self._is_committed(one.move))
+        return [(one.number, one.move) for one in happened]
+
+    def _is_committed(self, move: Move) -> bool:
+        """Whether only a commit shows where a seek to the end of the log has led."""
+        if move.cause != "seek" or not 0 <= move.previous < move.offset:
+            return False
+        has_commit = any(one.offset == move.offset and not one.is_by_operator for one in self._observed.commits)
+        return has_commit and not self._polled.within(move.previous, move.offset)
 
     def follow(self, step: Step) -> None:
         """Apply a step other than a poll."""
@@ -94,6 +105,7 @@ class Positions:
     def polled(self, delivery: Delivery) -> None:
         """Set the move that led to a delivery."""
         consumer = delivery.consumer
+        self._polled.add(delivery.offset, delivery.offset + 1)
         previous = self._latest.get(consumer)
         since = bisect_left(self._jumps, previous.poll.number if previous else 0, key=lambda one: one.number)
         recent = [one for one in self._jumps[since:] if consumer in one.consumers]
