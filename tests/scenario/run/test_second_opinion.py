@@ -6,14 +6,14 @@ from math import inf
 
 import pytest
 
-from fencepost.base.trace.events import PartitionMetadataApplied
+from fencepost.base.trace.events import NodeFaulted, PartitionMetadataApplied
 from fencepost.base.trace.selection import select
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.kafka import distribution
 from fencepost.lab.targets.kafka.node_files import Lifetime, jvm_times
 from fencepost.lab.targets.kafka.observations import JvmTimes, KafkaObservations
 from fencepost.scenario import make_plan, read_document, run_in
-from fencepost.scenario.parity.outcome import outcome_of
+from fencepost.scenario.parity.outcome import faults_began_s, outcome_of
 from fencepost.scenario.parity.rerun import rerun
 from fencepost.scenario.parity.second_opinion import opinion_text, reproduce
 from fencepost.scenario.parity.tolerances import differences, group_differences, outage_findings
@@ -87,6 +87,16 @@ def test_slow_start_explains_a_difference_only_if_it_reproduces_it():
     assert subjects == {"  check quick", "  outage of b1", "  outage of p1", "  outage of orders-0", "  orders-0"}
 
 
+@pytest.mark.parametrize(("handoff_s", "stopped_s"), [(4.2, 5.7), (7, 3.55)])
+def test_rerun_copies_a_slow_handoff_unless_a_fault_may_explain_it(handoff_s, stopped_s):
+    timers = "cluster/config={broker.heartbeat.interval.ms: 2000, broker.session.timeout.ms: 9000}"
+    plan, kafka = run("duration=7s", timers, "clients={}", "steps=[{id: stop, at: 1s, stop: b1}]")
+    observed = KafkaObservations({"b1": [JvmTimes(reaction_s=0.5, handoff_s=handoff_s)]}, None)
+    trace = rerun(plan, replace(kafka, observed=observed), 0).trace
+    stop = next(one for one in select(trace, NodeFaulted) if one.event == NodeFaulted("b1", "stopped"))
+    assert stop.time_us / 1e6 - faults_began_s(trace) == pytest.approx(stopped_s, abs=0.1)
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("fault", "subject"),
@@ -129,10 +139,12 @@ def test_times_of_a_jvm_leave_out_its_waits_for_the_controller():
         "2026-01-01T10:00:03,000 INFO [BrokerLifecycleManager id=1] Incarnation x of broker 1",
         "2026-01-01T10:00:12,000 INFO Transitioning from STARTING to RECOVERY.",
         "2026-01-01T10:00:13,500 INFO Waiting for the broker to be unfenced",
+        "2026-01-01T10:00:23,500 INFO Terminating process due to signal SIGTERM",
+        "2026-01-01T10:00:24,000 INFO Beginning controlled shutdown.",
         "2026-01-01T10:00:28,000 INFO The controller has asked us to exit controlled shutdown.",
     ]
     began_s = datetime.fromisoformat("2026-01-01T10:00:00").timestamp()
-    assert jvm_times(lines, Lifetime(began_s, began_s + 30), is_broker=True) == JvmTimes(3, 1.5, 2)
+    assert jvm_times(lines, Lifetime(began_s, began_s + 30), is_broker=True) == JvmTimes(3, 1.5, 2, 0.5, 4)
     assert jvm_times(lines, Lifetime(began_s, began_s + 2, was_killed=True), is_broker=True) == JvmTimes(inf)
 
 

@@ -347,6 +347,8 @@ fencepost.startup.time.ms int 0 0..3600000
     Time that a restarted broker takes before it registers
 fencepost.loading.time.ms int 0 0..3600000
     Time that a registered broker takes to load its logs; a second opinion sets it to Kafka's
+fencepost.handoff.time.ms int 0 0..3600000
+    Time that a stopping broker waits before it repeats its request to shut down; a second opinion sets it to Kafka's
 fencepost.replica.placement list "" as:placement
     Replicas for new partitions, such as orders-0:2:3:1, instead of random ones; a second opinion sets it to Kafka's
 fencepost.recovery.bytes.per.second long 0 0..

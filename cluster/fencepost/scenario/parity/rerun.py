@@ -1,7 +1,7 @@
 """Repeats a run of Apache Kafka in the simulator, with the circumstances that Kafka or its machine chose.
 
 Those are the placement of replicas, the age of each broker when the faults began, and the time that each JVM took to
-start and to exit. Nothing that follows from a fault is copied, so the simulator has to arrive at that by itself.
+start and to stop. Nothing that follows from a fault is copied, so the simulator has to arrive at that by itself.
 """
 
 from __future__ import annotations
@@ -31,10 +31,16 @@ from fencepost.server.controller.placement import PLACEMENT
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.node import Node
 from fencepost.server.node.runtime import Runtime
-from fencepost.server.restart_times import LOADING_TIME, RECOVERY_RATE, SHUTDOWN_TIME, STARTUP_TIME
+from fencepost.server.restart_times import HANDOFF_TIME, LOADING_TIME, RECOVERY_RATE, SHUTDOWN_TIME, STARTUP_TIME
 
 _PHASE_S_MAX = 600.0
 """Stands for a phase that Kafka never finished."""
+
+_HANDOFF_HEARTBEATS_MAX = 3
+"""A broker may stop once the others have applied its handoff, which takes one heartbeat, or two if their JVMs are slow.
+
+A longer wait is not copied, because a fault may have caused it.
+"""
 
 _QUORUM_S = 5.0
 """The controllers' head start, in which they elect a leader."""
@@ -88,8 +94,11 @@ class _TimedTarget(SimTarget):
         super().__init__(simulation, spec, self._new_node)
         self._processes = kafka.observed.processes if kafka.observed else {}
         self._starts: Counter[str] = Counter()
+        configs = Configs.of(spec.properties, spec.profile)
+        heartbeat_s = configs.integer("broker.heartbeat.interval.ms") / 1000
+        session_s = configs.integer("broker.session.timeout.ms") / 1000
+        self._handoff_s_max = min(_HANDOFF_HEARTBEATS_MAX * heartbeat_s, session_s)
         # A broker's age sets the phase of its periodic checks. It is known to about one heartbeat.
-        heartbeat_s = Configs.of(spec.properties, spec.profile).integer("broker.heartbeat.interval.ms") / 1000
         spread_s, rng = heartbeat_s if attempt else 0.0, Random(attempt)
         ages_s = {name: age_s + rng.uniform(0, spread_s) for name, age_s in _ages_s(kafka.trace).items()}
         self._faults_s = _QUORUM_S + max(ages_s.values(), default=0.0)
@@ -106,19 +115,21 @@ class _TimedTarget(SimTarget):
         times = known[min(number, len(known) - 1)]
         if number == 0 and config.name in self.spec.first_names:
             times = replace(times, startup_s=self._first_delays_s.get(config.name, 0.0), loading_s=0.0)
-        phases_s = {LOADING_TIME: times.loading_s, SHUTDOWN_TIME: times.shutdown_s}
+        handoff_s = times.handoff_s if times.handoff_s < self._handoff_s_max else 0.0
+        phases_s = {LOADING_TIME: times.loading_s, HANDOFF_TIME: handoff_s, SHUTDOWN_TIME: times.shutdown_s}
         phases = {name: str(round(1000 * min(time_s, _PHASE_S_MAX))) for name, time_s in phases_s.items()}
         config = replace(config, properties={**config.properties, **phases})
-        return _LateNode(config, runtime, min(times.startup_s, _PHASE_S_MAX))
+        return _LateNode(config, runtime, min(times.startup_s, _PHASE_S_MAX), times.reaction_s)
 
 
 class _LateNode:
     """A broker or controller whose process does nothing for a while, like a JVM that loads its classes."""
 
-    def __init__(self, config: NodeConfig, runtime: Runtime, delay_s: float) -> None:
+    def __init__(self, config: NodeConfig, runtime: Runtime, delay_s: float, reaction_s: float) -> None:
         self._config = config
         self._runtime = runtime
         self._delay_s = delay_s
+        self._reaction_s = reaction_s
         self._node: Node | None = None
         self._is_stopped = asyncio.Event()
 
@@ -132,7 +143,7 @@ class _LateNode:
     def request_stop(self) -> None:
         self._is_stopped.set()
         if self._node is not None:
-            self._node.request_stop()
+            asyncio.get_running_loop().call_later(self._reaction_s, self._node.request_stop)
 
 
 def _ages_s(trace: Sequence[Traced]) -> Mapping[str, float]:

@@ -23,6 +23,7 @@ from fencepost.server.node.controller_client import ControllerClient
 from fencepost.server.node.metadata_follower import MetadataFollower
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.replication import LogDirectories
+from fencepost.server.restart_times import HANDOFF_TIME
 
 _RETRY_MS = 50
 """The heartbeat interval while awaiting the first unfencing, and after the first request to shut down."""
@@ -92,6 +93,8 @@ class BrokerLifecycle:
         self._interval_ms = configs.integer("broker.heartbeat.interval.ms")
         self._registration_timeout_ms = configs.integer("initial.broker.registration.timeout.ms")
         self._shutdown_timeout_ms = configs.integer("fencepost.controlled.shutdown.timeout.ms")
+        self._handoff_ms = configs.integer(HANDOFF_TIME)
+        self._handoff_end_ms = 0
         self._directories = directories or LogDirectories.single(runtime.disk)
         self._previous_broker_epoch = self._directories.clean_shutdown_epoch()
         self._failure_timeout_ms = configs.integer("log.dir.failure.timeout.ms")
@@ -166,6 +169,7 @@ class BrokerLifecycle:
         """
         self._is_shutdown_urgent = is_urgent or self._has_safeguards
         self._wants_shut_down = True
+        self._handoff_end_ms = self._runtime.clock.monotonic_ms() + self._handoff_ms
         was_registered = self.state in (BrokerState.RECOVERY, BrokerState.RUNNING)
         if self.state is not BrokerState.NOT_RUNNING:
             self._transition(BrokerState.PENDING_CONTROLLED_SHUTDOWN)
@@ -276,6 +280,8 @@ class BrokerLifecycle:
                 is_waiting_long = self._wants_fence or (shutdown_responses > 1 and not self._is_shutdown_urgent)
                 if self.state is not BrokerState.RUNNING and not is_waiting_long:
                     interval_ms = min(_RETRY_MS, interval_ms)
+                if request.want_shut_down:
+                    interval_ms = max(interval_ms, self._handoff_end_ms - self._runtime.clock.monotonic_ms())
             await self._wait_for_next_heartbeat(interval_ms)
 
     def _check_failure_report(self, request: rpc.BrokerHeartbeatRequest, reply: Any, deadline_ms: int) -> None:

@@ -21,6 +21,8 @@ CONTROLLER_IS_UP = "Awaiting socket connections"
 BROKER_IS_UP = "] Incarnation "  # logged just before it registers, which faults may then delay
 _CAUGHT_UP = "Transitioning from STARTING to RECOVERY"
 _LOGS_LOADED = "Waiting for the broker to be unfenced"
+_SIGNALED = "due to signal SIGTERM"
+_HANDING_OFF = "Beginning controlled shutdown"
 _HANDED_OFF = "asked us to exit controlled shutdown"
 
 
@@ -52,16 +54,22 @@ def jvm_times(lines: Iterable[str], life: Lifetime, *, is_broker: bool) -> JvmTi
     is_up = BROKER_IS_UP if is_broker else CONTROLLER_IS_UP
     times_s: dict[str, float] = {}
     for line in lines:
-        for marker in (is_up, _CAUGHT_UP, _LOGS_LOADED, _HANDED_OFF):
+        for marker in (is_up, _CAUGHT_UP, _LOGS_LOADED, _SIGNALED, _HANDING_OFF, _HANDED_OFF):
             if marker in line and line[0].isdigit():
                 time_s = datetime.fromisoformat(line.split()[0]).timestamp()
                 if life.began_s <= time_s <= life.ended_s:
                     times_s.setdefault(marker, time_s)
+
+    def between_s(first: str, second: str) -> float:
+        return times_s[second] - times_s[first] if first in times_s and second in times_s else 0.0
+
     exited_s = inf if life.was_killed else life.ended_s
     return JvmTimes(
         startup_s=times_s.get(is_up, inf) - life.began_s,
         loading_s=times_s.get(_LOGS_LOADED, inf) - times_s[_CAUGHT_UP] if _CAUGHT_UP in times_s else 0.0,
         shutdown_s=exited_s - times_s[_HANDED_OFF] if _HANDED_OFF in times_s else 0.0,
+        reaction_s=between_s(_SIGNALED, _HANDING_OFF),
+        handoff_s=between_s(_HANDING_OFF, _HANDED_OFF),
     )
 
 

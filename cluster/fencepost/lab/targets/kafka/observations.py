@@ -10,7 +10,7 @@ from fencepost.lab.targets.kafka.metadata_log import PartitionChange
 
 @dataclass(frozen=True, slots=True)
 class JvmTimes:
-    """The seconds that one process spent on its own work. Waits for other nodes are not included."""
+    """The seconds that one process spent on its own work. Only `handoff_s` includes a wait for other nodes."""
 
     startup_s: float = 0.0
     """From its launch until it first contacted the controllers."""
@@ -18,6 +18,10 @@ class JvmTimes:
     """From having the metadata until it asked to be unfenced."""
     shutdown_s: float = 0.0
     """From handing off its leaderships until it exited."""
+    reaction_s: float = 0.0
+    """From the signal to stop until it asked the controller to move its leaderships."""
+    handoff_s: float = 0.0
+    """From that request until the controller approved it."""
 
 
 @dataclass(frozen=True, slots=True)
