@@ -134,6 +134,15 @@ def test_outages_must_cover_each_other_within_the_tolerance(kafka, simulated, di
     assert bool(list(outage_findings({"p1": kafka}, {"p1": simulated}))) == differs
 
 
+@pytest.mark.parametrize(("at", "differs"), [("1s", True), ("4s", False)])
+def test_outage_of_a_broker_may_be_missing_only_just_before_the_final_healing(at, differs):
+    common = "duration=6s", "clients={}"
+    plan, _ = run(*common)
+    _, kafka = run(*common, "cluster/restarts={startup-time: 4s}", f"steps=[{{id: stop, at: {at}, stop: b2}}]")
+    assert "b2" in [one.name for one in kafka.result.outages if one.duration_s > 4]
+    assert ("outage of b2" in {one.subject for one in reproduce(plan, kafka, attempts=1).persistent}) == differs
+
+
 def test_times_of_a_jvm_leave_out_its_waits_for_the_controller():
     lines = [
         "2026-01-01T10:00:03,000 INFO [BrokerLifecycleManager id=1] Incarnation x of broker 1",

@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from math import inf
 
-from fencepost.analysis.model.outages.outage import Outage
+from fencepost.analysis.model.outages.outage import CLIENT_KINDS, Outage
 from fencepost.analysis.model.outages.thresholds import OUTAGE_US
-from fencepost.base.trace.events import ABORTED, RecordAcknowledged, RecordFailed, RecordSent, Traced
+from fencepost.base.trace.events import ABORTED, PhaseBegan, RecordAcknowledged, RecordFailed, RecordSent, Traced
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.waits import WorkloadBlocked
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.parity.outcome import faults_began_s
+from fencepost.scenario.parity.tolerances import TOLERANCE_S
 from fencepost.scenario.workloads.waits import started
 
 Period = tuple[float, float]
@@ -34,6 +35,14 @@ def outage_periods(plan: Plan, outages: Sequence[Outage], trace: Sequence[Traced
         if workload.transactional_id:
             periods[name] = list(_overdue_transactions(trace, name, workload.transaction_us + workload.send_delay_us))
     return periods
+
+
+def near_healing(outages: Sequence[Outage], trace: Sequence[Traced]) -> set[tuple[str, Period]]:
+    """Return the cluster's outages that began just before the final healing. A result leaves out those just after."""
+    healed_us = next((one.time_us for one in select(trace, PhaseBegan) if one.event.phase == "heal"), inf)
+    since_s = healed_us / US_PER_SECOND - faults_began_s(trace) - TOLERANCE_S
+    late = (one for one in outages if one.start_s >= since_s and one.ended != "never")
+    return {(one.name, (one.start_s, one.end_s)) for one in late if one.kind not in CLIENT_KINDS}
 
 
 def _overdue_transactions(trace: Sequence[Traced], producer: str, usual_us: int) -> Iterator[Period]:

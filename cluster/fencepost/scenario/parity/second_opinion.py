@@ -13,7 +13,7 @@ from fencepost.analysis.report import RunResult, differences
 from fencepost.analysis.report.comparison import check_differences, comparison_table
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.target_support import ignored_on_kafka
-from fencepost.scenario.parity.outages import outage_periods
+from fencepost.scenario.parity.outages import near_healing, outage_periods
 from fencepost.scenario.parity.outcome import outcome_of, step_outcomes
 from fencepost.scenario.parity.rerun import rerun
 from fencepost.scenario.parity.tolerances import TOLERANCE_S, Finding, outage_findings, outcome_findings
@@ -44,10 +44,11 @@ def reproduce(plan: Plan, kafka: Run, attempts: int = ATTEMPTS) -> SecondOpinion
     tried: list[tuple[list[Finding], RunResult]] = []
     for attempt in range(attempts):
         run = rerun(plan, kafka, attempt)
+        optional = near_healing(kafka.result.outages, kafka.trace) | near_healing(run.result.outages, run.trace)
         found = [
             *_check_findings(kafka.result, run.result),
             *_step_findings(step_outcomes(kafka.trace), step_outcomes(run.trace)),
-            *outage_findings(their_outages, outage_periods(plan, run.result.outages, run.trace)),
+            *outage_findings(their_outages, outage_periods(plan, run.result.outages, run.trace), optional),
             *outcome_findings(plan, theirs, outcome_of(plan, run.trace)),
         ]
         tried.append((found, run.result))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from itertools import groupby, pairwise
 from math import inf
 from typing import Literal, NamedTuple
@@ -62,11 +62,22 @@ def outcome_findings(plan: Plan, kafka: Outcome, simulated: Outcome) -> Iterator
         yield from group_differences(plan, group, kafka, simulated)
 
 
-def outage_findings(kafka: Mapping[str, _Periods], simulated: Mapping[str, _Periods]) -> Iterator[Finding]:
-    """Find the subjects that have service in one run, and an outage in the other, for longer than the tolerance."""
+def outage_findings(
+    kafka: Mapping[str, _Periods],
+    simulated: Mapping[str, _Periods],
+    optional: Container[tuple[str, tuple[float, float]]] = (),
+) -> Iterator[Finding]:
+    """Find the subjects that have service in one run, and an outage in the other, for longer than the tolerance.
+
+    An `optional` period of a subject needs no counterpart.
+    """
     for name in {**kafka, **simulated}:
         theirs, ours = kafka.get(name, ()), simulated.get(name, ())
-        if max(_longest_uncovered_s(theirs, ours), _longest_uncovered_s(ours, theirs)) > TOLERANCE_S:
+        uncovered_s = (
+            _longest_uncovered_s([one for one in own if (name, one) not in optional], other)
+            for own, other in ((theirs, ours), (ours, theirs))
+        )
+        if max(uncovered_s) > TOLERANCE_S:
             yield Finding(f"outage of {name}", f"{_periods(theirs)} on Kafka; {_periods(ours)} in the simulator")
 
 
