@@ -33,6 +33,11 @@ def test_outages_of_watched_clients_are_limited(tmp_path, monkeypatch):
                 cluster.check(f"{value} < 10m")
                 with pytest.raises(fencepost.CheckFailed):
                     cluster.check(f"{value} < 1s")
+        unwatched = Producer({"bootstrap.servers": cluster.bootstrap, "client.id": "other", "log_level": 0})
+        unwatched.produce("orders", b"jam")
+        unwatched.flush()
+        with pytest.warns(fencepost.PartialPass, match="Only the time in brokers"):
+            cluster.check("latency(other, max) < 10m")
 
 
 def test_outage_is_limited_over_http(api):  # noqa: F811

@@ -132,6 +132,8 @@ class Expression:
     """Getters for record counts, of which at least one must be positive for the condition to be meaningful."""
     counts_losses: bool = False
     outages: tuple[Callable[[Scope], Longest], ...] = ()
+    timed_clients: tuple[str, ...] = ()
+    """The clients whose latency it reads."""
     durations: frozenset[str] = frozenset()
     """The texts of the terms that are in milliseconds."""
 
@@ -165,6 +167,7 @@ class _Operand:
     per_second: Callable[[Scope], Value] | None = None  # the getter for rate() of this value
     text: str = ""
     outage: Callable[[Scope], Longest] | None = None
+    timed_client: str = ""
     constant: float | None = None
     definition: ValueDefinition | None = None
     sent: Callable[[Scope], Value] | None = None  # for a counter, the records that the same clients sent
@@ -278,6 +281,7 @@ def _expression(text: str, parts: list[_Operand], is_true: Callable[[Scope], boo
         basis=_basis(parts),
         counts_losses=any(part.counts_losses for part in parts),
         outages=tuple(part.outage for part in parts if part.outage),
+        timed_clients=tuple(part.timed_client for part in parts if part.timed_client),
         durations=frozenset(part.text for part in parts if part.in_ms),
     )
 
@@ -514,7 +518,14 @@ class _Parser:
             waited_ms = scope.outages.sends.recorded_latency_ms(*query) if scope.outages else None
             return client_values.latency_ms(scope.view, *query) if waited_ms is None else waited_ms
 
-        return _Operand(read, is_sampled=True, is_number=True, in_ms=True, of_running_clients=window_us is not None)
+        return _Operand(
+            read,
+            is_sampled=True,
+            is_number=True,
+            in_ms=True,
+            of_running_clients=window_us is not None,
+            timed_client=client,
+        )
 
     def _metric(self, argument: str) -> _Operand:
         arguments = [each.strip() for each in argument.split(",")]

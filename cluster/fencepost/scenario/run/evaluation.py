@@ -295,7 +295,8 @@ class Evaluation:
                 result = evaluator.at_end(check, scope, totals)  # a loss may show only after the next election
         if result.outcome == "holds" and check.expression.is_vacuous(scope):
             return replace(result, outcome="unknown", detail=NO_RECORDS)
-        return result
+        caveats = map(self._outages.sends.latency_caveat, check.expression.timed_clients)
+        return replace(result, caveat=next(filter(None, caveats), ""))
 
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:
         durability = self._invariants.by_name[_TOTALS["lost"]]

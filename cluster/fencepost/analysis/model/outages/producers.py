@@ -23,6 +23,7 @@ from fencepost.analysis.model.outages.periods import Period, union
 from fencepost.analysis.model.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.plain_text import shown
 from fencepost.base.trace import events, histories, waits
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.event import Traced
@@ -216,6 +217,15 @@ class ProducerOutages:
         since_us = None if window_us is None else now_us - window_us
         latency_ms = max(quantile_ms(each, fraction, since_us) or 0 for each in (finished, [*finished, outstanding]))
         return latency_ms if latency_ms * 1000 >= OUTAGE_US else None
+
+    def latency_caveat(self, name: str) -> str:
+        """Return why a producer's latency may be low although it was cut off."""
+        producers = [one for one in self.producers.values() if name in one.names]
+        if any(one.is_unacknowledged for one in producers):
+            return f"{shown(name)} waits for no acknowledgement, so its latency does not show whether records arrive"
+        if producers and all(one.counts_records for one in producers):
+            return ""
+        return "Only the time in brokers was checked. To include all waits, call cluster.watch(producer, config)"
 
     def _producer(self, name: str) -> ProducerWaits:
         if name not in self.producers:
