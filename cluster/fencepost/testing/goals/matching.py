@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 import re2
 
@@ -14,6 +14,7 @@ from fencepost.testing.goals.goal import Goal
 from fencepost.testing.goals.observation import TopicContents, Written
 
 _ID_HINT = "Set id to what identifies an input: key, value, header:NAME or a JSON field"
+_DEAD_LETTER_HINT = "Give it the key or a header of its input, and set id to that"
 
 
 class Unmatchable(Exception):
@@ -52,11 +53,26 @@ class _Matcher:
         self._leftovers = {text: one for one in leftovers if (text := self._id(one, goal.id)) is not None}
 
     def _id(self, record: ServiceRecord, name: str) -> str | None:
+        return next(self._ids(record, name), None)
+
+    def _ids(self, record: ServiceRecord, name: str) -> Iterator[str]:
         text = field_text(record, name) if self._needs_ids else None
-        if text is None or self._pattern is None:
-            return text
-        found = self._pattern.search(text)
-        return None if found is None else found.group(min(1, self._pattern.groups))
+        if text is not None and self._pattern is not None:
+            yield from (found.group(min(1, self._pattern.groups)) for found in self._pattern.finditer(text))
+        elif text is not None:
+            yield text
+
+    def _dead_letter_id(self, letter: ServiceRecord, name: str) -> str | None:
+        """Return the ID of the input that a dead letter is for. Its error text may quote others."""
+        inputs = {text: self._by_id[text].record for text in self._ids(letter, name) if text in self._by_id}
+        if len(inputs) <= 1:
+            return self._id(letter, name)
+        own = [text for text, one in inputs.items() if one.value and one.value in (letter.value or b"")] or [*inputs]
+        if len(own) > 1:
+            own = [text for text in own if letter.key is not None and inputs[text].key == letter.key]
+        if len(own) != 1:
+            raise Unmatchable(f"the dead letter {place(letter)} has the IDs of several inputs. {_DEAD_LETTER_HINT}")
+        return own[0]
 
     def add_input(self, written: Written) -> None:
         record, goal = written.record, self._goal
@@ -98,7 +114,9 @@ class _Matcher:
         record, goal = written.record, self._goal
         texts = [self._id(record, goal.output_id or goal.id)]
         if record.topic in goal.dead_letter:  # it is usually a copy of the input
-            texts.insert(0, self._id(record, goal.id))
+            copied = self._dead_letter_id(record, goal.id)
+            is_known = copied in self._by_id
+            texts = [copied] if is_known else [copied, self._dead_letter_id(record, goal.output_id or goal.id)]
         numbers = [self._by_id[text].number for text in texts if text in self._by_id]
         if numbers or self._leftovers.keys().isdisjoint(texts):
             self.tracker.add_output(record, numbers[:1], written.time_us)
@@ -110,7 +128,10 @@ class _Matcher:
         with_ids = {*self._contract.counted, *goal.dead_letter}
         for output in tracker.unmatched:
             if output.topic in with_ids - matched:
+                remedy = "Set output_id to the field that has it, or id_pattern to the part of the field"
+                if output.topic in goal.dead_letter:
+                    remedy = f"{_DEAD_LETTER_HINT}. Or set id to value, and id_pattern to the form of an ID"
                 raise Unmatchable(
                     f"no record of {output.topic} has an input's ID in {shown(goal.output_id or goal.id)}; one is "
-                    f"{place(output)}. Set output_id to the field that has it, or id_pattern to the part of the field"
+                    f"{place(output)}. {remedy}"
                 )

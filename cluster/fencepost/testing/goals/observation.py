@@ -11,12 +11,13 @@ from fencepost.analysis.model import ClusterState, TraceModel
 from fencepost.analysis.model.ledger import LedgerBatch
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import LAB, OWN_CLIENTS
-from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordProcessed, RecordsFetched
+from fencepost.base.trace.clients import RecordProcessed, RecordsFetched
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.lab import ClusterSpec, StoredReplica, Target
 from fencepost.protocol.records import Record
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.records import ServiceRecord
+from fencepost.testing.goals.application_clients import ApplicationClients
 from fencepost.testing.goals.goal import Goal
 
 
@@ -60,6 +61,8 @@ class Observation:
         self._first_fetched: dict[TopicPartition, int] = {}
         self.reported: set[tuple[str, int, int]] = set()
         """The topic, partition and offset of each record that the application has reported as processed."""
+        self.read_uncommitted: set[TopicPartition] = set()
+        """The partitions in which the application also gets aborted records."""
         self.activity = LiveActivity(goal.group, lambda client: client not in OWN_CLIENTS, model.ledger)
 
         start = bisect_left(trace, since_us, key=lambda traced: traced.time_us)
@@ -70,22 +73,22 @@ class Observation:
         assigned = group.ever_assigned if group is not None and group.members else ()
         self._committed_at_mark = {**dict.fromkeys(assigned, 0), **self._committed}
         self._ends_at_mark = {key: partition.committed.end for key, partition in self.state.partitions.items()}
+        self._clients = ApplicationClients(goal, trace, self._ledger)
         for traced in (Traced(since_us, LAB, PhaseBegan("faults")), *trace[start:]):
             model.apply(traced)
             self._follow(traced)
 
     def _follow(self, traced: Traced) -> None:
-        event, goal = traced.event, self._goal
-        is_other_group = bool(goal.group) and getattr(event, "group", "") not in ("", goal.group)
-        is_feeding = isinstance(event, ProduceAppended | ProduceCompleted) and event.topic in goal.input
-        if is_other_group or is_feeding:
-            return
-        self.activity.on_event(traced)
-        if isinstance(event, RecordProcessed):
+        event, is_own = traced.event, not self._clients.is_of_another(traced)
+        if is_own:
+            self.activity.on_event(traced)
+        if is_own and isinstance(event, RecordProcessed):
             self.reported.add((event.topic, event.partition, event.offset))
         elif isinstance(event, RecordsFetched):
             key, first = TopicPartition(event.topic, event.partition), event.first_offset
             self._first_fetched[key] = min(first, self._first_fetched.get(key, first))
+            if is_own and not event.committed_only and event.client not in OWN_CLIENTS:
+                self.read_uncommitted.add(key)
 
     async def read_logs(self, target: Target) -> dict[TopicPartition, dict[str, StoredReplica]]:
         """Read the goal's partitions from the disks of their leaders, and return them by partition and node."""
@@ -111,6 +114,17 @@ class Observation:
     def is_committed(self, record: ServiceRecord) -> bool:
         """Whether the group's committed offset has passed a record."""
         return record.offset < self._committed.get(record.source, 0)
+
+    def uncommitted_elsewhere(self) -> Iterator[ServiceRecord]:
+        """Yield this test's records that wait for the group outside of the goal's input, as in a retry topic."""
+        group = self.state.groups.get(self._goal.group)
+        assigned = set() if group is None else {key.topic for key in group.ever_assigned}
+        topics = assigned.union(key.topic for key in self._committed).difference(self._goal.input)
+        for batch in self._ledger.writes.batches:
+            if batch.event.topic in topics and self._is_current(batch):
+                last = ServiceRecord(None, None, (), *batch.log.key, batch.offsets[-1])
+                if self._ledger.transactions.is_visible(batch) is not False and not self.is_committed(last):
+                    yield last
 
     def contents(self, topics: Collection[str]) -> TopicContents:
         """Return what this test has written to some topics. Each of their partitions must have a leader."""

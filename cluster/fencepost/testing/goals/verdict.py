@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import chain
 
 from fencepost.analysis.checks.coverage import how_to_report
 from fencepost.analysis.checks.scope import CheckScope
@@ -132,8 +133,8 @@ class _GoalCheck:
         tracker = match(goal, self._inputs, self._outputs, seen.leftovers())
         findings, waiting, doubt = check_given(verify, tracker, seen.activity, seen.is_committed)
         failures = [one for one in findings if one.severity == "fail"]
-        if final := [one for one in failures if one.kind in _FINAL_KINDS]:
-            return self._violated(list(map(_described, final)), sum(one.count for one in final), pending=False)
+        if failures and all(one.kind in _FINAL_KINDS for one in failures):
+            return self._violated(list(map(_described, failures)), sum(one.count for one in failures), pending=False)
         if failures or waiting:
             unfinished = [entry.record for entry in waiting] or (self._uncommitted if goal.checks_state else [])
             texts = [*map(_described, failures), *([self._unfinished(unfinished)] if unfinished else [])]
@@ -162,9 +163,11 @@ class _GoalCheck:
     def _holds(self, remarks: Sequence[str] = (), caveat: str = "") -> CheckResult:
         """Pass, unless work that is not committed may yet be repeated, and the goal forbids that."""
         goal, unsettled = self._goal, self._outputs.unsettled
-        if self._uncommitted:
-            unsettled = f"group {shown(goal.group)} has not committed {place(self._uncommitted[0])}"
-        if unsettled and (goal.guarantee != "at-least-once" or goal.totals or goal.first_per or goal.ignore):
+        forbids_more = goal.guarantee != "at-least-once" or goal.totals or goal.first_per or goal.ignore
+        elsewhere = self._seen.uncommitted_elsewhere() if forbids_more and goal.output_topics else ()
+        if waiting := next(chain(self._uncommitted, self._aborted_ahead(), elsewhere), None):
+            unsettled = f"group {shown(goal.group)} has not committed {place(waiting)}"
+        if unsettled and forbids_more:
             return self._unknown(
                 f"{unsettled}, so the result can still change. Let the application commit, or raise the timeout"
             )
@@ -173,6 +176,11 @@ class _GoalCheck:
         return replace(
             self._passed, evidence=evidence, evidence_count=len(self._records), caveat=caveat, pending=bool(unsettled)
         )
+
+    def _aborted_ahead(self) -> list[ServiceRecord]:
+        """Return the aborted input that a group with read_uncommitted has yet to get through."""
+        seen, aborted = self._seen, (one.record for one in self._inputs.aborted if self._goal.group)
+        return [one for one in aborted if one.source in seen.read_uncommitted and not seen.is_committed(one)]
 
     def _unknown(self, reason: str, *, pending: bool = True) -> CheckResult:
         return replace(self._passed, outcome="unknown", detail=reason, pending=pending)
