@@ -259,6 +259,11 @@ def test_one_dead_letter_settles_two_inputs_only_if_each_has_a_field(template, s
     assert result.status == status
     assert ("may only quote" in result.inconclusive) == (status == "inconclusive")
 
+    copy = replace(run.recording.outputs[-1], offset=dropped.offset)
+    run.recording = replace(run.recording, outputs=[*run.recording.outputs, copy])
+    assert run.result().inconclusive == result.inconclusive
+    assert run.result(guarantee="exactly-once").status == "fail"
+
 
 # --- evidence --------------------------------------------------------------------------------------
 

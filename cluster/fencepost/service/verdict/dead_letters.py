@@ -42,24 +42,26 @@ def quotation_doubt(seen: Assessment) -> str:
     """Name an input that may be lost, because the only sign of it is in the text of another one's dead letter.
 
     Text with several IDs does not show which inputs it is for, so each such dead letter accounts for only one.
+    Those with the same IDs may be copies, and count once.
     """
     tracker = seen.tracker
     if seen.verify.guarantee == "at-most-once":
         return ""
     shared = (one for one in tracker.shared_outputs if one.topic in tracker.dead_letter_topics)
-    unclear = {one for one in shared if not certain_numbers(one, seen.records, tracker.inputs)}
-    unused = set(unclear)
+    unclear = {one: seen.numbers(one) for one in shared if not certain_numbers(one, seen.records, tracker.inputs)}
+    unused = set(unclear.values())
     dead = (entry for entry in seen.comparison.checked() if tracker.dead_letters(entry))
     for entry in sorted(dead, key=lambda one: len(tracker.dead_letters(one))):
         letters = tracker.dead_letters(entry)
-        if not unclear.issuperset(letters) or not (seen.has_only_values or tracker.incomplete(entry)):
+        if any(one not in unclear for one in letters) or not (seen.has_only_values or tracker.incomplete(entry)):
             continue
-        if unused.isdisjoint(letters):
+        available = [unclear[one] for one in letters if unclear[one] in unused]
+        if not available:
             return (
                 f"a dead letter in {letters[0].topic} has several IDs, and may only quote ID {tracker.id_text(entry)}; "
                 "put the ID of each failed input in the key, a header or a JSON field"
             )
-        unused.remove(next(one for one in letters if one in unused))
+        unused.remove(available[0])
     return ""
 
 

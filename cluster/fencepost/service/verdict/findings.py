@@ -197,9 +197,15 @@ class Comparison:
             for topic, count in due.items()
         }
         for topic in (name for name in due if name in tracker.dead_letter_topics):
-            # A dead letter with several IDs may merely quote this one.
-            surplus[topic] -= sum(letter in tracker.shared_outputs for letter in entry.outputs_to(topic))
+            surplus[topic] -= self._possible_quotations(entry, topic)
         return {topic: count for topic, count in surplus.items() if count > 0}
+
+    def _possible_quotations(self, entry: TrackedInput, topic: str) -> int:
+        """Count the dead letters with several IDs, unless they are copies of the input's only record."""
+        tracker = self._tracker
+        if len(set(map(tracker.content, entry.outputs))) == 1:
+            return 0
+        return sum(letter in tracker.shared_outputs for letter in entry.outputs_to(topic))
 
     def _duplicated(self) -> Iterator[ServiceFinding]:
         tracker = self._tracker
