@@ -1,7 +1,7 @@
 """Repeats a run of Apache Kafka in the simulator, with the circumstances that Kafka or its machine chose.
 
 Those are the placement of replicas, the age of each broker when the faults began, and the time that each JVM took to
-start and to stop. Nothing that follows from a fault is copied, so the simulator has to arrive at that by itself.
+start and to stop, including a short handoff of its leaderships. The simulator has to arrive at all else by itself.
 """
 
 from __future__ import annotations

@@ -81,7 +81,7 @@ def opinion_text(plan: Plan, results: Mapping[str, RunResult], opinion: SecondOp
     """Return the table of the results by backend, with a column for the closest run, and the conclusion."""
     lines = comparison_table([*results.values(), replace(opinion.closest, target=_RERUN)])
     lines += [f"≠ {one.sentence}" for one in differences([one for on, one in results.items() if on != "kafka"])]
-    lines += ["", f"'{_RERUN}' is a simulated run with Kafka's replica placement and start times."]
+    lines += ["", f"'{_RERUN}' is a simulated run with Kafka's replica placement, and its times to start and to stop."]
     lines += [f"Note: {warning}." for warning in ignored_on_kafka(plan)]
     if unseen := [check.id for check in results["kafka"].checks if check.unseen]:
         lines.append(f"Not compared, because Kafka does not show them: {', '.join(unseen)}.")
