@@ -12,6 +12,7 @@ from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Finding
 from fencepost.analysis.checks.loss_causes import LossCauses, first_permission
 from fencepost.analysis.checks.read_events import ENDS, ReadEvents
+from fencepost.analysis.model.ledger import LedgerBatch
 from fencepost.analysis.model.ledger.cursor import LedgerCommit, Move, ReadCursor
 from fencepost.analysis.model.ledger.moves import passing_event
 
@@ -50,7 +51,7 @@ class ConsumerCauses(ABC):
             return self._then(deleted, cursor, event)
         is_by_operator = event.cause == "operator-reset" if isinstance(event, Move) else event and event.is_by_operator
         kept_position = not is_reset and not is_by_operator and (not was_fetched or self._is_stale(cursor, event))
-        if kept_position and (reused := self._losses.rewritten(cursor.key, offset, finding.appended_us)):
+        if kept_position and (reused := self._changed_by_loss(finding, batches)):
             if reused.code == contract.TOPIC_DELETED.code:
                 reused = contract.TOPIC_RECREATED.because(*reused.proof)
             code = reused.code if reused.code in contract.REMOVALS else "truncation"
@@ -64,6 +65,16 @@ class ConsumerCauses(ABC):
         commit_us = event.time_us if isinstance(event, LedgerCommit) else event.cause_us
         commit = self.events.last_commit(cursor, commit_us, event.offset)
         return self._committed_ahead(finding, cursor, event, commit)
+
+    def _changed_by_loss(self, finding: Finding, batches: Sequence[LedgerBatch]) -> PermittedAnomaly | None:
+        """Return the data loss before which a record's offset had held another record, or an aborted one."""
+        if reused := self._losses.rewritten(finding.partition, finding.offset, finding.appended_us):
+            return reused
+        for batch in batches:
+            marker = self._transactions.marker(batch)
+            if marker is not None and not marker.event.is_commit:
+                return self._losses.rewritten(finding.partition, marker.event.offset, self._evidence.time_us)
+        return None
 
     def _returned(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
         """Explain a repeat by the move that took a group back to its record."""

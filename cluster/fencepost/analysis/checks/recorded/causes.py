@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
@@ -36,7 +37,9 @@ class RecordedCauses(ConsumerCauses):
         )
         # A seek does not take away a record that the application already has.
         moves = [
-            one for one in cursor.moves if not (was_polled and one.cause == "seek" and one.offset > finding.offset)
+            one
+            for one in _without_replaced_seeks(cursor)
+            if not (was_polled and one.cause == "seek" and one.offset > finding.offset)
         ]
         found = self._skipped(finding, cursor, moves)
         if record in cursor.undone and found is not None and found.code == "committed-offset":
@@ -110,3 +113,16 @@ class RecordedCauses(ConsumerCauses):
         report, offset = work.report, work.delivery.offset
         when = self._losses.at(report.time_us, type(report.event), offset=offset, **cursor.key._asdict())
         return facts.Processed(when, cursor.key, offset)
+
+
+def _without_replaced_seeks(cursor: ReadCursor) -> list[Move]:
+    """Return the moves without each seek that the next one replaced before any poll or commit."""
+    followed = {run.move for run in cursor.deliveries}
+
+    def is_replaced(move: Move, following: Move) -> bool:
+        if not move.cause == following.cause == "seek" or move.client != following.client or move in followed:
+            return False
+        first = bisect_left(cursor.commits, move.time_us, key=lambda one: one.time_us)
+        return all(one.time_us > following.time_us for one in cursor.commits[first : first + 1])
+
+    return [*(pair[0] for pair in pairwise(cursor.moves) if not is_replaced(*pair)), *cursor.moves[-1:]]

@@ -19,6 +19,7 @@ from fencepost.analysis.model.ledger.connections import ObservedConnection
 from fencepost.analysis.model.ledger.cursor import Move
 from fencepost.analysis.model.ledger.histories import Instance
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog
+from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace import clients, groups, histories
@@ -125,6 +126,7 @@ class PolledRecords:
         self._key = key
         self._logs = [log for log in evidence.ledger.timeline.logs.get(key, ()) if log.leaders]
         self._fetches = [one for one in steps if isinstance(one.event, clients.RecordsFetched)]
+        self._unfiltered: dict[Instance, Ranges] = {}
 
     def deliveries(self, consumer: Instance, poll: Step) -> Iterator[Delivery]:
         """Yield the records of a poll. One that no log of this cluster ever had is left out."""
@@ -137,8 +139,16 @@ class PolledRecords:
                 held.sort(key=lambda one: self._match(one, offset, timestamp, checksum, fetch))
             for log, origin in held[-1:]:
                 client = consumer.client or (fetch.event.client if fetch else consumer.name)
-                is_filtered = fetch is not None and fetch.event.committed_only
+                is_filtered = fetch is not None and offset not in self._unfiltered_offsets(consumer)
                 yield Delivery(consumer, poll, offset, timestamp, checksum, client, log, origin, is_filtered)
+
+    def _unfiltered_offsets(self, consumer: Instance) -> Ranges:
+        """Return what a consumer may have fetched with read_uncommitted. Another can have the same client ID."""
+        if consumer not in self._unfiltered:
+            own = (one.event for one in self._fetches if consumer.may_own(one.connection))
+            offsets = (range(one.first_offset, one.last_offset + 1) for one in own if not one.committed_only)
+            self._unfiltered[consumer] = Ranges(*offsets)
+        return self._unfiltered[consumer]
 
     def _fetch(self, consumer: Instance, poll: Step, offset: int) -> Step | None:
         """Return the last response before a poll that gave its client an offset."""
