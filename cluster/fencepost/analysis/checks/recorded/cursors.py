@@ -190,7 +190,7 @@ class RecordedCursors:
         by_record: defaultdict[RecordId, list[Work]] = defaultdict(list)
         for work in reports:
             by_record[work.delivery.origin, work.delivery.offset].append(work)
-        kept = [work for record, same in by_record.items() for work in self._not_undone(cursor, record, same)]
+        kept = [work for record, same in by_record.items() for work in _in_order(self._not_undone(cursor, record, same))]
         for work in sorted(kept, key=lambda one: one.report.number):
             delivery, time_us = work.delivery, work.report.time_us
             earlier = cursor.work.setdefault((delivery.origin, delivery.offset), [])
@@ -239,6 +239,14 @@ class RecordedCursors:
         is_pending = rollback.transaction.outcome == "unknown"
         doubt = Doubt(reason, is_pending, cursor.key.topic, tuple(cursor.clients), cursor.group)
         self._evidence.findings.doubt(anomaly, doubt)
+
+
+def _in_order(reports: Sequence[Work]) -> list[Work]:
+    """Pair a consumer's reports of one record with its polls in order. A queue may have held several at once."""
+    by_consumer: defaultdict[Instance, list[Delivery]] = defaultdict(list)
+    for work in sorted(reports, key=lambda one: one.delivery.poll.number, reverse=True):
+        by_consumer[work.delivery.consumer].append(work.delivery)
+    return [work._replace(delivery=by_consumer[work.delivery.consumer].pop()) for work in reports]
 
 
 def _assignments(cursor: ReadCursor, steps: Sequence[Step]) -> list[Step]:

@@ -175,6 +175,7 @@ class Positions:
         self._jumps.append(_Jump(step.number, move, consumers, is_expected))
         if is_expected:
             self._position = move.offset
+        if is_expected and move.cause != "out-of-range":  # that reset may have begun before the assignment
             self._unplaced.difference_update(consumers)
         return self._jumps[-1]
 
