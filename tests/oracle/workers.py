@@ -50,6 +50,7 @@ class Worker:
             self._has_old_records = now_s - self._polled_s > LOCK_S / 2 or (self._has_old_records and bool(records))
             self.is_busy, self._polled_s = bool(records), now_s
             self._facts.delivered.update(map(_identity, records))
+            self._facts.exhausted.difference_update(map(_identity, records))  # a data loss can undo the archiving
             if acknowledges == "before" and records:
                 for record in records:
                     self._decide(client, record, AcknowledgeType.ACCEPT)
