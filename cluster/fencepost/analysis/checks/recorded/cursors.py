@@ -190,7 +190,9 @@ class RecordedCursors:
         by_record: defaultdict[RecordId, list[Work]] = defaultdict(list)
         for work in reports:
             by_record[work.delivery.origin, work.delivery.offset].append(work)
-        kept = [work for record, same in by_record.items() for work in _in_order(self._not_undone(cursor, record, same))]
+        kept = [
+            work for record, same in by_record.items() for work in _in_order(self._not_undone(cursor, record, same))
+        ]
         for work in sorted(kept, key=lambda one: one.report.number):
             delivery, time_us = work.delivery, work.report.time_us
             earlier = cursor.work.setdefault((delivery.origin, delivery.offset), [])
