@@ -213,6 +213,13 @@ def test_service_has_recovered_only_when_its_slowest_destination_has():
     assert run.result().recovery_s == 0.5
 
 
+@pytest.mark.parametrize(("first_producer", "code"), [(7, "resend"), (8, "unknown")])
+def test_copy_from_a_producer_that_was_already_writing_is_no_resend(first_producer, code):
+    writes = [appended(offset, producer_id=one, checksum=offset) for offset, one in enumerate((first_producer, 7, 8))]
+    (finding,) = losses([FETCH, *writes, COMMIT], outputs=(0, 1, 1, 2))
+    assert (finding.kind, finding.cause.code) == ("duplicated", code)
+
+
 # --- dead letters ----------------------------------------------------------------------------------
 
 OWN, QUOTED = FIRST_ID + 1, f"rolled back since order {FIRST_ID} failed"

@@ -41,7 +41,7 @@ def _repeated(activity: Activity, history: History, copies: list[facts.WriteStor
     repeats_us = [one.time_us for one in fetches or exits]
     for original, copy in pairwise(copies):
         is_reprocessed = repeats_us and (original.write.event.producer_id >= 0 or repeats_us[-1] > original.time_us)
-        if not is_reprocessed:
+        if not is_reprocessed and not _is_of_other_producer(activity, original, copy):
             repeat = activity.repeat(original.write, original.offset, copy.write, copy.offset)
             if cause := causes.explain_retry(activity, repeat, original, copy):
                 return cause
@@ -49,6 +49,13 @@ def _repeated(activity: Activity, history: History, copies: list[facts.WriteStor
         return None
     cause = _explain_reprocessing(activity, writes_to_kafka=bool(copies)) if fetches else causes.RESENT_AFTER_RESTART
     return because(cause.code, cause.text, cause.fix, *copies[:1], (fetches or exits)[-1], *copies[-1:])
+
+
+def _is_of_other_producer(activity: Activity, original: facts.WriteStored, copy: facts.WriteStored) -> bool:
+    """Whether a copy has another producer ID that was in use before the original, as that of a second instance is."""
+    producer_id = copy.write.event.producer_id
+    earlier = (one.event.producer_id for one in activity.batches if one.appended_us < original.time_us)
+    return producer_id != original.write.event.producer_id and producer_id in earlier
 
 
 def _retried_dependency(history: History, copies: list[facts.WriteStored]) -> Cause | None:
