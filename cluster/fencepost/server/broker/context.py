@@ -81,6 +81,7 @@ class BrokerContext:
     - `active_controller` returns the last known leader of the quorum.
     - `flush` makes a partition's log durable, or raises DiskError.
     - `peers` sends RPCs to other brokers.
+    - `is_starting` returns whether the applied metadata has yet to show this process as unfenced.
     """
 
     node_id: NodeId
@@ -96,6 +97,7 @@ class BrokerContext:
     peers: PeerPort
     request_faults: RequestFaults | None = None
     capacity: BrokerCapacity = field(default_factory=BrokerCapacity)
+    is_starting: Callable[[], bool] = lambda: False
     caller: Caller = field(default_factory=Caller)
     clock: Clock = field(init=False)
     rng: Rng = field(init=False)

@@ -63,6 +63,7 @@ class BrokerRole:
             capacity=self._capacity,
         )
         self._peers = PeerClient(config.node_id, runtime, lambda: self.follower.image)
+        self._was_unfenced = False
         self._context = BrokerContext(
             node_id=config.node_id,
             cluster_id=config.cluster_id,
@@ -77,6 +78,7 @@ class BrokerRole:
             request_faults=runtime.request_faults,
             capacity=self._capacity,
             peers=self._peers,
+            is_starting=lambda: not self._was_unfenced,
         )
         self._transactions = TransactionService(self._context)
         self._peers.register_service(TransactionsStub, self._transactions, ("WriteMarkers", "AddPartitions"))
@@ -178,6 +180,8 @@ class BrokerRole:
         self.delays.skip_closing()
 
     def _on_delta(self, delta: MetadataDelta) -> None:
+        if not self._was_unfenced and (own := self.follower.image.brokers.get(self._config.node_id)):
+            self._was_unfenced = own.broker_epoch == self.lifecycle.broker_epoch and not own.fenced
         if not self.delays.needs_recovery:
             self._replication.on_delta(delta)
         is_starting = self.lifecycle.state in (BrokerState.NOT_RUNNING, BrokerState.STARTING, BrokerState.RECOVERY)

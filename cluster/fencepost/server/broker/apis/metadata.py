@@ -10,7 +10,7 @@ Behavior:
 - A partition whose leader is unknown or fenced gets LEADER_NOT_AVAILABLE. Fenced and unregistered replicas are in
   `offline_replicas` (version 5), and cause REPLICA_NOT_AVAILABLE in version 0. Replicas in an offline log directory are
   in `offline_replicas` too.
-- Fenced brokers are not listed. With the safeguards, this broker lists itself if all are fenced.
+- Fenced brokers are not listed. If all are fenced, this broker lists itself while it starts, or with the safeguards.
 - `controller_id` is a live broker, as in KRaft. See `describe_cluster`.
 
 Version 1 adds racks and the controller, 2 the cluster ID, 7 leader epochs, 8 authorized operations, 10 topic IDs in
@@ -118,13 +118,16 @@ def _error_response(version: int, message: Message, error: ErrorCode) -> Fields:
 
 
 def _listed_brokers(context: BrokerContext, image: MetadataImage) -> Sequence[BrokerRegistration]:
-    """Return the unfenced brokers. With the safeguards, return this broker if all are fenced.
+    """Return the unfenced brokers. If all are fenced, return this broker while it starts, or with the safeguards.
 
-    Given an empty list, librdkafka drops all broker addresses and stalls for minutes.
+    Given an empty list, librdkafka drops all broker addresses and stalls for minutes. A Kafka broker does not
+    cause that while it starts, because it listens only once it is unfenced.
     """
     live = [broker for broker in image.brokers.values() if not broker.fenced]
     own = image.brokers.get(context.node_id)
-    return live if live or own is None or not context.configs.flag(SAFEGUARDS) else [own]
+    if live or own is None:
+        return live
+    return [own] if context.is_starting() or context.configs.flag(SAFEGUARDS) else []
 
 
 def any_live_broker(image: MetadataImage) -> int:
