@@ -64,6 +64,10 @@
     - {api: "DescribeConfigs", field: "*[controller.quorum.bootstrap.servers]*"}
     - {api: "DescribeConfigs", field: "*[controller.quorum.voters]*"}
 
+- kafka: A starting broker listens once it is unfenced
+  fencepost: It listens once it has registered, and lists itself in Metadata if all brokers are still fenced
+  why: It is reachable as soon as it is announced
+
 - kafka: Brokers whose sessions expire together are fenced in an arbitrary order, which depends on their epochs
   fencepost: The lowest ID is fenced first. To see another order, swap the brokers in the replica lists
   why: It is one of Kafka's orders
