@@ -45,6 +45,14 @@ def test_seek_is_found_although_its_lookup_was_traced_first():
     assert (skip.count, [fact.kind for fact in skip.proof]) == (4, ["Sought"])
 
 
+def test_committed_seek_is_the_cause_although_some_records_were_polled_earlier():
+    back, ahead = (("billing#1", SeekCalled("orders", 0, offset)) for offset in (0, LATEST))
+    steps = [*stored(0, 6), *join(-1), lookup(-2, 0), fetch(0, 3), ("billing#1", ClientOpened("consumer"))]
+    steps += [*polled(0, 1, 2), back, ahead, lookup(LATEST, 6), committed(6)]
+    (skip,) = evaluate("worked-at-least-once", steps).anomalies
+    assert (skip.count, [fact.kind for fact in skip.proof]) == (3, ["Sought"])
+
+
 def test_group_with_an_unwatched_member_is_judged_by_its_fetches():
     steps = [*stored(0, 4), *join(-1), lookup(-2, 0), fetch(0, 2), ("billing#1", ClientOpened("consumer"))]
     steps += [*polled(0, 1), committed(2), *join(2, "m2"), fetch(2, 4, 2), *processed(2, 3), committed(4)]

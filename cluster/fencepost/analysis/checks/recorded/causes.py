@@ -56,6 +56,8 @@ class RecordedCauses(ConsumerCauses):
         polls = self._polled(cursor, old), self._polled(cursor, new)
         if old.delivery.consumer.has_ended(first.report.time_us) and new.delivery.poll.number < first.report.number:
             return contract.FETCHED_TWICE.because(*polls)  # the successor may have made both reports
+        if second.has_rival and _rival_causes(cursor, second) - {move.cause}:
+            return contract.FETCHED_TWICE.because(*polls)
         if move.cause not in ("committed-offset", "no-offset"):
             return self._returned(finding, cursor, move)
         rejection = self._failed_commit(cursor, old, new.delivery)
@@ -113,6 +115,13 @@ class RecordedCauses(ConsumerCauses):
         report, offset = work.report, work.delivery.offset
         when = self._losses.at(report.time_us, type(report.event), offset=offset, **cursor.key._asdict())
         return facts.Processed(when, cursor.key, offset)
+
+
+def _rival_causes(cursor: RecordedCursor, work: Work) -> set[str]:
+    """Return how the other members that may have made a report had come to its record."""
+    same = cursor.work[work.delivery.origin, work.delivery.offset]
+    waiting = (one.delivery for one in same if one.delivery.poll.number < work.report.number < one.report.number)
+    return {one.move.cause for one in waiting if one.move is not None and one.consumer is not work.delivery.consumer}
 
 
 def _without_replaced_seeks(cursor: ReadCursor) -> list[Move]:

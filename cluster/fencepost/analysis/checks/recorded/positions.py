@@ -23,7 +23,6 @@ from fencepost.analysis.model.ledger.connections import ObservedConnection
 from fencepost.analysis.model.ledger.cursor import Move, MoveCause, ReadCursor
 from fencepost.analysis.model.ledger.histories import Instance
 from fencepost.analysis.model.ledger.moves import diverges_at
-from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.trace.clients import OffsetListed, RequestFailed
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, OffsetFetched
 from fencepost.base.trace.histories import EARLIEST, LATEST, SeekCalled
@@ -60,7 +59,8 @@ class Positions:
         self._members = members
         self._jumps: list[_Jump] = []
         self._latest: dict[Instance, Delivery] = {}
-        self._polled = Ranges()
+        self._polled_us: dict[int, int] = {}
+        """When each offset was last polled."""
         self._needs: dict[Instance, _Need] = {}
         self._unplaced = set(members.values() if observed.owner is None else ())
         """The consumers that have been given the partition, and have no position yet."""
@@ -78,8 +78,12 @@ class Positions:
         """Whether only a commit shows where a seek to the end of the log has led."""
         if move.cause != "seek" or not 0 <= move.previous < move.offset:
             return False
-        has_commit = any(one.offset == move.offset and not one.is_by_operator for one in self._observed.commits)
-        return has_commit and not self._polled.within(move.previous, move.offset)
+        commits = [one for one in self._observed.commits if one.offset == move.offset and not one.is_by_operator]
+        if not commits:
+            return False
+        # Earlier polls cannot explain a commit that follows the seek.
+        since_us = move.time_us if commits[0].time_us >= move.time_us else 0
+        return all(self._polled_us.get(offset, -1) < since_us for offset in range(move.previous, move.offset))
 
     def follow(self, step: Step) -> None:
         """Apply a step other than a poll."""
@@ -105,7 +109,7 @@ class Positions:
     def polled(self, delivery: Delivery) -> None:
         """Set the move that led to a delivery."""
         consumer = delivery.consumer
-        self._polled.add(delivery.offset, delivery.offset + 1)
+        self._polled_us[delivery.offset] = delivery.poll.time_us
         previous = self._latest.get(consumer)
         since = bisect_left(self._jumps, previous.poll.number if previous else 0, key=lambda one: one.number)
         recent = [one for one in self._jumps[since:] if consumer in one.consumers]
