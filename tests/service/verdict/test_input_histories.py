@@ -254,9 +254,14 @@ def test_id_that_every_dead_letter_quotes_in_plain_text_is_no_duplicate():
 
 @pytest.mark.parametrize(
     ("template", "status"),
-    [("order {0} failed after order {1} was dropped", "inconclusive"), ('{{"failed": [{0}, {1}]}}', "pass")],
+    [
+        ("order {0} failed after order {1} was dropped", "inconclusive"),
+        ('{{"failed": {0}, "previous": {1}}}', "inconclusive"),
+        ('{{"failed": [{0}, {1}]}}', "pass"),
+        ('{{"first": {0}, "batch": [{{"id": {0}}}, {{"id": {1}}}]}}', "pass"),
+    ],
 )
-def test_one_dead_letter_settles_two_inputs_only_if_each_has_a_field(template, status):
+def test_one_dead_letter_settles_two_inputs_only_if_it_lists_both(template, status):
     run = simulate("copy", "dead-letters")
     dropped, kept, *_ = (one for one in run.recording.outputs if one.topic == "dead")
     text = template.format(*(json.loads(one.value)["failed"] for one in (kept, dropped)))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from fencepost.scenario.language.contract import RESULTS
-from fencepost.service.recording.dead_letter_ids import certain_numbers
+from fencepost.service.recording.dead_letter_ids import is_for_all
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, counted
 from fencepost.service.verdict.assessment import Assessment
@@ -39,16 +39,16 @@ def may_be_extra_output(seen: Assessment, entries: Sequence[TrackedInput]) -> bo
 
 
 def quotation_doubt(seen: Assessment) -> str:
-    """Name an input that may be lost, because the only sign of it is in the text of another one's dead letter.
+    """Name an input that may be lost, because the only sign of it is in another one's dead letter.
 
-    Text with several IDs does not show which inputs it is for, so each such dead letter accounts for only one.
+    Unless its IDs are in one list, a dead letter does not show which inputs it is for, and accounts for only one.
     Those with the same IDs may be copies, and count once.
     """
     tracker = seen.tracker
     if seen.verify.guarantee == "at-most-once":
         return ""
     shared = (one for one in tracker.shared_outputs if one.topic in tracker.dead_letter_topics)
-    unclear = {one: seen.numbers(one) for one in shared if not certain_numbers(one, seen.records, tracker.inputs)}
+    unclear = {one: seen.numbers(one) for one in shared if not is_for_all(one, seen.records, tracker.inputs)}
     unused = set(unclear.values())
     dead = (entry for entry in seen.comparison.checked() if tracker.dead_letters(entry))
     for entry in sorted(dead, key=lambda one: len(tracker.dead_letters(one))):
@@ -59,7 +59,7 @@ def quotation_doubt(seen: Assessment) -> str:
         if not available:
             return (
                 f"a dead letter in {letters[0].topic} has several IDs, and may only quote ID {tracker.id_text(entry)}; "
-                "put the ID of each failed input in the key, a header or a JSON field"
+                "write one dead letter for each failed input, or put their IDs in one JSON array"
             )
         unused.remove(available[0])
     return ""
