@@ -24,15 +24,15 @@ FIRST_ID, FIRST_TIME_MS, COUNT = choose_first_id(0), 1_800_000_000_000, 36
 def check(tmp_path):
     """Return the result for a service, which is a function from all inputs to all outputs."""
 
-    def run(settings, service, required=COUNT):
-        (tmp_path / "settings.yaml").write_text(f"run: [app]\ninput: in\n{settings}")
+    def run(settings, service, required=COUNT, topics="in", healed_us=0):
+        (tmp_path / "settings.yaml").write_text(f"run: [app]\ninput: {topics}\n{settings}")
         client = make_service(program_keys(read_settings(tmp_path / "settings.yaml")), []).client
         verify = Verify.model_validate(client["verify"])
         records = RecordFormat(verify, FIRST_ID, first_time_ms=FIRST_TIME_MS)
         check_input(verify, records)
         inputs = [TrackedInput(number, records.make(number), 1, None, 0, [number]) for number in range(COUNT)]
         outputs = [replace(one, offset=at) for at, one in enumerate(service([entry.record for entry in inputs]))]
-        ending = Ending(0, 9, has_awaited_state=True)
+        ending = Ending(healed_us, 9, has_awaited_state=True)
         return evaluate(
             Recording(FIRST_ID, 60, inputs, required, outputs, ending, stopped_us=9, sees_inside=False), verify
         )
@@ -213,3 +213,75 @@ def test_contract_that_cannot_be_checked_is_a_usage_error(check, settings, messa
     with pytest.raises(LabError, match=message) as raised:
         check(settings, list)
     assert raised.value.exit_code == 2
+
+
+def dead_letter(one):
+    return replace(one, topic="dead")
+
+
+@pytest.mark.parametrize(
+    ("surplus", "status"), [(-1, "fail"), (0, "pass"), (2, "inconclusive"), (5, "pass"), (6, "fail")]
+)
+def test_dead_letters_do_not_excuse_any_total(check, surplus, status):
+    def count(inputs):
+        return [*map(dead_letter, inputs[:5]), record({"count": COUNT - 5 + surplus})]
+
+    assert check("output: out\ndead-letter: dead\ntotals: {output: count}", count, healed_us=2).status == status
+
+
+CHANGES = """output: out\nkey: "{entity}"\ndead-letter: dead\nlatest: {key: user, fields: city, delete: {op: d}}
+template: ['{"user": {entity}, "city": "c{id}"}', '{"user": {entity}, "op": "d", "id": {id}}']"""
+
+
+@pytest.mark.parametrize(
+    ("on_delete", "status"),
+    [
+        (lambda one: replace(one, topic="out", value=None), "pass"),
+        (lambda one: replace(one, topic="out", value=None, key=b"other"), "fail"),
+        (dead_letter, "inconclusive"),
+    ],
+    ids=["tombstone", "wrong key", "dead letter"],
+)
+def test_delete_of_a_key_that_is_in_the_value(check, on_delete, status):
+    def copy(inputs):
+        return [replace(one, topic="out") if b"city" in one.value else on_delete(one) for one in inputs]
+
+    assert check(CHANGES, copy, healed_us=2).status == status
+
+
+TWO_TOPICS = """output: out\nrequire: {equal: [currency, vat]}\ninputs:
+  eu: {template: '{"id": {id}, "currency": "EUR"}'}
+  us: {template: '{"id": {id}, "currency": "USD", "vat": 7}'}\n"""
+
+
+@pytest.mark.parametrize(("change", "status"), [({}, "pass"), ({"currency": "EUR"}, "fail")])
+def test_merged_input_does_not_lend_its_fields(check, change, status):
+    def merge(inputs):
+        return [record(json.loads(one.value) | change) for one in inputs]
+
+    assert check(TWO_TOPICS + "expect: {out: 1}", merge, topics="[eu, us]").status == status
+
+
+@pytest.mark.parametrize(("vat", "status"), [(7, "pass"), (None, "fail")])
+def test_joined_input_lends_its_fields(check, vat, status):
+    def join(inputs):
+        return [record(json.loads(one.value) | {"vat": vat}) for one in inputs[::2]]
+
+    assert check(TWO_TOPICS + "expect: {out: [1, 0]}", join, topics="[eu, us]").status == status
+
+
+@pytest.mark.parametrize(
+    ("row", "status"),
+    [(b"(%d, 'x')", "pass"), (b"(%d, None)", "fail"), (b"(%d, '')", "fail"), (b"[%d, null]", "fail")],
+)
+def test_row_may_be_a_tuple_or_a_list(check, row, status):
+    rows = [ServiceRecord(None, row % (FIRST_ID + n)) for n in range(COUNT)]
+    assert check("results: [rows]\nrequire: {present: 'column:2'}", lambda _: rows).status == status
+
+
+@pytest.mark.parametrize(("lines", "status"), [([{"net": 1.0}], "pass"), ([{"net": True}], "fail"), ([], "fail")])
+def test_fields_may_be_nested_in_lists(check, lines, status):
+    settings = """output: out\ntemplate: '{"id": {id}, "lines": [{"net": 1}]}'
+require: {present: lines.0.net, equal: lines}"""
+    outputs = [record({"id": FIRST_ID + n, "lines": lines}) for n in range(COUNT)]
+    assert check(settings, lambda _: outputs).status == status

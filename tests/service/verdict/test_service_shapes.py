@@ -11,12 +11,14 @@ from tests.service.simulated_services import FIRST_ID, SHAPES, simulate
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import BatchAppended, PartitionRoleChanged, Traced
 from fencepost.base.trace.groups import OffsetCommitted
+from fencepost.base.trace.programs import ProgramExited
 from fencepost.scenario.language.program import Program, Verify
 from fencepost.service.recording.fields import field_text
 from fencepost.service.recording.output_numbers import as_number
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.running.check_command import CheckAnswer
 from fencepost.service.running.startup import address_hint
+from fencepost.service.verdict.assessment import assess
 
 CHECK = {"contract": {"check": ["check"]}, "answer": CheckAnswer()}
 KEYED_BY_CUSTOMER = 1  # with this seed, no input in the other partition can be the last of its key
@@ -283,3 +285,30 @@ def test_hint_names_the_variables_that_got_a_list_of_brokers(value, is_named):
     names, _, advice = address_hint(SimpleNamespace(program=program)).partition(" to a list of brokers")
     assert ("KAFKA_BROKERS" in names) == is_named
     assert "{broker}" in advice
+
+
+def test_total_that_was_not_written_after_a_redelivery_does_not_prove_a_lost_state():
+    run = simulate("count-records", "idempotent-replay")
+    restart_us = next(one.time_us for one in run.events if isinstance(one.event, ProgramExited))
+    fetch = next(one.event for one in run.events if isinstance(one.event, RecordsFetched) and one.time_us > restart_us)
+    place = fetch.partition, fetch.first_offset
+    order = next(one for one in run.orders if (one["partition"], one["offset"]) == place)
+    entry, key = run.recording.inputs[order["id"] - FIRST_ID], order["account"].encode()
+    for other in run.recording.inputs:  # it is the only input of its account, and its output never arrived
+        if other is not entry and key in other.record.value:
+            other.record = replace(other.record, value=b"{}")
+    run.recording = replace(run.recording, outputs=[one for one in run.recording.outputs if one.key != key])
+    (finding,) = run.result().findings
+    assert (finding.cause.code, finding.histories[0].id) == ("skipped-on-redelivery", str(order["id"]))
+
+
+def test_each_destination_of_final_values_must_follow_the_last_input():
+    run = simulate("latest-record")
+    verify = run.verify(
+        results=["rows"], contract={"totals": [{"output": "n", "in": one} for one in ("states", "results")]}
+    )
+    seen, last_us = assess(run.recorded(verify), verify), run.recording.inputs[-1].sent_us
+    seen.changed_us = {"states": last_us + 1, "": last_us - 1}
+    assert seen.has_lagging_state()
+    seen.changed_us[""] = last_us + 1
+    assert not seen.has_lagging_state()

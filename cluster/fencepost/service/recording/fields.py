@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import csv
 import json
 from collections.abc import Iterable, Mapping
@@ -25,7 +26,7 @@ def field_text(record: ServiceRecord, name: str) -> str | None:
     if name == "value":
         return text
     if kind == "column":
-        return next(iter(_columns(text)[int(argument) - 1 :]), None)
+        return next(iter(_row(text)[int(argument) - 1 :]), None)
     value = json_field(text, argument or name, or_camel_case=True)
     return value if value is None or isinstance(value, str) else json.dumps(value, sort_keys=True, ensure_ascii=False)
 
@@ -37,9 +38,25 @@ def field_texts(record: ServiceRecord, names: Iterable[str]) -> tuple[str | None
 
 def is_same(one: str | None, other: str | None) -> bool:
     """Whether two fields are equal. Numbers may be spelled differently, as 1.5 and 1.50 are."""
-    if one is None or other is None or (number := as_number(one)) is None:
+    if one is None or other is None or one == other:
         return one == other
-    return number == as_number(other)
+    if (number := as_number(one)) is not None:
+        return number == as_number(other)
+    document = json_field(one, "")
+    return isinstance(document, dict | list) and _is_same_json(document, json_field(other, ""))
+
+
+def _is_same_json(one: object, other: object) -> bool:
+    pending = [(one, other)]
+    while pending:
+        match pending.pop():
+            case dict() as left, dict() as right if left.keys() == right.keys():
+                pending += ((left[name], right[name]) for name in left)
+            case list() as items, list() as others if len(items) == len(others):
+                pending += zip(items, others, strict=True)
+            case first, second if first != second or isinstance(first, bool) != isinstance(second, bool):
+                return False
+    return True
 
 
 def has_any_value(record: ServiceRecord, values: Mapping[str, Iterable[str]]) -> bool:
@@ -61,6 +78,22 @@ def field_values(text: str) -> list[str]:
 
 def _keys(document: object) -> list[str]:
     return list(filter(None, document)) if isinstance(document, dict) else []
+
+
+def _row(text: str) -> list[str]:
+    """Return the columns of a line, which may be a tuple or a list as Python prints it."""
+    if text[:1] + text[-1:] not in ("()", "[]") or "," not in text:
+        return _columns(text)
+    try:
+        items = ast.parse(text, mode="eval").body
+    except (SyntaxError, ValueError, RecursionError, MemoryError):
+        items = None
+    if not isinstance(items, ast.Tuple | ast.List):
+        return _columns(text)
+    return [
+        str(one.value) if isinstance(one, ast.Constant) else ast.get_source_segment(text, one) or ""
+        for one in items.elts
+    ]
 
 
 def _columns(text: str) -> list[str]:

@@ -317,6 +317,8 @@ def json_field(text: str, path: str, *, or_camel_case: bool = False) -> Any:
         return None
     for name in filter(None, path.split(".")):
         camel_case = re.sub(r"_(.)", lambda match: match[1].upper(), name) if or_camel_case else name
+        if isinstance(value, list):
+            value = {str(index): item for index, item in enumerate(value)}
         value = value.get(name, value.get(camel_case)) if isinstance(value, dict) else None
     return value
 
@@ -328,9 +330,10 @@ def _with_field(text: str, path: str, record_id: int) -> str:
         remedy = "Name a field of the JSON input, or write {id} where the ID belongs."
         raise LabError(f"The input {shown(text)} has no text or integer field {path!r}.", remedy, USAGE)
     document = parent = json.loads(text)
-    *parents, last = path.split(".")
+    *parents, field_name = path.split(".")
     for name in parents:
-        parent = parent[name]
+        parent = parent[int(name) if isinstance(parent, list) else name]
+    last = int(field_name) if isinstance(parent, list) else field_name
     if isinstance(old, int):
         parent[last] = record_id
     elif re.fullmatch(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", old):

@@ -350,6 +350,8 @@ class Traffic:
         if is_first or not self._verify.has_input:
             seen.progress_us.append(now_us)
         is_new = record.topic or record.value not in self._rows
+        if is_new:
+            seen.changed_us[record.topic] = now_us
         if is_new and self._verify.has_input and (not numbers or seen.has_only_values):
             seen.unmatched_us.append(now_us)
 

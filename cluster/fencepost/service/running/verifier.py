@@ -330,8 +330,8 @@ class Verifier:
             progress = min(len(seen.progress_us) + len(seen.unmatched_us), 10 * self._tracker.required)
             idle_s = await self._tick(progress)
             is_quiet = idle_s > pace.quiet_timeout_s(self._verify, self.traffic.pace)
-            # A destination that has not resumed gets its full time, whatever the others do.
-            if is_quiet and (not seen.unchanged_states(healed_us) or idle_s > self._stall_timeout_s()):
+            # A destination that has not caught up gets its full time, whatever the others do.
+            if is_quiet and (not seen.has_lagging_state() or idle_s > self._stall_timeout_s()):
                 break
         self._has_awaited_state = True
         return True

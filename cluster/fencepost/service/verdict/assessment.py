@@ -40,6 +40,9 @@ class Assessment:
     unmatched_us: list[int] = field(default_factory=list)
     """The times at which new output was seen that is not checked by its ID."""
 
+    changed_us: dict[str, int] = field(default_factory=dict)
+    """When new output was last seen in each destination. Only the wait needs it, so it is not saved."""
+
     @property
     def comparison(self) -> Comparison:
         """The checker that counts outputs per input."""
@@ -173,10 +176,24 @@ class Assessment:
 
     def unchanged_states(self, since_us: int) -> list[str]:
         """Return the destinations of `latest` and `totals` that have got no output since a time."""
+        return [topic for topic in self._state_topics() if not self._has_changed(topic, since_us)]
+
+    def has_lagging_state(self) -> bool:
+        """Whether a destination of `latest` or `totals` has got no output since the last input that sets a value."""
+        contract = self.verify.contract
+        sent_us = (
+            entry.sent_us
+            for entry in self.tracker.inputs
+            if entry.copies and entry.record.value is not None and not is_ignored(contract, entry)
+            if not self.tracker.dead_letters(entry)
+        )
+        last_us = max(sent_us, default=0)
+        return any(self.changed_us.get(topic, 0) < last_us for topic in self._state_topics())
+
+    def _state_topics(self) -> list[str]:
         verify = self.verify
         clauses: list[Latest | Total] = [*verify.contract.latest, *verify.contract.totals]
-        topics = (verify.topic_of(each.in_) if each.in_ else verify.main_output for each in clauses)
-        return [topic for topic in topics if not self._has_changed(topic, since_us)]
+        return [verify.topic_of(each.in_) if each.in_ else verify.main_output for each in clauses]
 
     def _has_changed(self, topic: str, since_us: int) -> bool:
         """Whether a destination may have got output after a time. Rows and requests have no time of their own."""

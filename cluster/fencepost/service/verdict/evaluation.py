@@ -142,7 +142,7 @@ class _Evaluation:
             outputs=sum(len(tracker.outputs_of(entry, ANYWHERE)) for entry in checked)
             if self._is_counted
             else sum(output.topic not in tracker.dead_letter_topics for output in tracker.outputs),
-            filtered=sum(not tracker.expected(entry.number) for entry in checked),
+            filtered=sum(not (tracker.expected(one.number) or one.record.is_bare_tombstone) for one in checked),
             recovery_s=None if self._unresumed or self._has_given_up() else self._recovery_s(),
             faults=tuple(
                 Span(label, self._seconds(start_us), self._seconds(end_us or recording.stopped_us), is_outage)

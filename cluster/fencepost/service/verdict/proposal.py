@@ -218,6 +218,11 @@ def unchecked(verify: Verify, contract: Contract) -> list[str]:
         gaps.append(
             "values other than the baseline's counts, sums and joins" if compared else "the values in the output"
         )
+    covered = {each.in_ or verify.destinations[0] for each in contract.require}
+    if covered and not contract.checks_state:
+        gaps += [
+            f"the fields in {name}" for name, counts in contract.expect.items() if any(counts) and name not in covered
+        ]
     if (contract.latest or contract.totals) and not contract.counts_outputs and not contract.check:
         gaps.append("values before the final ones")
     if verify.has_tombstones and not contract.latest and not contract.check:

@@ -24,8 +24,8 @@ def wrong_fields(verify: Verify, tracker: InputTracker) -> dict[tuple[TrackedInp
     """Return the first problem of each input in each destination. A correct copy does not make up for a wrong one."""
     found: dict[tuple[TrackedInput, str], str] = {}
     for clause in verify.contract.require:
-        for entry, output in _outputs(verify, tracker, clause):
-            if problem := _problem(clause, _sources(tracker, entry, output), output):
+        for entry, output, problem in _problems(verify, tracker, clause):
+            if problem:
                 text = (
                     f"has an output in {output.topic or RESULTS} {problem}: {shown(field_text(output, 'value') or '')}"
                 )
@@ -50,9 +50,9 @@ def explain_wrong_field(histories: Histories, history: History) -> Cause:
         return ALSO_WITHOUT_FAULTS
     for outage in history.select(DependencyFailed, end_us=entry.arrival_us(history.topic) or 0):
         earlier = [
-            _problem(clause, _sources(tracker, one, output), output)
+            problem
             for clause in verify.contract.require
-            for one, output in _outputs(verify, tracker, clause)
+            for one, output, problem in _problems(verify, tracker, clause)
             if (one.arrival_us(output.topic) or 0) < outage.time_us
         ]
         if earlier and not any(earlier):
@@ -72,10 +72,19 @@ def _outputs(verify: Verify, tracker: InputTracker, clause: Required) -> Iterato
         yield from ((entry, output) for output in final if output.topic in topics)
 
 
-def _sources(tracker: InputTracker, entry: TrackedInput, output: ServiceRecord) -> list[TrackedInput]:
-    """Return the inputs that an output may have its fields from. With several IDs, it may only refer to this one."""
-    others = [one for one in tracker.inputs if output in one.outputs] if output in tracker.shared_outputs else []
-    return [*tracker.round_of(entry), *others]
+def _problems(
+    verify: Verify, tracker: InputTracker, clause: Required
+) -> Iterator[tuple[TrackedInput, ServiceRecord, str]]:
+    """Compare each output with the inputs whose IDs it has, and with those that the service joins to them.
+
+    An input topic whose records have outputs of their own is merged, and not joined.
+    """
+    pairs = list(_outputs(verify, tracker, clause))
+    merged = {entry.record.topic for entry, output in pairs if output not in tracker.shared_outputs}
+    for entry, output in pairs:
+        joined = [one for one in tracker.round_of(entry) if one.record.topic not in merged]
+        named = [one for one in tracker.inputs if output in one.outputs] if output in tracker.shared_outputs else []
+        yield entry, output, _problem(clause, [entry, *joined, *named], output)
 
 
 def _problem(clause: Required, joined: list[TrackedInput], output: ServiceRecord) -> str:

@@ -1,7 +1,7 @@
 """The checkers for `latest` and `totals`, which compare each key's final output with the inputs.
 
 An input is *certain* if the service has consumed it, and did not dead-letter it. Any other input may or may not have
-taken effect, and both outcomes are correct.
+taken effect.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from typing import NamedTuple
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.contract import RESULTS, Latest, Total
+from fencepost.service.recording.activity import NEVER_US
 from fencepost.service.recording.fields import field_text, field_texts, has_any_value, is_same
 from fencepost.service.recording.output_numbers import as_number
 from fencepost.service.recording.records import ServiceRecord
@@ -27,6 +28,7 @@ from fencepost.service.verdict.facts import Fetched
 from fencepost.service.verdict.findings import HISTORIES_MAX, wrong_values
 from fencepost.service.verdict.history import History
 from fencepost.service.verdict.loss_causes import explain_lost_update
+from fencepost.service.verdict.run_facts import RunFacts
 from fencepost.service.verdict.windows import closes_at_ms, input_window, output_window
 
 _Key = tuple[str | None, ...]
@@ -87,10 +89,15 @@ class _Checker:
     def _by_key(self, outputs: Iterable[ServiceRecord]) -> Mapping[_Key, list[ServiceRecord]]:
         """Group outputs, oldest first. Timestamps order them only between partitions, because a client can set them."""
         partitions: dict[_Key, dict[int, list[ServiceRecord]]] = defaultdict(lambda: defaultdict(list))
+        by_record_key: dict[bytes | None, _Key] = {}
         for output in sorted(outputs, key=lambda each: each.offset):
             if output.topic == self._topic:
+                key = field_texts(output, self._key.values())
+                if output.value is None and output.key is not None and None in key:  # a tombstone has no fields
+                    key = by_record_key.get(output.key, key)
+                by_record_key[output.key] = key
                 window = (output_window(self._window, output),) if self._window else ()
-                partitions[field_texts(output, self._key.values()) + window][output.partition].append(output)
+                partitions[key + window][output.partition].append(output)
         return {
             key: [output for each in sorted(found.values(), key=lambda each: each[-1].order) for output in each]
             for key, found in partitions.items()
@@ -152,6 +159,9 @@ class _LatestChecker(_Checker):
     def findings(self) -> Iterator[ServiceFinding]:
         wrong: dict[tuple[str, bool], list[_WrongValue]] = defaultdict(list)
         repeated = []
+        deletes = [one for one in self._checked if is_delete(self._clause, one.record) and self.can_count(one)]
+        if deletes and all(map(self._seen.tracker.dead_letters, deletes)):
+            self.undecided.append("every delete was dead-lettered, so none was checked")
         for key, entries in self.inputs.items():
             outputs = self.outputs.get(key, [])
             if not self._topic and len(outputs) > 1:
@@ -230,11 +240,13 @@ class _TotalChecker(_Checker):
 
     def findings(self) -> Iterator[ServiceFinding]:
         # Repeated and missing input have different causes, and must not cancel each other out.
-        wrong: dict[int, list[tuple[str, Sequence[TrackedInput]]]] = defaultdict(list)
+        wrong: dict[int, list[tuple[str, _Key]]] = defaultdict(list)
+        right: dict[_Key, Sequence[TrackedInput]] = {}
         for key, entries in self._due().items():
             outputs = self.outputs.get(key, [])
             actual, (expected, extras) = self._value(outputs), self._sum(key, entries)
             if actual is not None and _is_reachable(actual - expected, extras, abs(expected)):
+                right[key] = entries
                 continue
             ends = "no number" if actual is None else f"{actual:f}"
             evidence = f"{self.subject(key)} ends with {ends}, but its inputs add up to {expected:f}"
@@ -244,11 +256,52 @@ class _TotalChecker(_Checker):
             elif actual is not None and not surplus and self._seen.verify.guarantee == "at-most-once":
                 self.undecided.append(f"{evidence}, which could be from lost or from repeated input")
             else:
-                wrong[surplus].append((f"{evidence}.", entries))
+                wrong[surplus].append((f"{evidence}.", key))
+        self.undecided += self._dead_letter_doubts(right)
         for surplus, found in wrong.items():
-            verify, (evidence, entries) = self._seen.verify, found[0]
+            verify, (evidence, key) = self._seen.verify, found[0]
             finding = wrong_values(verify, self._seen.activity, len(found), surplus, evidence, topics=[self._topic])
-            yield self._explained(finding, entries, surplus)
+            if finding.cause.code == "state-lost" and all(self._was_not_written_again(one) for _, one in found):
+                history, cause = explain_lost_update(self._comparison.histories, self.inputs[key][-1], self._topic)
+                finding = replace(finding, cause=cause, histories=(self._comparison.histories.shown(history, cause),))
+            yield self._explained(finding, self.inputs.get(key, ()), surplus)
+
+    def _dead_letter_doubts(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> Iterator[str]:
+        """Report totals that fit only some of the dead letters. Repeated or lost input would look the same.
+
+        A dependency that fails can leave any of its inputs applied, so those stay uncertain.
+        """
+        tracker, outages = self._seen.tracker, RunFacts(self._seen.activity).outages
+        dead = {
+            entry
+            for entry in filter(tracker.dead_letters, tracker.inputs)
+            if not any(entry.sent_us <= one.end_us and one.time_us <= (entry.output_us or 0) for one in outages)
+        }
+
+        def fits(key: _Key, applied: Collection[TrackedInput]) -> bool:
+            expected, extras = self._sum(
+                key, [one for one in totals[key] if one not in dead or one in applied], applied
+            )
+            return _is_reachable((self._value(self.outputs.get(key, ())) or 0) - expected, extras, abs(expected))
+
+        unexplained = [key for key in totals if dead and not fits(key, ())]
+        if unexplained and not all(fits(key, dead) for key in totals):
+            yield (
+                f"the total of {self.subject(unexplained[0])} is right only if some dead-lettered inputs counted, "
+                "and others did not; list the invalid inputs in `ignore`"
+            )
+
+    def _was_not_written_again(self, key: _Key) -> bool:
+        """Whether no output followed the redelivery of a key's last input. Its state may still be right."""
+        if self._topic not in self._seen.verify.output or key not in self.inputs:
+            return False
+        fetches = self._comparison.histories.of(self.inputs[key][-1], self._topic).select(Fetched)
+        batches = (
+            self._seen.activity.batch_at(TopicPartition(one.topic, one.partition), one.offset)
+            for one in self.outputs.get(key, ())
+        )
+        written_us = max((one.appended_us if one else NEVER_US for one in batches), default=0)
+        return any(one.is_again and one.time_us > written_us for one in fetches)
 
     def _explained(self, finding: ServiceFinding, entries: Sequence[TrackedInput], surplus: int) -> ServiceFinding:
         """Check a cause against the inputs of the first wrong total, and show those that may have counted twice."""
@@ -294,7 +347,9 @@ class _TotalChecker(_Checker):
         directions = {1 if amount * difference > 0 else -1 for amount in amounts}
         return sum(directions) if directions else 1
 
-    def _sum(self, key: _Key, entries: Sequence[TrackedInput]) -> tuple[Decimal, list[Decimal]]:
+    def _sum(
+        self, key: _Key, entries: Sequence[TrackedInput], applied: Collection[TrackedInput] = ()
+    ) -> tuple[Decimal, list[Decimal]]:
         """Return the value that the certain inputs lead to, and the amounts that may have been added to it."""
         total, extras = self._value(self.earlier.get(key, ())) or Decimal(0), []
         for entry in filter(self.can_count, entries):
@@ -302,7 +357,7 @@ class _TotalChecker(_Checker):
             copies = 1 if entry.injection == "duplicate" else max(entry.copies, entry.submissions)
             if entry.record.topic and not entry.offsets:
                 continue  # it was never written
-            if self.is_certain(entry):
+            if self.is_certain(entry) or entry in applied:
                 total, copies = total + amount, copies - 1
             extras += [amount] * copies
         return total, extras
