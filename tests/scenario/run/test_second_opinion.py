@@ -56,6 +56,41 @@ def test_other_records_and_rejected_steps_are_differences():
     assert f"  billing: 3 of 3 records of prefill have another outcome: {skipped}" in lines
 
 
+@pytest.mark.parametrize(
+    ("common", "change", "difference"),
+    [
+        (
+            ["clients/p1={produce: orders, count: 10, rate: 50/s, size: 2KB}"],
+            "cluster/topics/orders/config={max.message.bytes: 1000}",
+            "p1: acknowledged is 0 on Kafka and 10 in the simulator",
+        ),
+        (
+            ["steps=[{id: trim, at: 1s, delete-records: {partition: orders-0, before: 1}}]"],
+            "steps=[{id: trim, at: 1s, delete-records: {partition: orders-0, before: 3}}]",
+            "orders: records of prefill that remain: 0 on Kafka; 2 in the simulator",
+        ),
+        (
+            ["steps=[{id: grow, at: 100ms, add-partitions: {topic: orders, total: 2}}]"],
+            "steps=[{id: grow, at: 2800ms, add-partitions: {topic: orders, total: 2}}]",
+            "step grow: fired at 2.8 s on Kafka; at 0.1 s in the simulator",
+        ),
+        (
+            [
+                "cluster/topics/__transaction_state={replicas: [[b1, b2]]}",
+                "clients/p1={produce: orders, rate: 10/s, transactional-id: t, transaction: 500ms, abort-every: 1}",
+                "clients/r1/config={auto.offset.reset: earliest, isolation.level: read_committed}",
+            ],
+            "clients/r1/config={auto.offset.reset: earliest, isolation.level: read_uncommitted}",
+            "billing: records of p1 that were processed but not acknowledged",
+        ),
+    ],
+    ids=["short workload", "deleted records", "late step", "aborted records"],
+)
+def test_difference_is_not_tolerated(common, change, difference):
+    plan, kafka = make_plan(read_document(SCENARIO), overrides=tuple(common)), run(*common, change)[1]
+    assert difference in "\n".join(map(str, reproduce(plan, kafka, attempts=1).persistent))
+
+
 def test_rerun_has_kafkas_placement_also_of_internal_and_added_partitions():
     def placement(done):
         events = (one.event for one in select(done.trace, PartitionMetadataApplied))

@@ -103,26 +103,33 @@ class RunRequest:
             if as_json:
                 print(json.dumps(result.to_json()), flush=True)
 
-        all_results, has_difference = [], False
+        all_results, has_difference, is_reproduced = [], False, not as_json
         for plan in self.plans:
             runs = {on: self._run_one(on, plan, self._seed_of(plan), saved, show) for on in self.backends}
             results = [run.result for run in runs.values()]
             all_results += results
             has_difference |= any(not difference.reason for difference in differences(results))
             if not as_json:
-                print(self._comparison(plan, runs), flush=True)
+                text, agrees = self._comparison(plan, runs)
+                is_reproduced &= agrees
+                print(text, flush=True)
         if has_difference:
-            return FAIL.exit_code, FAIL.closing_line("the backends differ.")
+            reason = "the outcome depends on timing or placement." if is_reproduced else "the backends differ."
+            return FAIL.exit_code, FAIL.closing_line(reason)
         return worst_exit_code(EXIT_CODES[result.verdict] for result in all_results), closing_line(all_results)
 
-    def _comparison(self, plan: Plan, runs: Mapping[World, Run]) -> str:
-        """A user's own cluster has other brokers than the simulated one, so only the table compares those."""
+    def _comparison(self, plan: Plan, runs: Mapping[World, Run]) -> tuple[str, bool]:
+        """Return the comparison, and whether another simulated run has reproduced Kafka's.
+
+        A user's own cluster has other brokers than the simulated one, so only the table compares those.
+        """
         results: dict[str, RunResult] = {on: run.result for on, run in runs.items()}
         if "sim" not in runs or "kafka" not in runs or self.bootstrap:
-            return comparison_text(list(results.values()))
+            return comparison_text(list(results.values())), False
         from fencepost.scenario.parity.second_opinion import opinion_text, reproduce
 
-        return opinion_text(plan, results, reproduce(plan, runs["kafka"]))
+        opinion = reproduce(plan, runs["kafka"])
+        return opinion_text(plan, results, opinion), runs.keys() == {"sim", "kafka"} and not opinion.persistent
 
     def run_seeds(self, count: int, *, as_json: bool, as_csv: bool) -> int:
         """Run each plan with `count` seeds, and print a summary."""

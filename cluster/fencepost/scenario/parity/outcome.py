@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, NotRequired, TypedDict
+from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from fencepost.analysis.checks.invariants.copied_exactly_once import original_name
 from fencepost.analysis.model.steps import Steps
@@ -60,6 +60,13 @@ class Outcome(TypedDict):
     groups: NotRequired[dict[str, dict[str, str]]]
 
 
+class OtherCounts(NamedTuple):
+    """`counts` is by subject, writer and description. `sent` is by writer."""
+
+    counts: Counter[tuple[str, str, str]]
+    sent: Counter[str]
+
+
 def faults_began_s(trace: Sequence[Traced]) -> float:
     """Return the time from which steps can fire; 0 if the run never got there."""
     phases = select(trace, PhaseBegan)
@@ -78,8 +85,7 @@ def outcome_of(plan: Plan, trace: Sequence[Traced], changes: Iterable[PartitionC
             timeline.pop()
         if not timeline or timeline[-1][1] != entry[1]:
             timeline.append(entry)
-    reads = (one.event for one in select(trace, RecordConsumed))
-    stored = Counter((one.topic, one.value) for one in reads if isinstance(one, RecordConsumed) and one.final)
+    stored = _stored(trace)
     outcome: Outcome = {
         "partitions": {name: timeline for name, timeline in partitions.items() if not name.startswith("__")},
         "producers": {name: _records(name, trace, stored) for name, client in plan.clients.items() if client.produce},
@@ -89,14 +95,46 @@ def outcome_of(plan: Plan, trace: Sequence[Traced], changes: Iterable[PartitionC
     return outcome
 
 
+def other_counts(plan: Plan, trace: Sequence[Traced]) -> OtherCounts:
+    """Count what remains of the records that no client wrote, and the aborted or failed ones that groups processed."""
+    stored = _stored(trace)
+    writers = {(one.event.topic, one.event.value): one.node for one in select(trace, RecordSent)}
+    acknowledged = {(one.event.topic, one.event.value) for one in select(trace, RecordAcknowledged)}
+    counts = Counter(
+        (topic, writer, "that remain")
+        for (topic, value), writer in writers.items()
+        if writer not in plan.clients and (topic, value) in stored
+    )
+    counts.update(
+        (group, writers[topic, value], "that were processed but not acknowledged")
+        for group, topic, value in _processed(plan, trace, stored)
+        if (topic, value) in writers and (topic, value) not in acknowledged
+    )
+    return OtherCounts(counts, Counter(writers.values()))
+
+
+def _stored(trace: Sequence[Traced]) -> Counter[tuple[str, str]]:
+    reads = (one.event for one in select(trace, RecordConsumed))
+    return Counter((one.topic, one.value) for one in reads if isinstance(one, RecordConsumed) and one.final)
+
+
+def step_times_s(trace: Sequence[Traced]) -> dict[str, float]:
+    """Return when each step first fired."""
+    began_s, firings = faults_began_s(trace), reversed(Steps.of(trace).firings.items())
+    return {base_step(name): one.fired_us / US_PER_SECOND - began_s for name, one in firings}
+
+
 def step_outcomes(trace: Sequence[Traced]) -> dict[str, str]:
     """Return what became of each step that was due. Of a rejection, only the error counts, and not its message."""
     steps = Steps.of(trace)
     outcomes = dict.fromkeys(map(base_step, steps.firings), "fired") | dict.fromkeys(steps.timed_out, "timed out")
-    for step, outcome in steps.refused.items():
-        error = outcome.removeprefix(REFUSED).partition(" ")[0].rstrip(":")
-        outcomes[step] = f"rejected with {error}" if error in ErrorCode.__members__ else "rejected"
-    return outcomes
+    rejections: dict[str, set[str]] = {}
+    for firing, outcome in [*steps.refused.items(), *steps.outcomes.items()]:
+        if outcome.startswith(REFUSED):
+            error = outcome.removeprefix(REFUSED).partition(" ")[0].rstrip(":")
+            text = f"rejected with {error}" if error in ErrorCode.__members__ else "rejected"
+            rejections.setdefault(base_step(firing), set()).add(text)
+    return outcomes | {step: " and ".join(sorted(texts)) for step, texts in rejections.items()}
 
 
 def _traced_changes(trace: Sequence[Traced]) -> Iterator[PartitionChange]:

@@ -14,9 +14,9 @@ from fencepost.analysis.report.comparison import check_differences, comparison_t
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.target_support import ignored_on_kafka
 from fencepost.scenario.parity.outages import near_healing, outage_periods
-from fencepost.scenario.parity.outcome import outcome_of, step_outcomes
+from fencepost.scenario.parity.outcome import other_counts, outcome_of, step_outcomes, step_times_s
 from fencepost.scenario.parity.rerun import rerun
-from fencepost.scenario.parity.tolerances import TOLERANCE_S, Finding, outage_findings, outcome_findings
+from fencepost.scenario.parity.tolerances import TOLERANCE_S, Finding, count_findings, outage_findings, outcome_findings
 from fencepost.scenario.run.runner import Run
 
 ATTEMPTS = 16
@@ -48,6 +48,8 @@ def reproduce(plan: Plan, kafka: Run, attempts: int = ATTEMPTS) -> SecondOpinion
         found = [
             *_check_findings(kafka.result, run.result),
             *_step_findings(step_outcomes(kafka.trace), step_outcomes(run.trace)),
+            *_time_findings(step_times_s(kafka.trace), step_times_s(run.trace)),
+            *count_findings(plan, other_counts(plan, kafka.trace), other_counts(plan, run.trace)),
             *outage_findings(their_outages, outage_periods(plan, run.result.outages, run.trace), optional),
             *outcome_findings(plan, theirs, outcome_of(plan, run.trace)),
         ]
@@ -77,6 +79,12 @@ def _step_findings(kafka: Mapping[str, str], simulated: Mapping[str, str]) -> It
             yield Finding(f"step {step}", f"{theirs} on Kafka; {ours} in the simulator")
 
 
+def _time_findings(kafka: Mapping[str, float], simulated: Mapping[str, float]) -> Iterator[Finding]:
+    for step, theirs_s in kafka.items():
+        if abs(theirs_s - (ours_s := simulated.get(step, theirs_s))) > TOLERANCE_S:
+            yield Finding(f"step {step}", f"fired at {theirs_s:.1f} s on Kafka; at {ours_s:.1f} s in the simulator")
+
+
 def opinion_text(plan: Plan, results: Mapping[str, RunResult], opinion: SecondOpinion) -> str:
     """Return the table of the results by backend, with a column for the closest run, and the conclusion."""
     lines = comparison_table([*results.values(), replace(opinion.closest, target=_RERUN)])
@@ -89,7 +97,7 @@ def opinion_text(plan: Plan, results: Mapping[str, RunResult], opinion: SecondOp
         lines += [f"These differ from Apache Kafka in all {opinion.attempts} such runs:", *_listed(opinion.persistent)]
         lines += [f"Note: {warning}." for warning in opinion.closest.warnings]
     elif opinion.varying:
-        lines.append(f"Everything agrees with Apache Kafka in at least one of {opinion.attempts} such runs.")
+        lines.append(f"Each part agrees with Apache Kafka in one of {opinion.attempts} such runs, but no run has all.")
     else:
         lines.append(
             f"Its checks, steps, outages, leaders, ISRs and records agree with Apache Kafka, within {TOLERANCE_S} s."

@@ -9,12 +9,21 @@ from typing import Literal, NamedTuple
 
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.parity.outcome import MISSED, ONCE, REPEATED, UNACKNOWLEDGED, Outcome, ProducerOutcome, Timeline
+from fencepost.scenario.parity.outcome import (
+    MISSED,
+    ONCE,
+    REPEATED,
+    UNACKNOWLEDGED,
+    OtherCounts,
+    Outcome,
+    ProducerOutcome,
+    Timeline,
+)
 
 TOLERANCE_S = 2.5
 """How much earlier or later a state may begin. A shorter state may therefore be missing, but no leader may be.
 
-Counts may differ by the records that are sent in this time.
+Counts may differ by the records that are sent in this time, up to a third of all records.
 """
 
 _Periods = Sequence[tuple[float, float]]
@@ -111,8 +120,7 @@ def group_differences(plan: Plan, group: str, kafka: Outcome, simulated: Outcome
     for producer in sorted(theirs.keys() & ours.keys()):
         pairs = [pair for pair in zip(theirs[producer], ours[producer], strict=False) if UNACKNOWLEDGED not in pair]
         changed = [pair for pair in pairs if pair[0] != pair[1]]
-        # The records of a step, or of a topic's `records`, are written at once, so they get no allowance.
-        slack = plan.clients[producer].rate * TOLERANCE_S if producer in plan.clients else 0
+        slack = _slack(plan.clients.get(producer), max(len(theirs[producer]), len(ours[producer])))
         is_copier = group in plan.clients and plan.clients[group].transact is not None
         breaks_guarantee = is_copier and any(REPEATED in pair for pair in changed)
         if len(changed) > slack or breaks_guarantee:
@@ -120,6 +128,23 @@ def group_differences(plan: Plan, group: str, kafka: Outcome, simulated: Outcome
             count = f"{len(changed)} of {len(pairs)} records of {producer} have another outcome"
             found.append(Finding(group, f"{count}: {on_kafka} on Kafka; {in_simulator} in the simulator"))
     return found
+
+
+def count_findings(plan: Plan, kafka: OtherCounts, simulated: OtherCounts) -> Iterator[Finding]:
+    """Compare the counts that an outcome does not have."""
+    for key in sorted({*kafka.counts, *simulated.counts}):
+        (subject, writer, what), theirs, ours = key, kafka.counts[key], simulated.counts[key]
+        if abs(theirs - ours) > _slack(plan.clients.get(writer), max(kafka.sent[writer], simulated.sent[writer])):
+            yield Finding(subject, f"records of {writer} {what}: {theirs} on Kafka; {ours} in the simulator")
+
+
+def _slack(client: Client | None, sent: int) -> float:
+    """Return by how much a count may differ. A step's or a topic's records are written at once, and must match."""
+    return 0 if client is None else min(client.rate * TOLERANCE_S, sent / 3)
+
+
+def _sent(records: ProducerOutcome) -> int:
+    return records["acknowledged"] + sum(records["errors"].values())
 
 
 def _summary(outcomes: Sequence[str]) -> str:
@@ -156,7 +181,7 @@ def _unmatched(timeline: Timeline, other: Timeline) -> Iterator[str]:
 def _count_differences(
     client: Client, kafka: ProducerOutcome, simulated: ProducerOutcome, counts: Sequence[_Count]
 ) -> Iterator[str]:
-    slack = client.rate * TOLERANCE_S
+    slack = _slack(client, max(map(_sent, (kafka, simulated))))
     # These two decide verdicts, so that none and one are different. With acks=1, or with retries that are not
     # idempotent, a single record in flight during a failover decides whether the count is zero.
     is_guaranteed = {"lost": client.acks == "all", "duplicates": client.is_idempotent}
@@ -168,7 +193,7 @@ def _count_differences(
 
 def _record_differences(client: Client, kafka: ProducerOutcome, simulated: ProducerOutcome) -> Iterator[str]:
     yield from _count_differences(client, kafka, simulated, ("acknowledged", "lost", "duplicates"))
-    slack = client.rate * TOLERANCE_S
+    slack = _slack(client, max(map(_sent, (kafka, simulated))))
     for error in sorted({*kafka["errors"], *simulated["errors"]}):
         theirs, ours = kafka["errors"].get(error, 0), simulated["errors"].get(error, 0)
         if min(theirs, ours) == 0 and max(theirs, ours) > slack:
