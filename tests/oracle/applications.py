@@ -160,7 +160,9 @@ class Billing:
                         self.positions = None if self._queued else await client.positions()
                 continue
             self.positions = None
-            self._facts.delivered.update((one.partition, one.offset, one.value) for one in records)
+            polled = [(one.partition, one.offset, one.value) for one in records]
+            self._facts.delivered.update(polled)
+            self._facts.last_polled_s |= dict.fromkeys(polled, asyncio.get_running_loop().time())
             self._jumps |= {id(one): self._facts.latest_jumps[self.name, one.partition] for one in records}
             await self._seek_once(client, records)
             if design.copies:

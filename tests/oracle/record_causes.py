@@ -83,12 +83,12 @@ def _skipped(facts, place):
         found.add("aborted-transaction" if record in facts.undone else "committed-offset")
     jumps = [one for one in facts.jumps if one.partition == partition]
     since_s = max([sent_s, *(one.time_s for one in jumps if one.offset <= offset)])
-    # An operator rewinds a group only after its members have stopped, and with them their copies of the record.
-    is_held = was_polled and not any(one.kind == "operator-reset" and one.offset <= offset for one in jumps)
-    past = [one for one in jumps if one.offset > offset and not (is_held and one.kind == "seek")]
+    past = [one for one in jumps if one.offset > offset and not (was_polled and one.kind == "seek")]
     ahead = [one for one in jumps if one.time_s < sent_s][-1:] if since_s == sent_s else []
     for jump in [one for one in past if one.time_s >= since_s][:1] + [one for one in ahead if one in past]:
         found |= _of_jump(facts, jump)
+    if was_polled and facts.last_polled_s[record] < since_s:  # the group went back, and then sought past it
+        found.update([one.kind for one in jumps if one.offset > offset and one.time_s >= since_s][:1])
     if past and jumps[-1].offset < facts.log_starts[partition]:  # it ended at an offset from which it could not read
         found = found or _of_jump(facts, past[-1])
     if (_data_losses(facts.happened) and not was_polled) or any(

@@ -281,6 +281,8 @@ class _Account:
         cuts = {bound for one in delivered for bound in (one.start, one.stop)} if skipped else set()
         if skipped:
             cuts.update(bound for one in cursor.rolled_back for bound in (one.start, one.stop))
+            causes = (one for one in log.deletions if one.reason != "leader")
+            cuts.update(one.below for one, later in pairwise(causes) if one.reason != later.reason)
             for move in self._progress.moves:
                 deleted = max((one.below for one in log.deletions if one.time_us <= move.time_us), default=0)
                 cuts.update((move.offset, deleted))

@@ -32,14 +32,16 @@ class RecordedCauses(ConsumerCauses):
         if finding.anomaly == "group-repeat":
             pairs = (pair for pair in pairwise(cursor.work[record]) if pair[1].report.time_us == finding.time_us)
             return self._repeated(finding, cursor, *next(pairs))
-        was_polled = (
-            finding.offset in cursor.delivered.get(finding.origin, ()) and finding.offset not in cursor.abandoned
-        )
-        # A seek does not take away a record that the application already has.
+        holders = [one.consumer for one in cursor.polls.get(finding.offset, ()) if one.origin is finding.origin]
+
+        def is_held(seek: Move) -> bool:
+            """A seek does not take away a record that the application already has."""
+            return any(finding.offset not in cursor.abandoned or not one.has_ended(seek.time_us) for one in holders)
+
         moves = [
             one
             for one in _without_replaced_seeks(cursor)
-            if not (was_polled and one.cause == "seek" and one.offset > finding.offset)
+            if not (one.cause == "seek" and one.offset > finding.offset and is_held(one))
         ]
         found = self._skipped(finding, cursor, moves)
         if record in cursor.undone and found is not None and found.code == "committed-offset":

@@ -17,8 +17,8 @@ from fencepost.analysis.checks.recorded.polls import (
     Step,
     Steps,
     Work,
-    has_rival,
     reported_delivery,
+    work_on,
 )
 from fencepost.analysis.checks.recorded.positions import Positions
 from fencepost.analysis.checks.recorded.transactions import Rollback, Transaction, Transactions
@@ -45,6 +45,8 @@ RecordId = tuple[Leadership, int]
 class RecordedCursor(ReadCursor, eq=False):
     """A cursor whose deliveries are polls instead of fetches."""
 
+    polls: Mapping[int, Sequence[Delivery]] = field(default_factory=dict)
+    """By offset."""
     work: dict[RecordId, list[Work]] = field(default_factory=dict)
     """The reports that count."""
     undone: dict[RecordId, tuple[Work, Transaction]] = field(default_factory=dict)
@@ -89,7 +91,7 @@ class RecordedCursors:
                 if (delivery := reported_delivery(deliveries[step.event.offset], step)) is None:
                     return None
                 delivery.is_reported = True
-                work.append(Work(delivery, step, has_rival(delivery, deliveries[delivery.offset], step)))
+                work.append(work_on(delivery, deliveries[delivery.offset], step))
             else:
                 positions.follow(step)
         if not work and not all(one.is_simulated for one in members.values()):
@@ -97,7 +99,7 @@ class RecordedCursors:
         cursor = self._new_cursor(observed)
         self._add_polls(cursor, positions.moves(), [one for same in deliveries.values() for one in same])
         self._add_work(cursor, work)
-        cursor.abandoned = self._abandoned(deliveries)
+        cursor.polls, cursor.abandoned = deliveries, self._abandoned(deliveries)
         return cursor
 
     def _abandoned(self, deliveries: Mapping[int, Sequence[Delivery]]) -> Ranges:

@@ -116,6 +116,8 @@ class Work(NamedTuple):
     report: Step
     has_rival: bool = False
     """Whether the report may be that of another consumer on the same host, which has polled the record too."""
+    is_shared: bool = False
+    """Whether a transaction with the record's offset may be that of such a consumer, even if it has reported."""
 
 
 class PolledRecords:
@@ -177,11 +179,16 @@ class PolledRecords:
         return is_retry, not is_other, was_served
 
 
-def has_rival(delivery: Delivery, deliveries: Sequence[Delivery], report: Step) -> bool:
-    """Whether another running consumer on the same host has yet to report the same offset."""
+def work_on(delivery: Delivery, deliveries: Sequence[Delivery], report: Step) -> Work:
+    """Return the work of a report, given all deliveries of its offset so far."""
     own = delivery.consumer
-    others = (one.consumer for one in deliveries if one.consumer is not own and not one.is_reported)
-    return any(one.opened.host == own.opened.host and not one.has_ended(report.time_us) for one in others)
+    others = [one for one in deliveries if one.consumer is not own and one.consumer.opened.host == own.opened.host]
+    return Work(
+        delivery,
+        report,
+        has_rival=any(not one.is_reported and not one.consumer.has_ended(report.time_us) for one in others),
+        is_shared=any(not one.consumer.has_ended(delivery.poll.time_us) for one in others),
+    )
 
 
 def reported_delivery(deliveries: Sequence[Delivery], report: Step) -> Delivery | None:

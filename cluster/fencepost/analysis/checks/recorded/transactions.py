@@ -126,10 +126,12 @@ class Transactions:
         report, offset = work.report, work.delivery.offset
         nearby = list(self._since_poll(work, cursor))
         finished = (one for one in nearby if one.end < report.number and one.outcome == "committed")
-        if any(one.offset_of(cursor) > offset for one in finished):
-            return None  # it was reported after its own commit
         unfinished = [one for one in nearby if one.end > report.number]
         current = [one for one in unfinished if one.began.number < report.number]
+        if committers := {one.producer for one in finished if one.offset_of(cursor) > offset}:
+            # It was reported after its own commit, unless that was another member's.
+            others = (one for one in current if work.is_shared and committers != {one.producer})
+            return next((Rollback("possible", one) for one in others if one.outcome != "committed"), None)
         candidates = current or [one for one in unfinished if one.sends and self._groups[_identity(one.producer)]]
         # The offsets of an older transaction prove nothing: it may be that of a member that took the partition over.
         newer = (one for one in candidates if one.began.number > work.delivery.poll.number and not work.has_rival)
