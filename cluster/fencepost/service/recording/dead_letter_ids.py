@@ -70,7 +70,7 @@ def _fields(record: ServiceRecord, records: RecordFormat) -> Iterator[_Field]:
         path, value = pending.pop()
         document = json_field(value, "") if isinstance(value, str) else value
         if isinstance(document, dict):  # one that is keyed by ID or offset serves as a list
-            pending += ((f"{path}.{_NUMBER.sub('', name)}", one) for name, one in document.items())
+            pending += ((f"{path}.{'' if name.isdigit() else name}", one) for name, one in document.items())
         elif isinstance(document, list):
             pending += ((path, one) for one in document)
         else:
