@@ -178,6 +178,17 @@ def test_outage_of_a_broker_may_be_missing_only_just_before_the_final_healing(at
     assert ("outage of b2" in {one.subject for one in reproduce(plan, kafka, attempts=1).persistent}) == differs
 
 
+@pytest.mark.parametrize(("kafka_s", "copied_s", "differs"), [(1.7, 0.9, False), (0.9, 1.7, False), (4, 0.9, True)])
+def test_start_near_the_shortest_outage_does_not_make_a_brokers_whole_downtime_a_difference(kafka_s, copied_s, differs):
+    common = "duration=12s", "clients={}", "steps=[{id: crash, at: 1s, kill: b2, for: 5s}]"
+    plan, _ = run(*common)
+    _, kafka = run(*common, f"cluster/restarts={{startup-time: {kafka_s}s}}")
+    observed = KafkaObservations({"b2": [JvmTimes(), JvmTimes(startup_s=copied_s)]}, None)
+    opinion = reproduce(plan, replace(kafka, observed=observed), attempts=1)
+    assert [any(one.name == "b2" for one in each.outages) for each in (kafka.result, opinion.closest)].count(True) == 1
+    assert ("outage of b2" in {one.subject for one in opinion.persistent}) == differs
+
+
 def test_times_of_a_jvm_leave_out_its_waits_for_the_controller():
     lines = [
         "2026-01-01T10:00:03,000 INFO [BrokerLifecycleManager id=1] Incarnation x of broker 1",

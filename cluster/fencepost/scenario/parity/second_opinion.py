@@ -13,7 +13,7 @@ from fencepost.analysis.report import RunResult, differences
 from fencepost.analysis.report.comparison import check_differences, comparison_table
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.target_support import ignored_on_kafka
-from fencepost.scenario.parity.outages import near_healing, outage_periods
+from fencepost.scenario.parity.outages import optional_periods, outage_periods
 from fencepost.scenario.parity.outcome import other_counts, outcome_of, step_outcomes, step_times_s
 from fencepost.scenario.parity.rerun import rerun
 from fencepost.scenario.parity.tolerances import TOLERANCE_S, Finding, count_findings, outage_findings, outcome_findings
@@ -40,17 +40,17 @@ class SecondOpinion:
 def reproduce(plan: Plan, kafka: Run, attempts: int = ATTEMPTS) -> SecondOpinion:
     """Repeat Kafka's run in the simulator until it agrees, or the attempts are used up."""
     theirs = outcome_of(plan, kafka.trace, kafka.observed.changes if kafka.observed else None)
-    their_outages = outage_periods(plan, kafka.result.outages, kafka.trace)
+    their_outages, their_optional = outage_periods(plan, kafka), optional_periods(kafka)
+    their_counts = other_counts(plan, kafka.trace)
     tried: list[tuple[list[Finding], RunResult]] = []
     for attempt in range(attempts):
         run = rerun(plan, kafka, attempt)
-        optional = near_healing(kafka.result.outages, kafka.trace) | near_healing(run.result.outages, run.trace)
         found = [
             *_check_findings(kafka.result, run.result),
             *_step_findings(step_outcomes(kafka.trace), step_outcomes(run.trace)),
             *_time_findings(step_times_s(kafka.trace), step_times_s(run.trace)),
-            *count_findings(plan, other_counts(plan, kafka.trace), other_counts(plan, run.trace)),
-            *outage_findings(their_outages, outage_periods(plan, run.result.outages, run.trace), optional),
+            *count_findings(plan, their_counts, other_counts(plan, run.trace)),
+            *outage_findings(their_outages, outage_periods(plan, run), their_optional | optional_periods(run)),
             *outcome_findings(plan, theirs, outcome_of(plan, run.trace)),
         ]
         tried.append((found, run.result))

@@ -144,7 +144,7 @@ class Evaluation:
         self._invariants = InvariantSet((one() for one in built_in if self._sees(one)), setting, view)
         self.bindings: dict[str, tuple[str, ...]] = {}
         scope = Scope(view, self.bindings, acknowledgements=self._invariants.ledger.acknowledgements)
-        self._outages = scope.outages = OutageTracker(self._invariants.model, is_traced=sees_inside)
+        self.outages = scope.outages = OutageTracker(self._invariants.model, is_traced=sees_inside)
         self.observer = Observer(self._invariants, (), scope)
         self._checks: list[PlannedCheck] = []
         self._watches: dict[str, Watch] = {}
@@ -197,7 +197,7 @@ class Evaluation:
             check_contract(invariants.judgements, evidence.read_back or evidence.is_running),
             *further,
         ]
-        explanation = Explanation(self._outages, observer.trace, evidence.since_us, evidence.time_us)
+        explanation = Explanation(self.outages, observer.trace, evidence.since_us, evidence.time_us)
         outages, topics = explanation.outages(), self._topics(evidence, explanation, end_us)
         overload = load_at_healing(observer.trace, outages, start_us, end_us) if self._has_capacity else ""
         if overload:
@@ -295,7 +295,7 @@ class Evaluation:
                 result = evaluator.at_end(check, scope, totals)  # a loss may show only after the next election
         if result.outcome == "holds" and check.expression.is_vacuous(scope):
             return replace(result, outcome="unknown", detail=NO_RECORDS)
-        caveats = map(self._outages.sends.latency_caveat, check.expression.timed_clients)
+        caveats = map(self.outages.sends.latency_caveat, check.expression.timed_clients)
         return replace(result, caveat=next(filter(None, caveats), ""))
 
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 from fencepost.analysis.checks import Evidence
 from fencepost.analysis.checks.history import HistoryOperation
 from fencepost.analysis.model import ClusterState, TraceModel
+from fencepost.analysis.model.outages.periods import Period
 from fencepost.analysis.report import RunResult
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.units import US_PER_SECOND
@@ -58,6 +59,8 @@ class Run:
     services: Mapping[str, Any] = field(default_factory=dict)
     history: Sequence[HistoryOperation] = field(default=(), repr=False)
     observed: KafkaObservations | None = field(default=None, repr=False)
+    downtime: Mapping[str, Sequence[Period]] = field(default_factory=dict, repr=False)
+    """When each broker served no clients. The result omits a period if the broker came back at once."""
 
 
 async def run_plan(
@@ -144,7 +147,8 @@ class _Runner:
         await self._target.settle()
         self.model.ledger.writes.end()  # the checks, which need the most memory, can reuse its indexes
         result = self._result(evidence, failure or self._read_back.stranded_replicas())
-        return Run(result, self._observer.trace, self._programs.results, self._evaluation.history)
+        downtime = self._evaluation.outages.downtime(evidence.time_us)
+        return Run(result, self._observer.trace, self._programs.results, self._evaluation.history, downtime=downtime)
 
     def _pass_through(self, tap: Tap, traced: Traced) -> None:
         for passed in tap(self._observer.view, [traced]):

@@ -86,6 +86,10 @@ class OutageTracker:
         """The final healing may restart brokers. An outage of the cluster that it causes, and ends, is left out."""
         return period.is_open or period.began_us < self.phases.get("heal", period.ended_us)
 
+    def downtime(self, now_us: int) -> dict[str, list[Period]]:
+        """Return when each broker served no clients, even if only because a step kept it down."""
+        return {name: track.periods(now_us) for name, track in self.cluster.brokers.items()}
+
     def blocked(self, key: TopicPartition, now_us: int) -> list[Period]:
         """Return when an open transaction held back committed records of a partition."""
         periods = self.backlog.partitions[key].blocked.periods(now_us) if key in self.backlog.partitions else []
