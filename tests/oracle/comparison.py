@@ -75,8 +75,9 @@ def _verdicts(design, facts, truth, result):
     if design.share and design.share.reports:
         late = late + processed_late(facts, facts.share.processed)
     skipped = truth.records("skipped")
-    # Without reports, a pass claims only that the records were fetched.
-    unfetched = [record for record in skipped if not (facts.delivered[record] or record[:2] in facts.prefetched)]
+    # Without reports, a pass claims only that the records were polled or, without a history, fetched.
+    prefetched = () if design.has_histories else facts.prefetched
+    unfetched = [record for record in skipped if not (facts.delivered[record] or record[:2] in prefetched)]
     resent, resent_by_key = (truth.resent_late, truth.resent_late_by_key) if design.has_histories else ([], [])
     violations = {
         "no-lost-acks": _Violations(truth.lost),

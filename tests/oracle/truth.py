@@ -121,7 +121,7 @@ def _group_outcome(design, facts, record):
     end = max(facts.logs[partition], default=-1) + 1
     if not facts.has_drained and not facts.log_starts[partition] <= frontier <= end:
         frontier = end if design.consumer.reset == "latest" else 0  # the next member finds its offset out of range
-    if _is_seek_undone(facts, partition, offset):
+    if _is_position_undone(facts, partition, offset):
         frontier = facts.committed[partition]
     if record in facts.undone and (facts.committed[partition] is not None or design.consumer.reset == "earliest"):
         # only a commit makes that final
@@ -130,13 +130,16 @@ def _group_outcome(design, facts, record):
     return "skipped" if offset < frontier or is_gone else "pending"
 
 
-def _is_seek_undone(facts, partition, offset):
-    """Whether a member sought past a record, and ended before it polled a later one or committed that position."""
+def _is_position_undone(facts, partition, offset):
+    """Whether a member's position passed a record, and it ended before it polled a later one or committed that.
+
+    The position was set by a seek, or was reached before a truncation. A reset would be repeated by the next member.
+    """
     committed = facts.committed[partition]
     has_moved_on = any(number == partition and later > offset for number, later, _ in facts.delivered)
-    return (
-        (partition, offset) in facts.prefetched and committed is not None and committed <= offset and not has_moved_on
-    )
+    has_jumped = any(one.partition == partition and one.offset > offset for one in facts.jumps)
+    is_own = (partition, offset) in facts.prefetched or not has_jumped
+    return is_own and committed is not None and committed <= offset and not has_moved_on
 
 
 def processed_late(facts, processed):

@@ -16,9 +16,13 @@ def sends(*outcomes):
     return [("shop#1", one) for one in events]
 
 
-def polled(*offsets):
+def received(*offsets):
     unknown = (-1,) * len(offsets)
-    return [("billing#1", RecordsPolled("orders", 0, offsets, unknown, unknown)), *processed(*offsets)]
+    return "billing#1", RecordsPolled("orders", 0, offsets, unknown, unknown)
+
+
+def polled(*offsets):
+    return [received(*offsets), *processed(*offsets)]
 
 
 @pytest.mark.parametrize(
@@ -58,3 +62,23 @@ def test_group_with_an_unwatched_member_is_judged_by_its_fetches():
     steps += [*polled(0, 1), committed(2), *join(2, "m2"), fetch(2, 4, 2), *processed(2, 3), committed(4)]
     result = evaluate("worked-at-least-once", steps)
     assert (result.checks[0].outcome, result.groups[0].processed) == ("holds", 4)
+
+
+def test_seek_over_prefetched_records_is_a_skip_without_reports():
+    steps = [*stored(0, 6), *join(-1), lookup(-2, 0), fetch(0, 6), ("billing#1", ClientOpened("consumer"))]
+    steps += [received(0, 1), ("billing#1", SeekCalled("orders", 0, 4)), fetch(4, 6), received(4, 5), committed(6)]
+    (skip,) = evaluate("worked-at-least-once", steps).anomalies
+    assert (skip.count, skip.cause) == (2, "seek")
+
+
+@pytest.mark.parametrize("watched", [(0, 1), (2, 3), ()], ids=["first member", "watched late", "no poll"])
+def test_missing_polls_are_no_skip_without_reports(watched):
+    steps = [*stored(0, 4), *join(-1), lookup(-2, 0), fetch(0, 4), ("billing#1", ClientOpened("consumer"))]
+    result = evaluate("worked-at-least-once", [*steps, *map(received, watched), committed(4)])
+    assert (result.checks[0].outcome, result.groups[0].delivered) == ("holds", 4)
+
+
+def test_uncommitted_fetch_of_an_unwatched_member_is_a_possible_repeat_without_reports():
+    steps = [*stored(0, 2), *join(-1), lookup(-2, 0), fetch(0, 2), *join(-1, "m2"), lookup(-2, 0, 2), fetch(0, 2, 2)]
+    steps += [("billing#1", ClientOpened("consumer")), received(0, 1), committed(2)]
+    assert evaluate("worked-at-most-once", steps).checks[0].outcome == "unknown"

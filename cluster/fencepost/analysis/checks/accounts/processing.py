@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.model.ledger import LedgerBatch
@@ -27,6 +27,8 @@ class ProcessingOrder(Struct, frozen=True):
     clients: tuple[str, ...]
     reports: Sequence[Report]
     delivered: Mapping[Leadership, Ranges]
+    uncertain: Ranges = field(default_factory=Ranges)
+    """The offsets whose reports may be for work that an abort undid."""
 
     @property
     def follows_log(self) -> bool:
@@ -55,7 +57,7 @@ def processing_orders(evidence: Evidence) -> Iterator[ProcessingOrder]:
     for cursor in reporting_cursors(evidence):
         names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
         clients = *cursor.clients, *names
-        yield ProcessingOrder(cursor.group, cursor.key, clients, cursor.first_reports, cursor.fetched)
+        yield ProcessingOrder(cursor.group, cursor.key, clients, cursor.first_reports, cursor.fetched, cursor.uncertain)
     for shared in ledger.shares.cursors.values():
         if shared.first_reports:
             delivered = {origin: records.acquired for origin, records in shared.records.items()}

@@ -98,9 +98,13 @@ class PerKeyOrder(Invariant):
         batch = evidence.ledger.writes.appended_by(late.origin, late.offset)
         clients = (*order.clients, *(() if batch is None else evidence.ledger.connections.names(batch.connection)))
         fact = f"group {shown(order.group)} processed {order.key}@{late.offset} after @{report.ahead.offset}"
+        doubt = Doubt("", topic=order.key.topic, clients=clients, group=order.group)
         if report.key is None:
             reason = f"{fact}, and their keys cannot be compared. {remedies.KEEP_RECORDS}"
-            self.doubts.append(Doubt(reason, topic=order.key.topic, clients=clients, group=order.group))
+            self.doubts.append(replace(doubt, reason=reason))
+        elif late.offset in order.uncertain or report.ahead.offset in order.uncertain:
+            reason = f"{fact}, but an abort may have undone that work. {remedies.REPORT_AFTER_COMMIT}"
+            self.doubts.append(replace(doubt, reason=reason))
         else:
             message = f"key {shown(report.key.decode('utf-8', 'backslashreplace'))}: {fact}"
             self.violated(Violation(late.time_us, message, order.key, late.offset, clients=clients, group=order.group))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
@@ -15,7 +16,8 @@ from fencepost.analysis.checks.recorded.cursors import RecordedCursor, repeating
 from fencepost.analysis.checks.recorded.polls import Delivery, Step, Steps, Work
 from fencepost.analysis.model.ledger.cursor import LedgerCommit, Move, ReadCursor
 from fencepost.analysis.model.ranges import END_OF_LOG
-from fencepost.base.trace.histories import CommitEnded, SeekCalled
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.histories import CommitEnded, OffsetsSent, SeekCalled
 
 
 class RecordedCauses(ConsumerCauses):
@@ -58,7 +60,7 @@ class RecordedCauses(ConsumerCauses):
         polls = self._polled(cursor, old), self._polled(cursor, new)
         if old.delivery.consumer.has_ended(first.report.time_us) and new.delivery.poll.number < first.report.number:
             return contract.FETCHED_TWICE.because(*polls)  # the successor may have made both reports
-        if second.has_rival and _rival_causes(cursor, second) - {move.cause}:
+        if _other_causes(cursor, first, second) - {move.cause}:
             return contract.FETCHED_TWICE.because(*polls)
         if move.cause not in ("committed-offset", "no-offset"):
             return self._returned(finding, cursor, move)
@@ -105,7 +107,16 @@ class RecordedCauses(ConsumerCauses):
     def _committed_ahead(
         self, finding: Finding, cursor: ReadCursor, event: Move | LedgerCommit, commit: facts.Committed | None
     ) -> PermittedAnomaly:
-        return contract.UNPROCESSED_COMMIT.because(commit)
+        assert isinstance(cursor, RecordedCursor)
+        if finding.offset in cursor.polls or self._names_offset(cursor.key, event.offset):
+            return contract.UNPROCESSED_COMMIT.because(commit)
+        return contract.UNEXPLAINED_MOVE.because(commit)  # a library commits its position, so that had jumped
+
+    def _names_offset(self, key: TopicPartition, offset: int) -> bool:
+        """Whether an application asked to commit a certain offset, rather than its consumer's position."""
+        calls = (one.event for steps in self._steps.by_instance.values() for one in steps)
+        commits = (one for one in calls if isinstance(one, CommitEnded | OffsetsSent))
+        return any((str(key), offset) in zip(one.partitions, one.offsets, strict=True) for one in commits)
 
     def _refer(self, step: Step) -> facts.Reference:
         return self._losses.at(step.time_us, type(step.event), node=step.node)
@@ -119,11 +130,24 @@ class RecordedCauses(ConsumerCauses):
         return facts.Processed(when, cursor.key, offset)
 
 
-def _rival_causes(cursor: RecordedCursor, work: Work) -> set[str]:
-    """Return how the other members that may have made a report had come to its record."""
-    same = cursor.work[work.delivery.origin, work.delivery.offset]
-    waiting = (one.delivery for one in same if one.delivery.poll.number < work.report.number < one.report.number)
-    return {one.move.cause for one in waiting if one.move is not None and one.consumer is not work.delivery.consumer}
+def _other_causes(cursor: RecordedCursor, first: Work, second: Work) -> set[str]:
+    """Return the causes that a repeat has if one of its reports was for another poll of the record."""
+    pairs = [
+        *((one, second) for one in _other_polls(cursor, first) if one.delivery is not second.delivery),
+        *((first, one) for one in _other_polls(cursor, second) if one.delivery is not first.delivery),
+    ]
+    return {move.cause for pair in pairs if (move := repeating_move(*pair))}
+
+
+def _other_polls(cursor: RecordedCursor, work: Work) -> Iterator[Work]:
+    """Yield a report with each other poll that it can be for. A report names its host, but not its consumer or poll."""
+    own, report = work.delivery, work.report
+    reported_later = {one.delivery for one in cursor.work[own.origin, own.offset] if one.report.number > report.number}
+    for one in cursor.polls[own.offset]:
+        is_waiting = not one.is_reported or (one in reported_later and one.consumer is not own.consumer)
+        is_nearby = one.consumer.opened.host == own.consumer.opened.host and not one.consumer.has_ended(report.time_us)
+        if one.origin is own.origin and one.poll.number < report.number and is_waiting and is_nearby:
+            yield work._replace(delivery=one)
 
 
 def _without_replaced_seeks(cursor: ReadCursor) -> list[Move]:

@@ -9,6 +9,7 @@ from heapq import merge
 
 from msgspec import field
 
+from fencepost.analysis.checks import remedies
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Doubt
 from fencepost.analysis.checks.recorded.polls import (
@@ -94,13 +95,32 @@ class RecordedCursors:
                 work.append(work_on(delivery, deliveries[delivery.offset], step))
             else:
                 positions.follow(step)
-        if not work and not all(one.is_simulated for one in members.values()):
-            return None  # on real brokers, only the reports show that no poll is missing
         cursor = self._new_cursor(observed)
         self._add_polls(cursor, positions.moves(), [one for same in deliveries.values() for one in same])
+        if not work and not all(one.is_simulated for one in members.values()):
+            if not deliveries or self._lacks_polls(cursor, observed):
+                return None
+            cursor.redeliveries = observed.redeliveries  # an unwatched member may have had them, without a commit
         self._add_work(cursor, work)
         cursor.polls, cursor.abandoned = deliveries, self._abandoned(deliveries)
         return cursor
+
+    def _lacks_polls(self, cursor: RecordedCursor, observed: ReadCursor) -> bool:
+        """Whether a group fetched and committed a record that its histories neither polled nor jumped over.
+
+        On real brokers, a member may be unwatched, or watched late. Without reports, only this shows it.
+        """
+        jumps = (one for one in cursor.moves if one.cause not in ("committed-offset", "unknown"))
+        known = Ranges(*(range(max(0, one.previous), one.offset) for one in jumps))
+        for polled in cursor.delivered.values():
+            known |= polled
+        committed = max((one.offset for one in observed.commits), default=0)
+        return any(
+            self._ledger.writes.consumable(log, origin, offsets)
+            for log in self._ledger.timeline.logs[cursor.key]
+            for origin in log.leaders
+            for offsets in observed.delivered.get(origin, Ranges()).below(committed) - known
+        )
 
     def _abandoned(self, deliveries: Mapping[int, Sequence[Delivery]]) -> Ranges:
         """Return the offsets below the seek from which the group read last, if their consumers had ended by then."""
@@ -224,6 +244,8 @@ class RecordedCursors:
             return []
         if cursor.commit is not None and cursor.commit.offset > work.delivery.offset:
             self._doubt(cursor, "group-skip", work, last)
+        elif not kept:
+            cursor.uncertain.add(work.delivery.offset, work.delivery.offset + 1)
         return kept or [work]
 
     def _is_same_work(self, work: Work, aborted: Transaction, rewritten: Sequence[Transaction]) -> bool:
@@ -237,7 +259,7 @@ class RecordedCursors:
     def _doubt(self, cursor: RecordedCursor, anomaly: str, work: Work, rollback: Rollback) -> None:
         reason = (
             f"group {shown(cursor.group)} reported {cursor.key}@{work.delivery.offset}, but that work may belong to a "
-            "transaction that did not commit. Call processed(record) after the transaction has committed"
+            f"transaction that did not commit. {remedies.REPORT_AFTER_COMMIT}"
         )
         cursor.uncertain.add(work.delivery.offset, work.delivery.offset + 1)
         is_pending = rollback.transaction.outcome == "unknown"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from itertools import takewhile
 
 from msgspec import Struct
 
@@ -234,23 +235,25 @@ class GroupProgress:
             return Ranges(range(later[-1].offset))  # its first fetch from there will be rejected
         if any(one.cause in ("offset-lost", "offset-expired") for one in later):
             return Ranges(range(min(one.offset for one in later), committed))
+        is_beyond_end = log.was_truncated(last.offset - 1) and last.offset > log.leaders[-1].end
         if self.is_running:
-            return Ranges()
+            return Ranges(range(committed if is_beyond_end and not later else 0))  # its member has yet to reset it
         if cursor.removal is not None:
             return Ranges(range(committed if cursor.removal[0] == "expired" else 0))
-        if log.was_truncated(last.offset - 1) and last.offset > log.leaders[-1].end:  # the next member resets it
+        if is_beyond_end:  # the next member resets it
             return Ranges(range(committed))
         if cursor.loaded is None or cursor.loaded == last.offset:
             return Ranges()
         return Ranges(range(max(0, min(cursor.loaded, last.offset)), max(cursor.loaded, last.offset)))
 
     def _abandoned_seek(self) -> int:
-        """Return where the latest move began, if it was a seek of a member that has been killed or stopped since."""
-        move = next((one for one in reversed(self.moves) if one.cause != "refetch"), None)
-        if move is None or move.cause != "seek" or move.previous < 0 or self.is_built_in:
+        """Return where the latest moves began, if they were seeks of a member that has been killed or stopped since."""
+        moves = (one for one in reversed(self.moves) if one.cause != "refetch")
+        starts = [one.previous for one in takewhile(lambda one: one.cause == "seek", moves) if one.previous >= 0]
+        if not starts or self.is_built_in:
             return END_OF_LOG
         was_interrupted = self._ledger.reads.members.was_interrupted(self._cursor, self._cursor.fetched_us)
-        return move.previous if was_interrupted else END_OF_LOG
+        return min(starts) if was_interrupted else END_OF_LOG
 
     def _position(self, log: PartitionLog) -> TimedOffset | None:
         position = self._cursor.positions.get(log)
