@@ -124,6 +124,75 @@ def test_equal_output_of_other_records_does_not_replace_aborted_work(has_histori
     assert verdict(lambda sim: copy(sim, "inside", "continues", invoice=b"paid"), *ONCE) == "inconclusive"
 
 
+def test_equal_output_of_the_next_record_in_one_poll_does_not_replace_aborted_work():
+    async def application(sim):
+        await feed(sim)
+        async with consumer_of(sim) as consumer, producer_of(sim, transactional_id="billing") as producer:
+            for record in await poll(consumer):
+                await producer.begin_transaction()
+                await producer.send_and_wait("invoices", b"+1")
+                process(sim, [record])
+                await producer.send_offsets_to_transaction(offsets_after([record]), "billing")
+                await (producer.abort_transaction if record.offset == 2 else producer.commit_transaction)()
+
+    assert verdict(application, *ONCE) == "inconclusive"
+
+
+@pytest.mark.parametrize("aborts", [True, False], ids=["aborted before its offsets", "never ended"])
+def test_work_in_transactions_that_never_commit_meets_no_goal(aborts):
+    async def application(sim):
+        await feed(sim)
+        async with consumer_of(sim) as consumer, producer_of(sim, transactional_id="billing") as producer:
+            records = await poll(consumer)
+            await producer.begin_transaction()
+            await producer.send_and_wait("invoices", b"total")
+            process(sim, records)
+            if aborts:
+                await producer.abort_transaction()
+            else:
+                await producer.send_offsets_to_transaction(offsets_after(records), "billing")
+            with pytest.raises(fencepost.Inconclusive, match=r"work\s+on\s+6\s+records"):
+                await sim.verify(group="billing", input="orders", timeout="1s")
+
+    assert verdict(application, "worked-at-least-once") == "inconclusive"
+
+
+def test_goal_names_the_check_for_a_consumer_that_stores_its_own_offsets():
+    async def application(sim):
+        await feed(sim)
+        async with AIOKafkaConsumer(
+            bootstrap_servers=sim.bootstrap, group_id="billing", enable_auto_commit=False
+        ) as own:
+            own.assign([ORDERS])
+            own.seek(ORDERS, 0)
+            process(sim, await poll(own))
+        with pytest.raises(fencepost.Inconclusive, match=r"check\s+worked-at-least-once\s+instead"):
+            await sim.verify(group="billing", input="orders", timeout="1s")
+
+    assert verdict(application, "worked-at-least-once") == "pass"
+
+
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+@pytest.mark.parametrize(
+    ("failed", "last", "expected"),
+    [
+        ((b"u1", b"23"), (b"u12", b"3"), "pass"),
+        ((b"u12", None), (b"u12", b""), "pass"),
+        ((b"u12", b"3"), (b"u12", b"3"), ["sent-late"]),
+    ],
+    ids=["longer key", "tombstone", "resend"],
+)
+def test_resend_must_have_the_same_key_and_the_same_value(failed, last, expected):
+    async def application(sim):
+        async with producer_of(sim) as producer:
+            await sim.fail("brokers", apis=["Produce"], error="MESSAGE_TOO_LARGE", count=1)
+            for key, value in (failed, (b"u12", b"7"), last):
+                with suppress(KafkaError):
+                    await producer.send_and_wait("orders", value, key, partition=0)
+
+    assert verdict(application, "per-key-order") == expected
+
+
 async def requeue_batch(sim, resent):
     async def send(value):
         batch = producer.create_batch()

@@ -1,8 +1,9 @@
 """`cluster.watch` gives the same history for each library, and leaves the client's behavior as it was."""
 
 import asyncio
+import gc
 import pickle
-from contextlib import closing, nullcontext
+from contextlib import closing, contextmanager, nullcontext
 
 import aiokafka
 import confluent_kafka
@@ -214,6 +215,66 @@ def test_work_in_an_aborted_transaction_is_no_pass(cluster, topic, watches, erro
     cluster.wait(f"committed({topic}) == 2")
     with pytest.raises(error):
         cluster.verify(group=topic, input=topic, timeout="100ms")
+
+
+def watched_consumer(cluster, topic, group):
+    config = {"group.id": group, "client.id": group[-20:], "auto.offset.reset": "earliest", "enable.auto.commit": False}
+    consumer = cluster.watch(confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap} | config), config)
+    consumer.subscribe([topic])
+    return closing(consumer)
+
+
+def write_order(cluster, topic):
+    shop = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap})
+    shop.produce(topic, b"tea")
+    shop.flush()
+
+
+@contextmanager
+def transaction(cluster, consumer, *, commits):
+    """Bill the next order."""
+    config = {"bootstrap.servers": cluster.bootstrap, "transactional.id": "billing"}
+    producer, order = cluster.watch(confluent_kafka.Producer(config), config), consumer.poll(30)
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("invoices", f"{order.topic()}@{order.offset()}")
+    producer.flush()
+    cluster.processed(order, group=order.topic())
+    yield
+    producer.send_offsets_to_transaction(consumer.position(consumer.assignment()), consumer.consumer_group_metadata())
+    (producer.commit_transaction if commits else producer.abort_transaction)()
+
+
+def test_abort_does_not_undo_the_work_of_another_group(cluster, topic):
+    write_order(cluster, topic)
+    with watched_consumer(cluster, topic, topic) as billing, watched_consumer(cluster, topic, "audit") as audit:
+        with transaction(cluster, billing, commits=False):
+            cluster.processed(audit.poll(30), group="audit")
+        audit.commit(asynchronous=False)
+    cluster.verify(group="audit", input=topic, guarantee="exactly-once")
+
+
+def test_work_on_the_input_of_an_earlier_test_does_not_replace_aborted_work(cluster, topic):
+    write_order(cluster, topic)
+    cluster.mark()
+    write_order(cluster, topic)
+    with watched_consumer(cluster, topic, topic) as billing:
+        for commits in (True, False):
+            with transaction(cluster, billing, commits=commits):
+                pass
+    with pytest.raises(fencepost.Inconclusive, match=r"work\s+on\s+1\s+record"):
+        cluster.verify(group=topic, input=topic, timeout="100ms")
+
+
+def test_asyncio_still_warns_of_a_failed_send_that_is_never_awaited(cluster, topic, caplog):
+    async def send():
+        async with cluster.watch(aiokafka.AIOKafkaProducer(bootstrap_servers=cluster.bootstrap)) as producer:
+            await producer.send(topic, b"tea")
+
+    cluster.fail("b1", apis=["Produce"], error="MESSAGE_TOO_LARGE", count=1)
+    asyncio.run(send())
+    gc.collect()
+    assert "Future exception was never retrieved" in caplog.text
 
 
 def test_transactions_of_kafka_python_are_recorded(cluster, topic, recorded):

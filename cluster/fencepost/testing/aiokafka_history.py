@@ -8,6 +8,7 @@ only the brokers report them.
 from __future__ import annotations
 
 import asyncio
+import gc
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -17,7 +18,14 @@ from types import MethodType
 from typing import Any, Literal
 
 from fencepost.base.trace.histories import EARLIEST, LATEST
-from fencepost.base.trace.recorder import Partition, PolledRecord, Recorder, checksum_of, checksum_of_data
+from fencepost.base.trace.recorder import (
+    Partition,
+    PolledRecord,
+    Recorder,
+    checksum_of,
+    checksum_of_data,
+    checksum_of_send,
+)
 
 Method = Callable[..., Any]
 
@@ -127,7 +135,7 @@ class ProducerCalls(Calls):
         with _on_error(fail):
             future = await call(*arguments, **keywords)
         if self._has_serializer:
-            self._on_serialized(serial, given, checksum_of(record.get("key"), record.get("value")))
+            self._on_serialized(serial, given, checksum_of_send(record.get("key"), record.get("value")))
         else:
             self._recorder.queued(serial)
         future.add_done_callback(partial(self._on_outcome, [serial]))
@@ -174,7 +182,7 @@ class ProducerCalls(Calls):
             self._recorder.send_failed(serial, error, may_be_stored=may_be_stored)
 
     def _on_outcome(self, serials: Sequence[int], future: asyncio.Future[Any]) -> None:
-        error = asyncio.CancelledError() if future.cancelled() else future.exception()
+        error = asyncio.CancelledError() if future.cancelled() else _error_of(future)
         if error is not None:
             self._fail(serials, type(error).__name__, may_be_stored=True)
             return
@@ -269,6 +277,12 @@ class ConsumerCalls(Calls):
             if offset:  # aiokafka does not seek to a committed offset of 0
                 self._recorder.seek(topic, partition, offset)
         return committed
+
+
+def _error_of(future: asyncio.Future[Any]) -> BaseException | None:
+    """Return a future's error. Its `exception` would suppress asyncio's warning that it was never retrieved."""
+    errors = (one for one in gc.get_referents(future) if isinstance(one, BaseException))
+    return next(errors, None) or future.exception()
 
 
 def _are_equal(one: object, other: object) -> bool:

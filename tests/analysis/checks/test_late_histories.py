@@ -82,3 +82,10 @@ def test_uncommitted_fetch_of_an_unwatched_member_is_a_possible_repeat_without_r
     steps = [*stored(0, 2), *join(-1), lookup(-2, 0), fetch(0, 2), *join(-1, "m2"), lookup(-2, 0, 2), fetch(0, 2, 2)]
     steps += [("billing#1", ClientOpened("consumer")), received(0, 1), committed(2)]
     assert evaluate("worked-at-most-once", steps).checks[0].outcome == "unknown"
+
+
+def test_repeat_by_an_unwatched_member_is_not_a_second_report_of_the_watched_one():
+    steps = [*stored(0, 2), *join(-1), lookup(-2, 0), fetch(0, 2), ("billing#1", ClientOpened("consumer"))]
+    steps += [*polled(0, 1), committed(1), *join(1, "m2"), fetch(1, 2, 2), *processed(1), committed(2)]
+    (repeat,) = evaluate("worked-at-most-once", steps).anomalies
+    assert repeat.cause == "committed-offset"

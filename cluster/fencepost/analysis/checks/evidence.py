@@ -70,6 +70,8 @@ class Consumption:
     """Whether it is a share group whose deliveries all had share.isolation.level=read_committed."""
     redone: int = 0
     """The records that count as unknown only because an abort may have undone the first of their reports."""
+    earlier: int = 0
+    """The part of `done` that was written before the mark."""
 
     @property
     def done(self) -> int:

@@ -107,7 +107,8 @@ def _consumed(evidence: Evidence) -> Iterator[tuple[int, int]]:
     """Yield the records that groups consumed. Each counts once, at the time of its first fetch."""
     for one in coverage.consumption_in_scope(evidence):
         archived = one.records.archived if isinstance(one.records, ShareGroupRecords) else 0
-        yield from spread(one.done + archived, one.times_us)
+        earlier = one.earlier if evidence.scope.is_since_mark else 0
+        yield from spread(one.done + archived - earlier, one.times_us)
 
 
 def spread(total: int, times_us: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:

@@ -3,8 +3,9 @@
 The node of each event is the name of one producer or consumer object, and its events are that instance's history.
 Built-in workloads give every record a unique value, so they report with `RecordSent` and `RecordConsumed` instead.
 
-A `checksum` is the CRC-32 of a record's serialized key and value, as in `ProduceAppended.first_record`. A checksum,
-timestamp, partition or offset that is not known is -1. An `error` is the name that the client library uses.
+A `checksum` is the CRC-32 of a record's serialized key and value, as in `ProduceAppended.first_record`. That of a send
+may have higher bits too (`recorder.checksum_of_send`). A checksum, timestamp, partition or offset that is not known is
+-1. An `error` is the name that the client library uses.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Turns the calls of one producer or consumer into its history, whatever library it belongs to.
 
     recorder = Recorder(partial(target.emit, "shop#1"), ClientOpened("producer", "shop"))
-    serial = recorder.send("orders", checksum=checksum_of(key, value))
+    serial = recorder.send("orders", checksum=checksum_of_send(key, value))
     recorder.acknowledged(serial, partition=0, offset=17)
 
 It does no I/O. Threads may share one, if `emit` allows that.
@@ -19,6 +19,8 @@ from fencepost.base.trace import histories
 from fencepost.base.trace.event import TraceEvent
 
 Partition = tuple[str, int]
+
+_CRC_BITS = 32
 
 
 class PolledRecord(NamedTuple):
@@ -38,16 +40,29 @@ def checksum_of(key: object, value: object) -> int:
     return -1
 
 
+def checksum_of_send(key: object, value: object) -> int:
+    """Like `checksum_of`, with more bits for the key's length and for nulls, so that only a resend has the same."""
+    if (checksum := checksum_of(key, value)) < 0:
+        return -1
+    key_size = len(key) + 1 if isinstance(key, bytes | bytearray) else 0
+    return (2 * key_size + (value is None)) << _CRC_BITS | checksum
+
+
+def crc_of(checksum: int) -> int:
+    """Return the part of a send's checksum that equals the checksum of its record, or -1."""
+    return checksum % (1 << _CRC_BITS) if checksum >= 0 else -1
+
+
 def checksum_of_data(key: object, value: object) -> int:
     """Return a checksum for a send whose serializers cannot be observed, or -1 unless it has plain data.
 
-    It equals that of the stored record only for UTF-8 and the default format of JSON, but always that of a resend.
+    It fits the stored record only for UTF-8 and the default format of JSON, but always fits a resend.
     """
     try:
         texts = [one if isinstance(one, str | bytes | bytearray | None) else json.dumps(one) for one in (key, value)]
     except (TypeError, ValueError, RecursionError):
         return -1
-    return checksum_of(*(one.encode(errors="replace") if isinstance(one, str) else one for one in texts))
+    return checksum_of_send(*(one.encode(errors="replace") if isinstance(one, str) else one for one in texts))
 
 
 class Recorder:

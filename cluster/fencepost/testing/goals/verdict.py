@@ -11,6 +11,7 @@ from dataclasses import replace
 from itertools import chain
 
 from fencepost.analysis.checks.coverage import how_to_report
+from fencepost.analysis.checks.remedies import REPORT_AFTER_COMMIT
 from fencepost.analysis.checks.scope import CheckScope
 from fencepost.analysis.model.wording import count, listed
 from fencepost.analysis.report import CheckResult, RunResult, terminal_text, verdict_of
@@ -45,7 +46,7 @@ def invariants_of(goal: Goal) -> list[PlannedCheck]:
         replace(
             named_check(name),
             id=name if len(goal.input) == 1 else f"{name}-{topic}",
-            scope=CheckScope(topic, group=goal.group),
+            scope=CheckScope(topic, group=goal.group, is_since_mark=True),
         )
         for name in names
         for topic in dict.fromkeys(goal.input)
@@ -85,6 +86,11 @@ class _GoalCheck:
                 f"no evidence: this test has written no record to {listed(goal.input)}. Send and flush the input first"
             )
         if goal.group and goal.group not in (groups := self._seen.state.groups):
+            if self._seen.reported and not goal.output_topics:
+                return self._unknown(
+                    f"group {shown(goal.group)} reports its work, but has neither joined nor committed. If its "
+                    f"consumer stores offsets elsewhere, check {listed(_INVARIANTS[goal.guarantee])} instead"
+                )
             name = f"{shown(goal.group)}{did_you_mean(goal.group, groups)}"
             return self._unknown(f"start the application first: no consumer has used the group {name}")
         try:
@@ -107,10 +113,9 @@ class _GoalCheck:
             return self._violated([f"{fact}. Set isolation.level=read_committed."], aborted, pending=False)
         kept = [one.evidence_count or 0 for one in result.checks if one.statement == _AT_LEAST_ONCE]
         if kept and sum(kept) < len(self._records):  # an aborted transaction undoes the work that was reported in it
-            return self._unknown(
-                f"the work on {count(len(self._records) - sum(kept), 'record')} has not taken effect. "
-                "Let the application commit it, or raise the timeout"
-            )
+            remedy = "Let the application commit it, or raise the timeout" if self._uncommitted else REPORT_AFTER_COMMIT
+            undone = count(len(self._records) - sum(kept), "record")
+            return self._unknown(f"the work on {undone} is not known to have taken effect. {remedy}")
         return self._holds()
 
     def _by_output(self) -> CheckResult:

@@ -148,7 +148,7 @@ class _Account:
         names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
         self._clients = (*cursor.clients, *names)
         self._before_abort, self._possibly_undone = evidence.before_abort[cursor]
-        self._redone = 0
+        self._redone = self._earlier = 0
 
     def settle(self) -> Consumption:
         """Assign an outcome to each record, and return the totals."""
@@ -168,7 +168,9 @@ class _Account:
         records = GroupRecords(cursor.group, **self._counts, is_reported=self._progress.is_reported)
         times_us = [(run.time_us, len(run.offsets)) for run in cursor.deliveries]
         times_us = times_us or [(self._evidence.time_us, records.done)]
-        return Consumption(cursor.key.topic, self._clients, records, times_us, is_built_in, redone=self._redone)
+        return Consumption(
+            cursor.key.topic, self._clients, records, times_us, is_built_in, redone=self._redone, earlier=self._earlier
+        )
 
     def _is_copier(self) -> bool:
         """Whether the group is that of a `transact` workload, which names it after itself."""
@@ -212,6 +214,7 @@ class _Account:
         self._doubt_aborted_work(found)
         uncertain = found.done & (unfetched | cursor.uncertain | self._possibly_undone | (reused - found.repeated))
         redone = (found.repeated & self._before_abort) - uncertain
+        self._earlier += len((found.done - uncertain).below(origin.end_before(self._evidence.since_us)))
         uncertain |= redone
         self._redone += len(redone)
         once = found.done - found.repeated - uncertain

@@ -97,19 +97,17 @@ class RecordedCursors:
                 positions.follow(step)
         cursor = self._new_cursor(observed)
         self._add_polls(cursor, positions.moves(), [one for same in deliveries.values() for one in same])
-        if not work and not all(one.is_simulated for one in members.values()):
-            if not deliveries or self._lacks_polls(cursor, observed):
+        if not all(one.is_simulated for one in members.values()):  # a member may be unwatched, or watched late
+            if not deliveries or self._lacks_polls(cursor, observed) or _lacks_second_poll(work, observed):
                 return None
-            cursor.redeliveries = observed.redeliveries  # an unwatched member may have had them, without a commit
+            if not work:  # nothing shows whether an unwatched member had these records, and did not commit them
+                cursor.redeliveries = observed.redeliveries
         self._add_work(cursor, work)
         cursor.polls, cursor.abandoned = deliveries, self._abandoned(deliveries)
         return cursor
 
     def _lacks_polls(self, cursor: RecordedCursor, observed: ReadCursor) -> bool:
-        """Whether a group fetched and committed a record that its histories neither polled nor jumped over.
-
-        On real brokers, a member may be unwatched, or watched late. Without reports, only this shows it.
-        """
+        """Whether a group fetched and committed a record that its histories neither polled nor jumped over."""
         jumps = (one for one in cursor.moves if one.cause not in ("committed-offset", "unknown"))
         known = Ranges(*(range(max(0, one.previous), one.offset) for one in jumps))
         for polled in cursor.delivered.values():
@@ -250,11 +248,12 @@ class RecordedCursors:
 
     def _is_same_work(self, work: Work, aborted: Transaction, rewritten: Sequence[Transaction]) -> bool:
         """Whether output that equals an aborted transaction's is its repetition. Other input can have equal output."""
-        end, polls = max(one.end for one in rewritten), self._steps.polls[work.delivery.consumer.name]
-        has_polled = bisect_left(polls, aborted.end) < bisect_left(polls, end)
+        end, steps = max(one.end for one in rewritten), self._steps
+        new_input = steps.polls[work.delivery.consumer.name], steps.first_reports[work.report.event.group]
+        has_new_input = any(bisect_left(one, aborted.end) < bisect_left(one, end) for one in new_input)
         is_replaced = any(work.delivery.consumer.has_ended(one.began.time_us) for one in rewritten)
         committed = Counter(content for one in dict.fromkeys(rewritten) for content in one.output)
-        return not (has_polled or is_replaced) or is_carried_over(Counter(aborted.output), committed)
+        return not (has_new_input or is_replaced) or is_carried_over(Counter(aborted.output), committed)
 
     def _doubt(self, cursor: RecordedCursor, anomaly: str, work: Work, rollback: Rollback) -> None:
         reason = (
@@ -265,6 +264,13 @@ class RecordedCursors:
         is_pending = rollback.transaction.outcome == "unknown"
         doubt = Doubt(reason, is_pending, cursor.key.topic, tuple(cursor.clients), cursor.group)
         self._evidence.findings.doubt(anomaly, doubt)
+
+
+def _lacks_second_poll(reports: Sequence[Work], observed: ReadCursor) -> bool:
+    """Whether a record that was fetched twice has more reports than polls."""
+    fetched_again = Ranges(*(run.offsets for run in observed.redeliveries))
+    counts = Counter(work.delivery for work in reports)
+    return any(count > 1 and delivery.offset in fetched_again for delivery, count in counts.items())
 
 
 def _in_order(reports: Sequence[Work]) -> list[Work]:

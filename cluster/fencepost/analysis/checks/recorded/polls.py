@@ -64,6 +64,9 @@ class Steps:
         """The failed requests, by API."""
         self.polls: defaultdict[str, list[int]] = defaultdict(list)
         """The numbers of the polls that took a consumer further than it had been, by instance."""
+        self.first_reports: defaultdict[str, list[int]] = defaultdict(list)
+        """The numbers of each group's first report of each record."""
+        self._reported: set[tuple[str, str, int, int]] = set()
         self._furthest: dict[tuple[str, str, int], int] = {}
         hosts: dict[tuple[str, int], str] = {}
         kinds = *_OF_ONE_PARTITION, *_OF_SEVERAL_PARTITIONS, *_OF_AN_INSTANCE, clients.ClientConnected
@@ -91,6 +94,11 @@ class Steps:
             if offset > self._furthest.get(stream, -1):
                 self._furthest[stream] = offset
                 self.polls[step.node].append(step.number)
+        elif isinstance(event, clients.RecordProcessed):
+            record = event.group, event.topic, event.partition, event.offset
+            if record not in self._reported:
+                self._reported.add(record)
+                self.first_reports[event.group].append(step.number)
 
 
 class Delivery(Struct, eq=False):

@@ -16,7 +16,7 @@ from fencepost.analysis.model.ledger.attempts import StoredRecords
 from fencepost.analysis.model.ledger.batch import LedgerBatch, record_at
 from fencepost.analysis.model.ledger.histories import Instance, Send
 from fencepost.analysis.model.ledger.overtaken import Overtaken
-from fencepost.base.trace.recorder import checksum_of
+from fencepost.base.trace.recorder import checksum_of, crc_of
 
 _EQUAL_SENDS_MAX = 64
 """A test may send one value thousands of times. Only their acknowledgements tell those apart."""
@@ -48,7 +48,7 @@ class SentRecords:
                 self._acknowledged.setdefault((send.batch, send.end.offset), send)
             if send.checksum >= 0:
                 opened, call = send.producer.opened, send.call
-                self._by_content[call.topic, send.checksum].append(send)
+                self._by_content[call.topic, crc_of(send.checksum)].append(send)
                 message = opened.host, opened.client, call.topic, call.partition, send.checksum
                 self._first[send] = first.setdefault(message, send)
             elif send.has_failed:

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Literal, NamedTuple
 
 from msgspec import Struct, field
@@ -18,7 +19,9 @@ from fencepost.analysis.checks.recorded.polls import Step, Steps, Work
 from fencepost.analysis.model.ledger.cursor import ReadCursor
 from fencepost.analysis.model.ledger.histories import Instance, Send
 from fencepost.analysis.model.ranges import END_OF_LOG
+from fencepost.base.trace.groups import TxnOffsetCommitted
 from fencepost.base.trace.histories import OffsetsSent, SendCalled, TransactionBegan, TransactionFinished
+from fencepost.base.trace.selection import select
 
 
 class Transaction(Struct, eq=False):
@@ -40,7 +43,7 @@ class Transaction(Struct, eq=False):
 
     def offset_of(self, cursor: ReadCursor) -> int:
         """Return the offset that it commits for a group in a partition, or -1."""
-        return max(self.offsets.get((group, str(cursor.key)), -1) for group in (cursor.group, ""))
+        return self.offsets.get((cursor.group, str(cursor.key)), -1)
 
 
 class Rollback(NamedTuple):
@@ -93,11 +96,28 @@ class Transactions:
             elif isinstance(event, SendCalled) and (step.node, event.serial) in sends:
                 found[-1].sends.append(sends[step.node, event.serial])
             elif isinstance(event, OffsetsSent):
-                offsets = zip(event.partitions, event.offsets, strict=True)
-                found[-1].offsets |= {(event.group, partition): offset for partition, offset in offsets}
+                for partition, offset in zip(event.partitions, event.offsets, strict=True):
+                    if group := event.group or self._group_of(found[-1], partition, offset):
+                        found[-1].offsets[group, partition] = offset
             elif isinstance(event, TransactionFinished):
                 found[-1].outcome, found[-1].end = event.outcome, step.number
         return found
+
+    @cached_property
+    def _accepted(self) -> Mapping[tuple[str, int], Sequence[TxnOffsetCommitted]]:
+        """The transactional offsets that coordinators accepted, by partition and offset."""
+        found: defaultdict[tuple[str, int], list[TxnOffsetCommitted]] = defaultdict(list)
+        for event in (one.event for one in select(self._evidence.trace, TxnOffsetCommitted)):
+            found[f"{event.topic}-{event.partition}", event.offset].append(event)
+        return found
+
+    def _group_of(self, transaction: Transaction, partition: str, offset: int) -> str:
+        """Return the group of an offset according to its coordinator, if only one fits. librdkafka hides the name."""
+        names = {one.batch.event.transactional_id for one in transaction.sends if one.batch is not None}
+        names = names or {transaction.producer.opened.transactional_id} - {""}
+        accepted = self._accepted.get((partition, offset), ())
+        groups = {one.group for one in accepted if not names or one.transactional_id in names}
+        return groups.pop() if len(groups) == 1 else ""
 
     def _outcome_in_logs(self, transaction: Transaction) -> str:
         """Return the outcome of a transaction whose producer never learned it."""
@@ -151,7 +171,7 @@ class Transactions:
         hosts = report.event.host, work.delivery.consumer.opened.host
         for producer, own in self._by_producer.items():
             groups, topics = self._groups[_identity(producer)], self._topics[_identity(producer)]
-            is_unrelated = groups.isdisjoint((cursor.group, "")) if groups else cursor.key.topic in topics
+            is_unrelated = cursor.group not in groups if groups else cursor.key.topic in topics
             is_running = producer.opened_us <= report.time_us and not producer.has_ended(report.time_us)
             if producer.opened.host in hosts and is_running and not is_unrelated:
                 index = bisect_left(own, report.number, key=lambda one: one.end)

@@ -29,6 +29,7 @@ from fencepost.base.trace.histories import (
     SendQueued,
     TransactionFinished,
 )
+from fencepost.base.trace.recorder import crc_of
 
 
 class Instance(Struct, eq=False):
@@ -164,7 +165,7 @@ class Histories:
         """Return the batch at a send's offset for which a broker responded last. Offsets are reused."""
         held = self._writes.at(partition_key(send.call.topic, end.partition), end.offset)
         own = [one for one in held if one.responded_us >= 0 and send.producer.may_own(one.connection)]
-        equal = [one for one in own if 0 <= one.event.first_record == send.checksum]
+        equal = [one for one in own if 0 <= one.event.first_record == crc_of(send.checksum)]
         return max(equal or own, key=lambda one: one.responded_us, default=None)
 
     def _on_failure(self, send: Send, end: SendEnded) -> None:
@@ -173,6 +174,6 @@ class Histories:
             self._model.observed_client(producer.client).send_errors[end.outcome] += 1
         if not producer.is_simulated and end.outcome == "unknown" and send.checksum >= 0:
             for batch in self._writes.unconfirmed(send.call.topic):
-                if batch.event.first_record == send.checksum and producer.client in ("", batch.event.client):
+                if batch.event.first_record == crc_of(send.checksum) and producer.client in ("", batch.event.client):
                     self._writes.withdraw(batch)
                     return

@@ -77,18 +77,26 @@ final class WatchedProducer<K, V> extends WatchedClient {
     }
 
     /** Returns what identifies a resend, or -1 unless the key and value are plain data. Serializers are not public. */
-    private static long checksum(Object... parts) {
-        CRC32 checksum = new CRC32();
-        for (Object part : parts) {
-            if (part instanceof byte[] bytes) {
-                checksum.update(bytes);
-            } else if (part instanceof String || part instanceof Number || part instanceof UUID) {
-                checksum.update(part.toString().getBytes(StandardCharsets.UTF_8));
-            } else if (part != null) {
-                return -1;
-            }
+    private static long checksum(Object key, Object value) {
+        byte[] keyBytes = bytes(key);
+        byte[] valueBytes = bytes(value);
+        if (keyBytes == null || valueBytes == null) {
+            return -1;
         }
-        return checksum.getValue();
+        CRC32 crc = new CRC32();
+        crc.update(keyBytes);
+        crc.update(valueBytes);
+        long layout = 2L * (key == null ? 0 : keyBytes.length + 1) + (value == null ? 1 : 0);
+        return layout << 32 | crc.getValue();
+    }
+
+    /** Returns the bytes of plain data, or null for an object of another class. */
+    private static byte[] bytes(Object part) {
+        if (part instanceof byte[] bytes) {
+            return bytes;
+        }
+        boolean isPlain = part == null || part instanceof String || part instanceof Number || part instanceof UUID;
+        return isPlain ? Objects.toString(part, "").getBytes(StandardCharsets.UTF_8) : null;
     }
 
     private static Map<String, ?> acknowledged(long serial, RecordMetadata stored) {
