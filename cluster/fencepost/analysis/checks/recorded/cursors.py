@@ -101,7 +101,7 @@ class RecordedCursors:
             if not deliveries or self._lacks_polls(cursor, observed) or _lacks_second_poll(work, observed):
                 return None
             if not work:  # nothing shows whether an unwatched member had these records, and did not commit them
-                cursor.redeliveries = observed.redeliveries
+                cursor.redeliveries += observed.redeliveries
         self._add_work(cursor, work)
         cursor.polls, cursor.abandoned = deliveries, self._abandoned(deliveries)
         return cursor
