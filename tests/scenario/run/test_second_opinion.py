@@ -6,17 +6,17 @@ from math import inf
 
 import pytest
 
-from fencepost.base.trace.events import NodeFaulted, PartitionMetadataApplied
+from fencepost.base.trace.events import ControllerActivated, NodeFaulted, PartitionMetadataApplied, Traced
 from fencepost.base.trace.selection import select
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.kafka import distribution
 from fencepost.lab.targets.kafka.node_files import Lifetime, jvm_times
 from fencepost.lab.targets.kafka.observations import JvmTimes, KafkaObservations
 from fencepost.scenario import make_plan, read_document, run_in
-from fencepost.scenario.parity.outcome import faults_began_s, outcome_of
+from fencepost.scenario.parity.outcome import MISSED, UNACKNOWLEDGED, faults_began_s, firings, outcome_of
 from fencepost.scenario.parity.rerun import rerun
 from fencepost.scenario.parity.second_opinion import opinion_text, reproduce
-from fencepost.scenario.parity.tolerances import differences, group_differences, outage_findings
+from fencepost.scenario.parity.tolerances import differences, group_differences, is_covered
 
 SCENARIO = """
 lab: v2
@@ -166,16 +166,64 @@ def test_outage_that_only_one_side_has_is_a_difference(fault, subject):
     ],
 )
 def test_outages_must_cover_each_other_within_the_tolerance(kafka, simulated, differs):
-    assert bool(list(outage_findings({"p1": kafka}, {"p1": simulated}))) == differs
+    assert (is_covered(kafka, simulated) and is_covered(simulated, kafka)) != differs
 
 
-@pytest.mark.parametrize(("at", "differs"), [("1s", True), ("4s", False)])
-def test_outage_of_a_broker_may_be_missing_only_just_before_the_final_healing(at, differs):
-    common = "duration=6s", "clients={}"
-    plan, _ = run(*common)
-    _, kafka = run(*common, "cluster/restarts={startup-time: 4s}", f"steps=[{{id: stop, at: {at}, stop: b2}}]")
+@pytest.mark.parametrize(("at", "own", "differs"), [("1s", False, True), ("4s", False, False), ("4s", True, True)])
+def test_outage_of_a_broker_may_be_missing_only_just_before_the_final_healing(at, own, differs):
+    common, steps = ("duration=6s", "clients={}"), f"steps=[{{id: stop, at: {at}, stop: b2}}]"
+    plan, _ = run(*common, *([steps] if own else []))
+    _, kafka = run(*common, "cluster/restarts={startup-time: 4s}", steps)
     assert "b2" in [one.name for one in kafka.result.outages if one.duration_s > 4]
     assert ("outage of b2" in {one.subject for one in reproduce(plan, kafka, attempts=1).persistent}) == differs
+
+
+@pytest.mark.parametrize(
+    ("own", "other", "difference"),
+    [
+        ("stop: b2, for: 1s", "stop: b2, for: 5s", "outage of b2: 1.3 to 6.3 s on Kafka; 1.3 to 2.3 s in the"),
+        ("stop: b2, for: 1s", "stop: b1, for: 1s", "step fault: hit b1 on Kafka; hit b2 in the simulator"),
+        ("pause: b2, for: 1s", "pause: b2, for: 1s, every: 2s", "step fault/2: hit b2 on Kafka; did not fire in the"),
+    ],
+    ids=["downtime", "target", "repetition"],
+)
+def test_step_that_harms_no_client_is_compared_too(own, other, difference):
+    (plan, _), (_, kafka) = (
+        run("duration=7s", "clients={}", f"steps=[{{id: fault, at: 1s, {one}}}]") for one in (own, other)
+    )
+    assert difference in "\n".join(map(str, reproduce(plan, kafka, attempts=1).persistent))
+
+
+@pytest.mark.parametrize("quorum", ["combined=false", "combined=true", "voters=[c1, c2, c3]"])
+def test_rerun_has_kafkas_active_controller(quorum):
+    crash = "steps=[{id: crash, at: 1s, kill: active-controller}]"
+    plan, kafka = run("cluster/brokers=3", "cluster/controllers=3", f"cluster/{quorum}", "clients={}", crash)
+    last = plan.cluster.controllers[-1]
+    trace = [
+        Traced(one.time_us, last, one.event) if isinstance(one.event, ControllerActivated) else one
+        for one in kafka.trace
+    ]
+    assert firings(rerun(plan, replace(kafka, trace=trace), 0).trace)["crash"].text == f"hit {last}"
+
+
+def test_stall_agrees_although_kafkas_result_takes_it_for_the_wait_for_a_transaction():
+    plan, kafka = run(
+        "duration=8s", "clients/p1={produce: orders, rate: 4/s}", "steps=[{id: gc, at: 2s, pause: r1, for: 4s}]"
+    )
+    assert "billing" in [one.name for one in kafka.result.outages]
+    omitted = replace(kafka, result=replace(kafka.result, outages=()))
+    assert reproduce(plan, omitted, attempts=1).persistent == []
+    assert reproduce(plan, replace(omitted, waits={}), attempts=1).persistent != []
+
+
+def test_records_of_the_last_transaction_are_not_compared_if_the_consumer_exits_before_them():
+    plan, done = run(
+        "cluster/topics/__transaction_state={replicas: [[b1, b2]]}",
+        "clients/p1={produce: orders, rate: 4/s, transactional-id: t, transaction: 10s}",
+    )
+    unread = [one for one in done.trace if one.node != "r1"]
+    outcomes = outcome_of(plan, unread)["groups"]["billing"]
+    assert (set(outcomes["prefill"]), set(outcomes["p1"])) == ({MISSED}, {UNACKNOWLEDGED})
 
 
 @pytest.mark.parametrize(("kafka_s", "copied_s", "differs"), [(1.7, 0.9, False), (0.9, 1.7, False), (4, 0.9, True)])

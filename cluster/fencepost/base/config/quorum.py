@@ -9,6 +9,7 @@ from fencepost.base.ids import NodeId
 
 INITIAL_VOTERS = "fencepost.initial.voters"
 
+FIRST_CONTROLLER = "fencepost.first.controller.id"
 CONTROLLER_LISTENER = "CONTROLLER"
 
 

@@ -351,6 +351,8 @@ fencepost.handoff.time.ms int 0 0..3600000
     Time that a stopping broker waits before it repeats its request to shut down; a second opinion sets it to Kafka's
 fencepost.replica.placement list "" as:placement
     Replicas for new partitions, such as orders-0:2:3:1, instead of random ones; a second opinion sets it to Kafka's
+fencepost.first.controller.id int -1 -1..
+    Voter that a new quorum elects, instead of the one with the lowest ID; a second opinion sets it to Kafka's
 fencepost.recovery.bytes.per.second long 0 0..
     Rate at which a broker recovers its logs after an unclean shutdown; with 0 that takes no time
 fencepost.shutdown.time.ms int 0 0..3600000

@@ -12,10 +12,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from math import inf
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from fencepost.analysis.checks.invariants.copied_exactly_once import original_name
 from fencepost.analysis.model.steps import Steps
+from fencepost.analysis.model.wording import listed
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.events import (
     REFUSED,
@@ -37,7 +39,7 @@ from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.language.plan import Plan
 
 MISSED, ONCE, REPEATED, UNACKNOWLEDGED = "012-"
-"""A record's outcome for a group. UNACKNOWLEDGED is for one that was neither acknowledged nor processed."""
+"""A record's outcome for a group. UNACKNOWLEDGED is for one that was not processed, nor acknowledged in time."""
 
 Timeline = list[list[Any]]
 """Pairs of a time and the state that began then."""
@@ -65,6 +67,18 @@ class OtherCounts(NamedTuple):
 
     counts: Counter[tuple[str, str, str]]
     sent: Counter[str]
+
+
+class StepHit(NamedTuple):
+    """What one firing of a step hit, and the time from then until the final healing."""
+
+    text: str
+    remaining_s: float
+
+
+def healing_began_us(trace: Sequence[Traced]) -> float:
+    """Return the time of the final healing; inf if the run never got there."""
+    return next((one.time_us for one in select(trace, PhaseBegan) if one.event.phase == "heal"), inf)
 
 
 def faults_began_s(trace: Sequence[Traced]) -> float:
@@ -122,6 +136,15 @@ def step_times_s(trace: Sequence[Traced]) -> dict[str, float]:
     """Return when each step first fired."""
     began_s, firings = faults_began_s(trace), reversed(Steps.of(trace).firings.items())
     return {base_step(name): one.fired_us / US_PER_SECOND - began_s for name, one in firings}
+
+
+def firings(trace: Sequence[Traced]) -> dict[str, StepHit]:
+    """Return the firings by their IDs, such as `crash` and `crash/2`."""
+    healed_us, found = healing_began_us(trace), {}
+    for name, firing in Steps.of(trace).firings.items():
+        text = f"hit {listed(sorted(firing.event.targets))}" if firing.event.targets else "fired"
+        found[name] = StepHit(text, (healed_us - firing.fired_us) / US_PER_SECOND)
+    return found
 
 
 def step_outcomes(trace: Sequence[Traced]) -> dict[str, str]:
@@ -190,23 +213,31 @@ def _groups(plan: Plan, trace: Sequence[Traced], stored: Counter[tuple[str, str]
     processed = _processed(plan, trace, stored)
     copiers = {name for name, client in plan.clients.items() if client.transact}  # they name each attempt differently
     sent: dict[tuple[str, str], list[str]] = {}
-    acknowledged: set[tuple[str, str]] = set()
+    acknowledged_us: dict[tuple[str, str], int] = {}
     for traced in select(trace, RecordSent, RecordAcknowledged):
         if isinstance(traced.event, RecordAcknowledged):
-            acknowledged.add((traced.event.topic, traced.event.value))
+            acknowledged_us[traced.event.topic, traced.event.value] = traced.time_us
         elif isinstance(traced.event, RecordSent) and traced.node not in copiers:
             sent.setdefault((traced.event.topic, traced.node), []).append(traced.event.value)
     groups: dict[str, dict[str, str]] = {}
     subscriptions = {(group, one.topic): None for name, one in plan.clients.items() if (group := group_of(name, one))}
     for group, topic in subscriptions:
+        until_us = _read_until_us(plan, trace, group)
         for producer in sorted(node for name, node in sent if name == topic):
             outcomes = (
-                _character(processed[group, topic, value], (topic, value) in acknowledged)
+                _character(processed[group, topic, value], acknowledged_us.get((topic, value), inf) < until_us)
                 for value in sent[topic, producer]
             )
             by_producer = groups.setdefault(group, {})
             by_producer[producer] = by_producer.get(producer, "") + "".join(outcomes)
     return groups
+
+
+def _read_until_us(plan: Plan, trace: Sequence[Traced], group: str) -> float:
+    """Return until when a group is known to have run. After the final healing, it exits once it has caught up."""
+    members = {name for name, client in plan.clients.items() if group_of(name, client) == group}
+    reads_us = (one.time_us for one in select(trace, RecordConsumed, ShareRecordProcessed) if one.node in members)
+    return max(healing_began_us(trace), max(reads_us, default=0))
 
 
 def _processed(plan: Plan, trace: Sequence[Traced], stored: Counter[tuple[str, str]]) -> Counter[tuple[str, str, str]]:

@@ -1,7 +1,8 @@
 """Repeats a run of Apache Kafka in the simulator, with the circumstances that Kafka or its machine chose.
 
-Those are the placement of replicas, the age of each broker when the faults began, and the time that each JVM took to
-start and to stop, including a short handoff of its leaderships. The simulator has to arrive at all else by itself.
+Those are the placement of replicas, the active controller and the age of each broker when the faults began, and the
+time that each JVM took to start and to stop, including a short handoff of its leaderships. The simulator has to arrive
+at all else by itself.
 """
 
 from __future__ import annotations
@@ -14,7 +15,8 @@ from dataclasses import replace
 from random import Random
 
 from fencepost.base.config.configs import Configs
-from fencepost.base.trace.events import NodeReady, PartitionMetadataApplied, TopicDeleted, Traced
+from fencepost.base.config.quorum import FIRST_CONTROLLER
+from fencepost.base.trace.events import ControllerActivated, NodeReady, PartitionMetadataApplied, TopicDeleted, Traced
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.spec import ClusterSpec
@@ -63,7 +65,7 @@ def rerun(plan: Plan, kafka: Run, attempt: int) -> Run:
 
 
 def _as_on_kafka(spec: ClusterSpec, trace: Sequence[Traced]) -> ClusterSpec:
-    """Return the cluster with Kafka's placement and quorum timeouts, and without the restart times that it states."""
+    """Return the cluster with Kafka's placement, controller and quorum timeouts, and without its restart times."""
     first: dict[tuple[str, int], tuple[int, ...]] = {}
     latest: dict[tuple[str, int], tuple[int, ...]] = {}  # differs for a topic that was created again
     for event in (one.event for one in select(trace, PartitionMetadataApplied, TopicDeleted)):
@@ -80,6 +82,9 @@ def _as_on_kafka(spec: ClusterSpec, trace: Sequence[Traced]) -> ClusterSpec:
     entries = (":".join([f"{topic}-{number}", *map(str, ids)]) for (topic, number), ids in (first | latest).items())
     stated = (STARTUP_TIME, RECOVERY_RATE, SHUTDOWN_TIME)
     properties = {name: value for name, value in spec.properties.items() if name not in stated}
+    for activation in select(trace, ControllerActivated):
+        if activation.time_us / US_PER_SECOND <= faults_began_s(trace):
+            properties[FIRST_CONTROLLER] = str(spec.node_ids[activation.node])
     return replace(
         spec,
         topics=tuple(topics),

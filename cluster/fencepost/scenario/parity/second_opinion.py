@@ -11,13 +11,15 @@ from dataclasses import dataclass, replace
 
 from fencepost.analysis.report import RunResult, differences
 from fencepost.analysis.report.comparison import check_differences, comparison_table
+from fencepost.base.trace.events import base_step
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.target_support import ignored_on_kafka
-from fencepost.scenario.parity.outages import optional_periods, outage_periods
-from fencepost.scenario.parity.outcome import other_counts, outcome_of, step_outcomes, step_times_s
+from fencepost.scenario.parity.outages import outage_differences, outages_of
+from fencepost.scenario.parity.outcome import StepHit, firings, other_counts, outcome_of, step_outcomes, step_times_s
 from fencepost.scenario.parity.rerun import rerun
-from fencepost.scenario.parity.tolerances import TOLERANCE_S, Finding, count_findings, outage_findings, outcome_findings
+from fencepost.scenario.parity.tolerances import TOLERANCE_S, Finding, count_findings, outcome_findings
 from fencepost.scenario.run.runner import Run
+from fencepost.scenario.workloads.waits import started
 
 ATTEMPTS = 16
 
@@ -40,7 +42,7 @@ class SecondOpinion:
 def reproduce(plan: Plan, kafka: Run, attempts: int = ATTEMPTS) -> SecondOpinion:
     """Repeat Kafka's run in the simulator until it agrees, or the attempts are used up."""
     theirs = outcome_of(plan, kafka.trace, kafka.observed.changes if kafka.observed else None)
-    their_outages, their_optional = outage_periods(plan, kafka), optional_periods(kafka)
+    their_outages = outages_of(plan, kafka)
     their_counts = other_counts(plan, kafka.trace)
     tried: list[tuple[list[Finding], RunResult]] = []
     for attempt in range(attempts):
@@ -49,8 +51,9 @@ def reproduce(plan: Plan, kafka: Run, attempts: int = ATTEMPTS) -> SecondOpinion
             *_check_findings(kafka.result, run.result),
             *_step_findings(step_outcomes(kafka.trace), step_outcomes(run.trace)),
             *_time_findings(step_times_s(kafka.trace), step_times_s(run.trace)),
+            *_firing_findings(firings(kafka.trace), firings(run.trace)),
             *count_findings(plan, their_counts, other_counts(plan, run.trace)),
-            *outage_findings(their_outages, outage_periods(plan, run), their_optional | optional_periods(run)),
+            *outage_differences(their_outages, outages_of(plan, run)),
             *outcome_findings(plan, theirs, outcome_of(plan, run.trace)),
         ]
         tried.append((found, run.result))
@@ -85,11 +88,25 @@ def _time_findings(kafka: Mapping[str, float], simulated: Mapping[str, float]) -
             yield Finding(f"step {step}", f"fired at {theirs_s:.1f} s on Kafka; at {ours_s:.1f} s in the simulator")
 
 
+def _firing_findings(kafka: Mapping[str, StepHit], simulated: Mapping[str, StepHit]) -> Iterator[Finding]:
+    for name, firing in {**kafka, **simulated}.items():
+        theirs, ours = (one[name].text if name in one else "did not fire" for one in (kafka, simulated))
+        may_be_missing = name == base_step(name) or firing.remaining_s < TOLERANCE_S  # the first has its own finding
+        is_in_both = name in kafka and name in simulated
+        if theirs != ours and (is_in_both or not may_be_missing):
+            yield Finding(f"step {name}", f"{theirs} on Kafka; {ours} in the simulator")
+
+
 def opinion_text(plan: Plan, results: Mapping[str, RunResult], opinion: SecondOpinion) -> str:
     """Return the table of the results by backend, with a column for the closest run, and the conclusion."""
     lines = comparison_table([*results.values(), replace(opinion.closest, target=_RERUN)])
     lines += [f"≠ {one.sentence}" for one in differences([one for on, one in results.items() if on != "kafka"])]
-    lines += ["", f"'{_RERUN}' is a simulated run with Kafka's replica placement, and its times to start and to stop."]
+    lines += [
+        "",
+        f"'{_RERUN}' is a simulated run with Kafka's placement, controller, and start and stop times.",
+    ]
+    if any(started(name, client).transactional_id for name, client in plan.clients.items()):
+        lines.append("Note: the 'kafka' column can omit a wait that involves a transaction, but the comparison has it.")
     lines += [f"Note: {warning}." for warning in ignored_on_kafka(plan)]
     if unseen := [check.id for check in results["kafka"].checks if check.unseen]:
         lines.append(f"Not compared, because Kafka does not show them: {', '.join(unseen)}.")

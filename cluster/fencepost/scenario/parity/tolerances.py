@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import groupby, pairwise
 from math import inf
 from typing import Literal, NamedTuple
@@ -71,23 +71,9 @@ def outcome_findings(plan: Plan, kafka: Outcome, simulated: Outcome) -> Iterator
         yield from group_differences(plan, group, kafka, simulated)
 
 
-def outage_findings(
-    kafka: Mapping[str, _Periods],
-    simulated: Mapping[str, _Periods],
-    optional: Container[tuple[str, tuple[float, float]]] = (),
-) -> Iterator[Finding]:
-    """Find the subjects that have service in one run, and an outage in the other, for longer than the tolerance.
-
-    An `optional` period of a subject needs no counterpart.
-    """
-    for name in {**kafka, **simulated}:
-        theirs, ours = kafka.get(name, ()), simulated.get(name, ())
-        uncovered_s = (
-            _longest_uncovered_s([one for one in own if (name, one) not in optional], other)
-            for own, other in ((theirs, ours), (ours, theirs))
-        )
-        if max(uncovered_s) > TOLERANCE_S:
-            yield Finding(f"outage of {name}", f"{_periods(theirs)} on Kafka; {_periods(ours)} in the simulator")
+def is_covered(periods: _Periods, others: _Periods) -> bool:
+    """Whether the sorted `others` overlap all of some periods, except for parts within the tolerance."""
+    return _longest_uncovered_s(periods, others) <= TOLERANCE_S
 
 
 def _longest_uncovered_s(periods: _Periods, others: _Periods) -> float:
@@ -101,16 +87,6 @@ def _longest_uncovered_s(periods: _Periods, others: _Periods) -> float:
             longest_s = max(longest_s, min(other_start_s, end_s) - covered_s)
             covered_s = max(covered_s, other_end_s)
     return longest_s
-
-
-def _periods(periods: _Periods) -> str:
-    return (
-        ", ".join(
-            f"{start_s:.1f} to {end_s:.1f} s" if end_s < inf else f"from {start_s:.1f} s on"
-            for start_s, end_s in periods
-        )
-        or "none"
-    )
 
 
 def group_differences(plan: Plan, group: str, kafka: Outcome, simulated: Outcome) -> list[Finding]:

@@ -59,8 +59,8 @@ class Run:
     services: Mapping[str, Any] = field(default_factory=dict)
     history: Sequence[HistoryOperation] = field(default=(), repr=False)
     observed: KafkaObservations | None = field(default=None, repr=False)
-    downtime: Mapping[str, Sequence[Period]] = field(default_factory=dict, repr=False)
-    """When each broker served no clients. The result omits a period if the broker came back at once."""
+    waits: Mapping[tuple[str, str], Sequence[Period]] = field(default_factory=dict, repr=False)
+    """See `OutageTracker.all_waits`."""
 
 
 async def run_plan(
@@ -147,8 +147,8 @@ class _Runner:
         await self._target.settle()
         self.model.ledger.writes.end()  # the checks, which need the most memory, can reuse its indexes
         result = self._result(evidence, failure or self._read_back.stranded_replicas())
-        downtime = self._evaluation.outages.downtime(evidence.time_us)
-        return Run(result, self._observer.trace, self._programs.results, self._evaluation.history, downtime=downtime)
+        waits = self._evaluation.outages.all_waits(evidence.time_us)
+        return Run(result, self._observer.trace, self._programs.results, self._evaluation.history, waits=waits)
 
     def _pass_through(self, tap: Tap, traced: Traced) -> None:
         for passed in tap(self._observer.view, [traced]):

@@ -69,7 +69,7 @@ class RaftNode:
         self._now_ms = now_ms
         deadline_ms = now_ms + self._state.jitter_ms(settings.fetch_timeout_ms)
         is_new = self.term == 0 and self._state.log.last_index == 0
-        first, voters = (settings.initial_voters or settings.controllers)[0], self._state.voters
+        first, voters = settings.first_candidate, self._state.voters
         if (is_new and settings.node_id == first) or voters == (settings.node_id,):
             deadline_ms = now_ms  # a new quorum has no leader to wait for
         elif starts_with_quorum and not is_new and settings.node_id in voters:

@@ -8,7 +8,7 @@ from uuid import UUID
 from msgspec import Struct, field
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
-from fencepost.base.config.quorum import initial_voters
+from fencepost.base.config.quorum import FIRST_CONTROLLER, initial_voters
 from fencepost.base.ids import NO_NODE, NodeId
 from fencepost.server.raft.messages import Entry, Snapshot
 
@@ -35,6 +35,7 @@ class RaftSettings(Struct, frozen=True):
     """Whether a voter that lost its disk abstains until it has the log again. Kafka's static quorum lets it vote."""
     initial_voters: tuple[NodeId, ...] = ()
     """The first voters of a dynamic quorum (KIP-853). Empty for a static quorum, in which every controller votes."""
+    preferred_leader: int = -1
 
     def __post_init__(self) -> None:
         assert self.node_id in self.controllers and list(self.controllers) == sorted(self.controllers)
@@ -44,6 +45,12 @@ class RaftSettings(Struct, frozen=True):
     def peers(self) -> tuple[NodeId, ...]:
         """All controllers but this one, in order."""
         return tuple(each for each in self.controllers if each != self.node_id)
+
+    @property
+    def first_candidate(self) -> NodeId:
+        """The voter that starts the first election of a new quorum."""
+        voters = self.initial_voters or self.controllers
+        return next((each for each in voters if each == self.preferred_leader), voters[0])
 
     @classmethod
     def of(cls, node_id: NodeId, controllers: tuple[NodeId, ...], configs: Configs) -> RaftSettings:
@@ -61,6 +68,7 @@ class RaftSettings(Struct, frozen=True):
             check_quorum_ms=fetch_timeout_ms * 3 // 2,
             checks_directories=configs.flag(SAFEGUARDS),
             initial_voters=initial_voters(configs.values, controllers),
+            preferred_leader=configs.integer(FIRST_CONTROLLER),
         )
 
 

@@ -83,7 +83,7 @@ class RaftState:
     @property
     def is_founder(self) -> bool:
         """Whether this controller would write the first voter set of a dynamic quorum."""
-        return self.is_dynamic and self.log.last_index == 0 and self.settings.node_id == self.settings.initial_voters[0]
+        return self.is_dynamic and self.log.last_index == 0 and self.settings.node_id == self.settings.first_candidate
 
     @property
     def may_lead(self) -> bool:

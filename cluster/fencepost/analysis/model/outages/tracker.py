@@ -86,9 +86,15 @@ class OutageTracker:
         """The final healing may restart brokers. An outage of the cluster that it causes, and ends, is left out."""
         return period.is_open or period.began_us < self.phases.get("heal", period.ended_us)
 
-    def downtime(self, now_us: int) -> dict[str, list[Period]]:
-        """Return when each broker served no clients, even if only because a step kept it down."""
-        return {name: track.periods(now_us) for name, track in self.cluster.brokers.items()}
+    def all_waits(self, now_us: int) -> dict[tuple[str, str], list[Period]]:
+        """Return the periods of each broker and reader, by kind and name, including those that are no outage.
+
+        Those are a broker's downtime that a step accounts for, and a reader's wait for its start or for a transaction.
+        """
+        found = {("broker", name): track.periods(now_us) for name, track in self.cluster.brokers.items()}
+        for reader in self.reads.readers():
+            found[reader.kind, reader.name] = [*self._current_stalls(reader, now_us), *reader.stalls]
+        return found
 
     def blocked(self, key: TopicPartition, now_us: int) -> list[Period]:
         """Return when an open transaction held back committed records of a partition."""
