@@ -204,25 +204,23 @@ class GroupProgress:
     def _outdated_commit(self, log: PartitionLog) -> int:
         """Return the offset below which an invalid commit leaves records undecided.
 
-        If it is older than a truncation, the next member skips the records below it, unless it detects that (KIP-320).
+        If it is from before a truncation, the next member skips the records below it, unless it detects that (KIP-320).
         If it is below the log's start, all records depend on that member's auto.offset.reset.
         """
         commit = self._cursor.committed.get(log)
         if commit is None or self._cursor.commit is None or log.removal is not None:
             return 0
-        if self.is_running and not self._is_unaware_of_leader(log):
-            return 0
+        is_truncated = log.was_truncated(commit.offset - 1)
+        if self.is_running:
+            return commit.offset if is_truncated and self._is_unaware_of_leader(log) else 0
         stored = commit.offset if self._cursor.loaded is None else self._cursor.loaded
-        if not self.is_running and any(0 <= stored < self._removed_below(log, one) for one in log.leaders):
+        if any(0 <= stored < self._removed_below(log, one) for one in log.leaders):
             return END_OF_LOG
-        return (
-            commit.offset if log.was_truncated(commit.offset - 1) and commit.time_us < log.leaders[-1].began_us else 0
-        )
+        return commit.offset if is_truncated and commit.time_us < log.leaders[-1].began_us else 0
 
     def _is_unaware_of_leader(self, log: PartitionLog) -> bool:
-        """Whether the histories have no poll or move since the last election. A killed member may look like that."""
-        position = self._cursor.positions.get(log)
-        return self._cursor.is_recorded and position is not None and position.time_us < log.leaders[-1].began_us
+        """Whether the histories have no move since the last election. A killed member may look like that."""
+        return self._cursor.is_recorded and all(one.time_us < log.leaders[-1].began_us for one in self.moves)
 
     def _unsettled_offsets(self, log: PartitionLog, origin: Leadership) -> Ranges:
         """Return the offsets that the group may or may not get again, because its last commit no longer holds."""
