@@ -68,8 +68,15 @@ def _repeated(facts, place):
                 earlier, later = sorted((first.jump, second.jump))
                 # If two members went back before either processed the record, the repeat needed both moves.
                 needed_both = earlier.kind == "truncation" and later.time_s < first.time_s
-                return _of_jump(facts, later) | ({"truncation"} if needed_both else set())
+                found = _of_jump(facts, later) | ({"truncation"} if needed_both else set())
+                return found | (_before_truncation(facts, later, first) if later.kind == "truncation" else set())
     return set()
+
+
+def _before_truncation(facts, jump, work):
+    """A consumer validates the offset at which it resumes. If that was low enough already, it is a cause too."""
+    resumed = [one for one in facts.jumps if one.partition == jump.partition and one.time_s < jump.time_s][-1]
+    return _of_jump(facts, resumed) if resumed.time_s > work.time_s and resumed.offset <= work.record[1] else set()
 
 
 def _skipped(facts, place):

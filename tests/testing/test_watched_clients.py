@@ -266,6 +266,18 @@ def test_work_on_the_input_of_an_earlier_test_does_not_replace_aborted_work(clus
         cluster.verify(group=topic, input=topic, timeout="100ms")
 
 
+@pytest.mark.parametrize("times", [0, 2])
+def test_goal_ignores_a_skip_or_a_repeat_of_an_earlier_tests_input(cluster, topic, times):
+    write_order(cluster, topic)
+    cluster.mark()
+    write_order(cluster, topic)
+    with watched_consumer(cluster, topic, topic) as billing:
+        for order in [*times * [billing.poll(30)], billing.poll(30)]:
+            cluster.processed(order, group=topic)
+        billing.commit(asynchronous=False)
+    cluster.verify(group=topic, input=topic, guarantee="exactly-once")
+
+
 def test_asyncio_still_warns_of_a_failed_send_that_is_never_awaited(cluster, topic, caplog):
     async def send():
         async with cluster.watch(aiokafka.AIOKafkaProducer(bootstrap_servers=cluster.bootstrap)) as producer:

@@ -71,11 +71,22 @@ def test_seek_over_prefetched_records_is_a_skip_without_reports():
     assert (skip.count, skip.cause) == (2, "seek")
 
 
-@pytest.mark.parametrize("watched", [(0, 1), (2, 3), ()], ids=["first member", "watched late", "no poll"])
-def test_missing_polls_are_no_skip_without_reports(watched):
+@pytest.mark.parametrize(
+    ("watched", "outcome"),
+    [((0, 1), "unknown"), ((2, 3), "unknown"), ((), "holds")],
+    ids=["commit beyond its polls", "watched late", "no poll"],
+)
+def test_missing_polls_are_a_doubt_and_no_skip_without_reports(watched, outcome):
     steps = [*stored(0, 4), *join(-1), lookup(-2, 0), fetch(0, 4), ("billing#1", ClientOpened("consumer"))]
     result = evaluate("worked-at-least-once", [*steps, *map(received, watched), committed(4)])
-    assert (result.checks[0].outcome, result.groups[0].delivered) == ("holds", 4)
+    assert (result.checks[0].outcome, result.groups[0].skipped) == (outcome, 0)
+
+
+def test_seek_is_the_cause_although_its_commit_was_traced_first():
+    steps = [*stored(0, 6), *join(-1), lookup(-2, 0), fetch(0, 6), fetch(4, 6), committed(6)]
+    steps += [("billing#1", ClientOpened("consumer")), received(0, 1), ("billing#1", SeekCalled("orders", 0, 4))]
+    (skip,) = evaluate("worked-at-least-once", [*steps, received(4, 5)]).anomalies
+    assert (skip.count, skip.cause) == (2, "seek")
 
 
 def test_uncommitted_fetch_of_an_unwatched_member_is_a_possible_repeat_without_reports():

@@ -26,7 +26,11 @@ class ClientInvariant(Invariant):
         for one in sorted(filter(self.concerns, kept), key=lambda finding: finding.time_us):
             record = one.partition, one.offset, str(one.value)
             clients = tuple(filter(None, (one.process, *one.owners)))
+            owners = clients, one.consumer_group
+            is_before_mark = one.origin is not None and one.offset + one.count <= one.origin.end_before(
+                evidence.since_us
+            )
             self.violated(
-                Violation(one.time_us, one.message, *record, one.count, clients, one.consumer_group, one.is_pending)
+                Violation(one.time_us, one.message, *record, one.count, *owners, one.is_pending, is_before_mark)
             )
         self.doubts = [doubt for anomaly in self.anomalies for doubt in findings.doubts.get(anomaly, ())]

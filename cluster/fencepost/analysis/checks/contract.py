@@ -158,7 +158,7 @@ ABORTED_WORK = PermittedAnomaly(
     "KIP-98",
 )
 UNEXPLAINED_MOVE = PermittedAnomaly(
-    "unknown", "the consumer's position jumped without a seek; the cause is unknown", _SEMANTICS
+    "unknown", "the consumer's history does not show why its position jumped; the cause is unknown", _SEMANTICS
 )
 STALE_OFFSET = PermittedAnomaly(
     "committed-offset",

@@ -27,6 +27,8 @@ class Violation(Struct, frozen=True):
     clients: tuple[str, ...] = ()
     group: str = ""
     is_pending: bool = False
+    is_before_mark: bool = False
+    """Whether all of its records are those of an earlier test."""
 
 
 class Invariant:

@@ -16,7 +16,7 @@ class CheckScope:
     client: str = ""
     group: str = ""
     is_since_mark: bool = False
-    """Whether a group's work on the records of earlier tests is left out of the evidence."""
+    """Whether a group's work on the records of earlier tests is left out."""
 
     def includes(self, topic: str = "", clients: Collection[str] = (), group: str = "") -> bool:
         """Whether something is in scope. An attribute that is not given does not exclude it."""

@@ -153,6 +153,8 @@ class CheckEvaluator:
         after = violation.time_us >= max(start_us or 0, self.evidence.since_us)
         topic = "" if violation.partition is None else violation.partition.topic
         is_included = check.scope.includes(topic, violation.clients, violation.group)
+        if check.scope.is_since_mark and violation.is_before_mark:
+            return False
         return is_included and after and (end_us is None or violation.time_us <= end_us)
 
     def _missing(self, check: PlannedCheck) -> str:

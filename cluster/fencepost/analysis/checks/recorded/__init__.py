@@ -4,7 +4,8 @@
     polls          the record behind each poll, and the poll behind each report of processing
     positions      why a consumer's position jumped
     transactions   which reported work an aborted transaction has undone
-    cursors        a group's progress in a partition, built from the three above
+    completeness   whether a member on real brokers was unwatched, or watched late
+    cursors        a group's progress in a partition, built from the four above
     causes         why a group skipped or repeated a record
 
 Records that no history covers are left to `ledger.inference`, which this package does not import.

@@ -108,7 +108,13 @@ class RecordedCauses(ConsumerCauses):
         self, finding: Finding, cursor: ReadCursor, event: Move | LedgerCommit, commit: facts.Committed | None
     ) -> PermittedAnomaly:
         assert isinstance(cursor, RecordedCursor)
-        if finding.offset in cursor.polls or self._names_offset(cursor.key, event.offset):
+        if finding.offset in cursor.polls:
+            return contract.UNPROCESSED_COMMIT.because(commit)
+        # On real brokers, a seek may be traced after the commit that followed it.
+        seeks = (one for one in cursor.moves if one.cause == "seek" and one.time_us >= event.time_us)
+        if seek := next((one for one in seeks if 0 <= one.previous <= finding.offset < one.offset), None):
+            return self._sought(finding, cursor, seek)
+        if self._names_offset(cursor.key, event.offset):
             return contract.UNPROCESSED_COMMIT.because(commit)
         return contract.UNEXPLAINED_MOVE.because(commit)  # a library commits its position, so that had jumped
 

@@ -12,6 +12,7 @@ from msgspec import field
 from fencepost.analysis.checks import remedies
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Doubt
+from fencepost.analysis.checks.recorded.completeness import has_every_poll
 from fencepost.analysis.checks.recorded.polls import (
     Delivery,
     PolledRecords,
@@ -98,27 +99,13 @@ class RecordedCursors:
         cursor = self._new_cursor(observed)
         self._add_polls(cursor, positions.moves(), [one for same in deliveries.values() for one in same])
         if not all(one.is_simulated for one in members.values()):  # a member may be unwatched, or watched late
-            if not deliveries or self._lacks_polls(cursor, observed) or _lacks_second_poll(work, observed):
+            if not deliveries or not has_every_poll(self._evidence, cursor, observed, work):
                 return None
             if not work:  # nothing shows whether an unwatched member had these records, and did not commit them
                 cursor.redeliveries += observed.redeliveries
         self._add_work(cursor, work)
         cursor.polls, cursor.abandoned = deliveries, self._abandoned(deliveries)
         return cursor
-
-    def _lacks_polls(self, cursor: RecordedCursor, observed: ReadCursor) -> bool:
-        """Whether a group fetched and committed a record that its histories neither polled nor jumped over."""
-        jumps = (one for one in cursor.moves if one.cause not in ("committed-offset", "unknown"))
-        known = Ranges(*(range(max(0, one.previous), one.offset) for one in jumps))
-        for polled in cursor.delivered.values():
-            known |= polled
-        committed = max((one.offset for one in observed.commits), default=0)
-        return any(
-            self._ledger.writes.consumable(log, origin, offsets)
-            for log in self._ledger.timeline.logs[cursor.key]
-            for origin in log.leaders
-            for offsets in observed.delivered.get(origin, Ranges()).below(committed) - known
-        )
 
     def _abandoned(self, deliveries: Mapping[int, Sequence[Delivery]]) -> Ranges:
         """Return the offsets below the seek from which the group read last, if their consumers had ended by then."""
@@ -264,13 +251,6 @@ class RecordedCursors:
         is_pending = rollback.transaction.outcome == "unknown"
         doubt = Doubt(reason, is_pending, cursor.key.topic, tuple(cursor.clients), cursor.group)
         self._evidence.findings.doubt(anomaly, doubt)
-
-
-def _lacks_second_poll(reports: Sequence[Work], observed: ReadCursor) -> bool:
-    """Whether a record that was fetched twice has more reports than polls."""
-    fetched_again = Ranges(*(run.offsets for run in observed.redeliveries))
-    counts = Counter(work.delivery for work in reports)
-    return any(count > 1 and delivery.offset in fetched_again for delivery, count in counts.items())
 
 
 def _in_order(reports: Sequence[Work]) -> list[Work]:

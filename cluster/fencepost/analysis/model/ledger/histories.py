@@ -163,7 +163,9 @@ class Histories:
 
     def _acknowledged_batch(self, send: Send, end: SendEnded) -> LedgerBatch | None:
         """Return the batch at a send's offset for which a broker responded last. Offsets are reused."""
-        held = self._writes.at(partition_key(send.call.topic, end.partition), end.offset)
+        key = partition_key(send.call.topic, end.partition)
+        discarded = (one for one in self._writes.discarded if one.log.key == key and end.offset in one.offsets)
+        held = (*self._writes.at(key, end.offset), *discarded)
         own = [one for one in held if one.responded_us >= 0 and send.producer.may_own(one.connection)]
         equal = [one for one in own if 0 <= one.event.first_record == crc_of(send.checksum)]
         return max(equal or own, key=lambda one: one.responded_us, default=None)

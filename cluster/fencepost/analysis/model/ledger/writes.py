@@ -249,6 +249,7 @@ class Writes:
         batch = LedgerBatch(
             sent, now_us, log, leader, connection, transaction, acknowledged_us=now_us, is_discarded=True
         )
+        batch.responded_us = now_us
         self.batches += [batch] if self._keeps_history else []
         self.discarded.append(batch)
         self.on_acknowledgement(batch)
