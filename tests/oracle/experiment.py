@@ -18,6 +18,7 @@ from fencepost.base import ids
 from fencepost.base.own_clients import OPERATOR
 from fencepost.base.trace.events import StepEnded
 from fencepost.base.trace.faults import OffsetsReset
+from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched, TxnOffsetResolved
 from fencepost.base.trace.selection import select
 from fencepost.lab.operations.operator import REFUSED
 from fencepost.runtime.sim.loop import current_process
@@ -184,6 +185,8 @@ class _Experiment:
                 # Without a committed offset, a member that resets to the end never returns below an earlier position.
                 uncommitted = idle.get(number, 0) if self._design.consumer.reset == "latest" else 0
                 facts.frontiers[number] = positions.get(number, uncommitted if committed is None else committed)
+                if (committed or 0) <= max(facts.logs[number], default=-1) + 1:  # the next member resumes there
+                    facts.frontiers[number] = max(facts.frontiers[number], committed or 0)
                 # The members stop one by one, so another may take the partition over, and go back to the commit.
                 for jump in [one for one in facts.jumps[earlier_jumps:] if one.partition == number][-1:]:
                     if facts.log_starts[number] <= jump.offset < facts.frontiers[number]:
@@ -359,6 +362,14 @@ class _Experiment:
         resets = {one.event.partition: one.event.offset for one in select(self._lab.trace, OffsetsReset)}
         for partition, offset in resets.items():
             _jump(self._facts, partition, offset, "operator-reset")
+            self._facts.reset_over[partition].update(range(self._offered(partition, offset), offset))
+
+    def _offered(self, partition, default):
+        """Return the offset that a coordinator last gave a member, unless a commit has followed."""
+        events = (one.event for one in select(self._lab.trace, OffsetFetched, OffsetCommitted, TxnOffsetResolved))
+        own = [one for one in events if (one.group, one.topic, one.partition) == (GROUP, TOPIC, partition)]
+        last = next((one for one in reversed(own) if getattr(one, "client", "") != OPERATOR), None)
+        return last.offset if isinstance(last, OffsetFetched) and last.offset >= 0 else default
 
     @asynccontextmanager
     async def _without_members(self):

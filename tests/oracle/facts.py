@@ -107,6 +107,8 @@ class Facts:
     """The records in the log before the group first subscribed."""
     rewound_to: dict = field(default_factory=dict)
     """The offsets to which an operator first rewound the group."""
+    reset_over: defaultdict = field(default_factory=lambda: defaultdict(set))
+    """The offsets that an operator took from the group, after a member had been sent back to them."""
     frontiers: dict = field(default_factory=dict)
     """Where the group would continue: its member's position at the end, or else its committed offset."""
     committed: dict = field(default_factory=dict)

@@ -85,7 +85,7 @@ def _skipped(facts, place):
     entry = _entry(facts, partition, offset)
     record = partition, offset, entry.value
     was_polled, sent_s = bool(facts.delivered[record]), facts.sends[entry.serial].time_s
-    found = _removed(facts, place)
+    found = _removed(facts, place) | ({"operator-reset"} if offset in facts.reset_over[partition] else set())
     if was_polled:
         found.add("aborted-transaction" if record in facts.undone else "committed-offset")
     jumps = [one for one in facts.jumps if one.partition == partition]

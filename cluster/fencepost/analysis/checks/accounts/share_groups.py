@@ -128,7 +128,7 @@ class _ShareAccount(Struct):
         before = (rest - seen.acquired).below(self._subscription_offset(origin))
         rest -= before
         removed = rest.below(self._removed_below(origin))
-        passed_over = (rest - removed).below(start)
+        passed_over = Ranges() if self._may_have_lost_start_offset() else (rest - removed).below(start)
         rest = rest - removed - passed_over
         self.counts["delivered"] += len(locked)
         self.counts["unknown"] += len(undecided)
@@ -207,6 +207,11 @@ class _ShareAccount(Struct):
         """Whether the start offset was already beyond a record when it was appended, as after a truncation."""
         batch = self.evidence.ledger.writes.appended_by(origin, offset)
         return batch is not None and self.cursor.passed_us(offset, batch.appended_us) == batch.appended_us
+
+    def _may_have_lost_start_offset(self) -> bool:
+        """Whether the log has been truncated below the last known start offset, which no leader has loaded since."""
+        log, last = self.cursor.log, self.cursor.starts[-1:]
+        return any(one.time_us < log.leaders[-1].began_us and log.was_truncated(one.offset - 1) for one in last)
 
     def _start_offset(self, origin: Leadership) -> int:
         """Return the offset below which the group never receives a leader's records."""

@@ -21,6 +21,8 @@ from fencepost.base.trace.recorder import checksum_of, crc_of
 _EQUAL_SENDS_MAX = 64
 """A test may send one value thousands of times. Only their acknowledgements tell those apart."""
 
+_ANY_KEY, _UNREADABLE_KEY = "any key", "unreadable key"
+
 
 class _Place(NamedTuple):
     """A stored record, and its rank in an order of sending."""
@@ -126,7 +128,10 @@ class SentRecords:
                 yield Overtaken(*place, *ahead, doubt, has_other_overtakers=True)
 
     def overtaken(self, batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
-        """Yield the late records among a log's batches, with the last-sent record ahead, and that of the same key."""
+        """Yield the late records among a log's batches, with the last-sent record ahead, and that of the same key.
+
+        A deleted record may have had the same key, so the last-sent one of those counts too.
+        """
         latest: dict[tuple[object, ...], _Place] = {}
         stored: set[tuple[str, Send]] = set()
         unknown_clients: set[str] = set()
@@ -147,9 +152,11 @@ class SentRecords:
                 if (order, ranked) in stored:
                     continue
                 stored.add((order, ranked))
-                keys = ("any key",) if record is None else ("any key", record.key)
+                keys = _ANY_KEY, _UNREADABLE_KEY if record is None else record.key
                 streams = dict.fromkeys((order, one.producer, key) for one in (ranked, send) for key in keys)
                 ahead = dict.fromkeys(_advance(latest, streams, _Place(ranked.rank, batch, offset)))
+                deleted = (latest.get((order, one.producer, _UNREADABLE_KEY)) for one in (ranked, send))
+                ahead |= dict.fromkeys(one for one in deleted if one is not None and one.rank > ranked.rank)
                 for one in ahead if may_be_late else ():
                     late, early = range(offset, offset + 1), range(one.offset, one.offset + 1)
                     yield Overtaken(batch, late, one.batch, early, doubt, send=ranked)

@@ -234,13 +234,16 @@ class GroupProgress:
         if any(one.cause in ("offset-lost", "offset-expired") for one in later):
             return Ranges(range(min(one.offset for one in later), committed))
         is_beyond_end = log.was_truncated(last.offset - 1) and last.offset > log.leaders[-1].end
-        if self.is_running:
-            return Ranges(range(committed if is_beyond_end and not later else 0))  # its member has yet to reset it
+        is_lost = cursor.loaded is not None and cursor.loaded != last.offset
+        if self.is_running and is_beyond_end and not later:  # its member has yet to reset it
+            return Ranges(range(committed))
+        if self.is_running and not (is_lost and cursor.is_recorded):
+            return Ranges()
         if cursor.removal is not None:
             return Ranges(range(committed if cursor.removal[0] == "expired" else 0))
         if is_beyond_end:  # the next member resets it
             return Ranges(range(committed))
-        if cursor.loaded is None or cursor.loaded == last.offset:
+        if cursor.loaded is None or not is_lost:
             return Ranges()
         return Ranges(range(max(0, min(cursor.loaded, last.offset)), max(cursor.loaded, last.offset)))
 
