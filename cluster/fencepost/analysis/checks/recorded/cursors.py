@@ -83,17 +83,19 @@ class RecordedCursors:
             Positions(self._ledger, observed, members),
         )
         deliveries: defaultdict[int, list[Delivery]] = defaultdict(list)
+        latest: dict[Instance, Delivery] = {}
         work: list[Work] = []
         for step in merge(steps, self._steps.errors["OffsetFetch"], key=lambda one: one.number):
             if isinstance(step.event, RecordsPolled) and step.node in members:
                 for polled in records.deliveries(members[step.node], step):
                     positions.polled(polled)
                     deliveries[polled.offset].append(polled)
+                    latest[polled.consumer] = polled
             elif _is_report_of(observed, step):
                 if (delivery := reported_delivery(deliveries[step.event.offset], step)) is None:
                     return None
                 delivery.is_reported = True
-                work.append(work_on(delivery, deliveries[delivery.offset], step))
+                work.append(work_on(delivery, deliveries[delivery.offset], latest.values(), step))
             else:
                 positions.follow(step)
         cursor = self._new_cursor(observed)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from msgspec import Struct
@@ -123,7 +123,7 @@ class Work(NamedTuple):
     delivery: Delivery
     report: Step
     has_rival: bool = False
-    """Whether the report may be that of another consumer on the same host, which has polled the record too."""
+    """Whether another consumer on the same host has taken the partition over, or may have made the report."""
     is_shared: bool = False
     """Whether a transaction with the record's offset may be that of such a consumer, even if it has reported."""
 
@@ -187,16 +187,18 @@ class PolledRecords:
         return is_retry, not is_other, was_served
 
 
-def work_on(delivery: Delivery, deliveries: Sequence[Delivery], report: Step) -> Work:
-    """Return the work of a report, given all deliveries of its offset so far."""
+def work_on(delivery: Delivery, deliveries: Sequence[Delivery], latest: Iterable[Delivery], report: Step) -> Work:
+    """Return the work of a report, given all `deliveries` of its offset, and each consumer's `latest` of any."""
     own = delivery.consumer
-    others = [one for one in deliveries if one.consumer is not own and one.consumer.opened.host == own.opened.host]
-    return Work(
-        delivery,
-        report,
-        has_rival=any(not one.is_reported and not one.consumer.has_ended(report.time_us) for one in others),
-        is_shared=any(not one.consumer.has_ended(delivery.poll.time_us) for one in others),
-    )
+
+    def is_neighbor(one: Delivery) -> bool:
+        return one.consumer is not own and one.consumer.opened.host == own.opened.host
+
+    others = list(filter(is_neighbor, deliveries))
+    is_taken_over = any(is_neighbor(one) and one.poll.number > delivery.poll.number for one in latest)
+    is_waiting = any(not one.is_reported and not one.consumer.has_ended(report.time_us) for one in others)
+    had_record = any(not one.consumer.has_ended(delivery.poll.time_us) for one in others)
+    return Work(delivery, report, has_rival=is_taken_over or is_waiting, is_shared=is_taken_over or had_record)
 
 
 def reported_delivery(deliveries: Sequence[Delivery], report: Step) -> Delivery | None:
