@@ -89,6 +89,7 @@ class Facts:
     sends: list[Send] = field(default_factory=list)
     delivered: Counter = field(default_factory=Counter)
     last_polled_s: dict = field(default_factory=dict)
+    polls_s: defaultdict = field(default_factory=lambda: defaultdict(list))
     processed: Counter = field(default_factory=Counter)
     """In the order in which the records were first processed."""
     work: list[Work] = field(default_factory=list)

@@ -92,7 +92,11 @@ def _skipped(facts, place):
     since_s = max([sent_s, *(one.time_s for one in jumps if one.offset <= offset)])
     past = [one for one in jumps if one.offset > offset and not (was_polled and one.kind == "seek")]
     ahead = [one for one in jumps if one.time_s < sent_s][-1:] if since_s == sent_s else []
-    for jump in [one for one in past if one.time_s >= since_s][:1] + [one for one in ahead if one in past]:
+    # A truncation only moves a position back. A return from which the group polled nothing leaves a skip as it was.
+    forward = [one for one in past if one.kind != "truncation"]
+    used_s = max([sent_s, *(one.time_s for one in _used(facts, jumps) if one.offset <= offset)])
+    firsts = (_first_since(past, since_s), _first_since(forward, since_s), _first_since(past, used_s))
+    for jump in [*filter(None, firsts), *(one for one in ahead if one in past)]:
         found |= _of_jump(facts, jump)
     if was_polled and facts.last_polled_s[record] < since_s:  # the group went back, and then sought past it
         found.update([one.kind for one in jumps if one.offset > offset and one.time_s >= since_s][:1])
@@ -104,6 +108,17 @@ def _skipped(facts, place):
     ):
         found.add("truncation")
     return found
+
+
+def _first_since(jumps, time_s):
+    return next((one for one in jumps if one.time_s >= time_s), None)
+
+
+def _used(facts, jumps):
+    """Yield the jumps of one partition after which a member polled it, before the next jump."""
+    for jump, end_s in zip(jumps, [*(one.time_s for one in jumps[1:]), float("inf")], strict=False):
+        if any(jump.time_s <= time_s < end_s for time_s in facts.polls_s[jump.partition]):
+            yield jump
 
 
 def _of_jump(facts, jump):

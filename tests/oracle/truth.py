@@ -119,7 +119,7 @@ def _group_outcome(design, facts, record):
         return "before_subscription"
     frontier = facts.frontiers[partition]
     end = max(facts.logs[partition], default=-1) + 1
-    if not facts.has_drained and not facts.log_starts[partition] <= frontier <= end:
+    if frontier < facts.log_starts[partition] or (frontier > end and not facts.has_drained):
         frontier = end if design.consumer.reset == "latest" else 0  # the next member finds its offset out of range
     if _is_position_undone(facts, partition, offset):
         frontier = facts.committed[partition]

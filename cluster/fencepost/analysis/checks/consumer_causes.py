@@ -121,7 +121,7 @@ class ConsumerCauses(ABC):
                 return self._reset(cursor, move).because(self.events.offset_gone(cursor, move), resumed)
             case "offset-lost":
                 state = self._evidence.ledger.timeline.offsets_partitions(cursor.group)
-                loss = self._losses.state_lost(state, move.cause_us)
+                loss = self._losses.state_lost(state, move.cause_us, move.time_us)
                 if loss is not None:
                     return self._reset(cursor, move).because(*loss.proof, resumed)
                 return self._stale(cursor, move)

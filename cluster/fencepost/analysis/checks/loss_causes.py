@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
+from math import inf
 
 from msgspec import structs
 
@@ -101,14 +102,17 @@ class LossCauses:
                     return found
         return None
 
-    def state_lost(self, partitions: Collection[TopicPartition], since_us: int) -> PermittedAnomaly | None:
-        """Explain why some partitions, such as those of a coordinator, lost committed records since a time."""
+    def state_lost(
+        self, partitions: Collection[TopicPartition], since_us: int, until_us: float = inf
+    ) -> PermittedAnomaly | None:
+        """Explain why some partitions, such as those of a coordinator, lost committed records in a period."""
         logs = [log for key, logs in self._timeline.logs.items() if key in partitions for log in logs]
-        return first_permission(found for log in logs for found in self._committed_losses(log, since_us))
+        return first_permission(found for log in logs for found in self._committed_losses(log, since_us, until_us))
 
-    def _committed_losses(self, log: PartitionLog, since_us: int) -> Iterator[PermittedAnomaly | None]:
+    def _committed_losses(self, log: PartitionLog, since_us: int, until_us: float) -> Iterator[PermittedAnomaly | None]:
         for origin, offset in log.dropped_commits():
-            if max(origin.appended_us(offset), log.droppers(origin, offset)[-1].began_us) >= since_us:
+            droppers = log.droppers(origin, offset)
+            if max(origin.appended_us(offset), droppers[-1].began_us) >= since_us and droppers[0].began_us <= until_us:
                 yield self.dropped(log, origin, offset)
 
     def deleted(self, batch: LedgerBatch, offset: int, until_us: int) -> PermittedAnomaly | None:

@@ -38,6 +38,8 @@ class _Jump(Struct, eq=False):
     consumers: Sequence[Instance]
     is_expected: bool
     is_followed: bool = False
+    other_end: _Jump | None = None
+    """An earlier lookup of the log's other end for the same reset. Only one of the two can be the consumer's move."""
 
 
 class _Need(Struct):
@@ -120,6 +122,8 @@ class Positions:
             possible = recent if consumer.is_simulated else [one for one in self._jumps if not one.is_followed]
             jump = jump or self._leading_to(delivery, possible) or self._without_lookup(delivery, previous, recent)
             delivery.move, jump.is_followed = jump.move, True
+            if jump.other_end is not None:
+                jump.other_end.is_expected = False
         for one in recent:
             is_bypassed = jump is None or one.number > jump.number
             if is_bypassed and one.move.cause != "seek":
@@ -230,5 +234,7 @@ class Positions:
             need.jump.is_expected = False  # its policy is not known, so only a poll can show which end it went to
         move = Move(need.cause, step.time_us, event.client, previous, event.offset, event.timestamp, need.cause_us)
         jump = self._add(step, move, waiting, is_expected=need.is_certain and need.jump is None)
+        if need.jump is not None and need.jump.move.lookup != event.timestamp:
+            jump.other_end = need.jump
         for consumer in waiting:
             self._needs[consumer].jump = self._needs[consumer].jump or jump
