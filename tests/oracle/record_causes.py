@@ -98,6 +98,10 @@ def _skipped(facts, place):
     firsts = (_first_since(past, since_s), _first_since(forward, since_s), _first_since(past, used_s))
     for jump in [*filter(None, firsts), *(one for one in ahead if one in past)]:
         found |= _of_jump(facts, jump)
+        # If no broker accepted that position, the reset that replaced it is a cause too.
+        found.update(
+            one.kind for one in jumps[jumps.index(jump) + 1 :][:1] if one.kind == "out-of-range" and one in past
+        )
     if was_polled and facts.last_polled_s[record] < since_s:  # the group went back, and then sought past it
         found.update([one.kind for one in jumps if one.offset > offset and one.time_s >= since_s][:1])
     if past and jumps[-1].offset < facts.log_starts[partition]:  # it ended at an offset from which it could not read
