@@ -104,7 +104,7 @@ def _repeated(counts):
 
 def _aborted(done, truth):
     """The log shows that a record was aborted. If it has lost the record, its transaction may have ended either way."""
-    certain = [record for record in done if truth.log.get(record) == "aborted"]
+    certain = [record for record in done if truth.log.get(record) == "aborted" and record not in truth.unresolved]
     return _Violations(certain, [record for record in done if record[2] in truth.uncommitted])
 
 
@@ -189,7 +189,7 @@ def _counts(design, truth, result):
     expected = {name: len(truth.records(name)) for name in ("stored", "blocked", "aborted", "removed")}
     expected |= {"lost": sum(send.acks != "0" for send in truth.lost), "duplicates": len(truth.duplicates)}
     # The logs do not show whether a coordinator committed a transaction that they have lost, and that never returned.
-    if 0 < expected["aborted"] - topic["aborted"] <= min(topic["dropped"], truth.unresolved):
+    if 0 < expected["aborted"] - topic["aborted"] <= min(topic["dropped"], len(truth.unresolved)):
         expected["aborted"] = topic["aborted"]
     yield from _differences("topic", expected, topic)
     if design.consumer.reports:

@@ -28,7 +28,7 @@ class Truth:
     resent_late: list
     """The sends that repeat a failed one, and lie behind a record that their producer first sent after that."""
     resent_late_by_key: list
-    unresolved: int
+    unresolved: list
     """The records that are not in the final log, and whose commit was called but never returned."""
 
     def records(self, outcome):
@@ -44,11 +44,11 @@ def truth_of(design, facts):
             log[record], serials[record] = outcome, entry.serial
             if is_committed:
                 committed.append(record)
-    on_disk, unresolved = set(serials.values()), 0
+    on_disk, unresolved = set(serials.values()), []
     for send in facts.sends:
         if send.is_transactional and send.offset is not None and not (send.is_acknowledged or send.serial in on_disk):
             log[send.partition, send.offset, send.value] = "aborted"
-            unresolved += send.was_commit_called
+            unresolved += [(send.partition, send.offset, send.value)] if send.was_commit_called else []
     kept = {serials[record] for record in committed}
     lost = [send for send in facts.sends if send.is_acknowledged and send.serial not in kept]
     lost_serials = {send.serial for send in lost}
