@@ -23,7 +23,7 @@ class Disagreement(NamedTuple):
 
 def disagreements(design, facts, truth, result):
     yield from _verdicts(design, facts, truth, result)
-    yield from _counts(design, truth, result)
+    yield from _counts(design.consumer.reports and bool(facts.work or facts.undone), truth, result)
     yield from _aborted_count(design.consumer.reports, facts.processed, facts.sends, truth, _row(result, GROUP))
     if design.share:
         yield from _share_counts(design.share, facts.share, truth, _row(result, SHARE_GROUP))
@@ -183,7 +183,8 @@ def _share_counts(design, share, truth, row):
         yield from _aborted_count(True, share.processed, (), truth, row)
 
 
-def _counts(design, truth, result):
+def _counts(reports, truth, result):
+    """A group that never finished a record has made no report, so its result counts deliveries."""
     (topic,) = (row for row in result["records"] if row["topic"] == TOPIC)
     group = _row(result, GROUP)
     expected = {name: len(truth.records(name)) for name in ("stored", "blocked", "aborted", "removed")}
@@ -192,7 +193,7 @@ def _counts(design, truth, result):
     if 0 < expected["aborted"] - topic["aborted"] <= min(topic["dropped"], len(truth.unresolved)):
         expected["aborted"] = topic["aborted"]
     yield from _differences("topic", expected, topic)
-    if design.consumer.reports:
+    if reports:
         outcomes = ("processed", "repeated", "pending", "skipped", "before_subscription")
         yield from _differences("group", {name: len(truth.records(name)) for name in outcomes}, group)
     else:
