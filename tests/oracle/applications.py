@@ -163,7 +163,7 @@ class Billing:
             polled = [(one.partition, one.offset, one.value) for one in records]
             self._facts.delivered.update(polled)
             self._facts.last_polled_s |= dict.fromkeys(polled, asyncio.get_running_loop().time())
-            for partition in {one.partition for one in records}:
+            for partition in dict.fromkeys(one.partition for one in records):
                 self._facts.polls_s[partition].append(asyncio.get_running_loop().time())
             self._jumps |= {id(one): self._facts.latest_jumps[self.name, one.partition] for one in records}
             await self._seek_once(client, records)
