@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo collect test thorough lowest check parity upstream bench explore oracle soak lessons lessons-on-kafka format proto coverage lock docs clean
+.PHONY: demo collect test thorough lowest check parity upstream bench explore oracle pinned soak lessons lessons-on-kafka format proto coverage lock docs clean
 
 demo: $(READY) ## Kill a leader under load: in the simulator with acks=all and acks=1, then on real processes
 	$(BIN)/fencepost run demo --all-variants
@@ -77,6 +77,9 @@ explore: $(READY) ## Random faults, from where the last `make explore` stopped
 RUNS ?= 2000
 oracle: $(READY) ## Compare verdicts, counts and causes with what generated applications really did
 	$(BIN)/python -m tests.oracle.sweep 1 $(RUNS) --continue build/oracle-seed
+
+pinned: $(READY) ## Compare whole results with the stored ones; ARGS=--rewrite stores the current ones
+	$(BIN)/python -m tests.pinned $(ARGS)
 
 MINUTES ?= 10
 soak: $(READY) ## New examples for property-based tests, then a live cluster under kills and misbehaving clients
