@@ -12,7 +12,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any, TypeVar
 
-from fencepost.analysis.checks import INVARIANTS
+from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import Traced
 from fencepost.lab.spec import TopicSpec, numbered_cluster

@@ -11,13 +11,13 @@ from pathlib import Path
 
 import pytest
 
-from fencepost.analysis.model.metrics.catalogue import METRICS
+from fencepost.analysis.cluster.metrics.catalogue import METRICS
 from fencepost.course.chapters import chapters, positions
 from fencepost.course.moments import locate_moments
 from fencepost.course.progress import former_choices, learned, note_learned
 from fencepost.course.settings import changed_settings, variant_in_words
 from fencepost.scenario import Lesson, Plan, ScenarioError, make_all_plans, make_plan, read_document, run_in_simulation
-from fencepost.scenario.language.planner import check_lesson
+from fencepost.scenario.language.planning.planner import check_lesson
 from fencepost.scenario.library import known_scenario, known_scenarios
 
 LESSONS = [known.path for known in known_scenarios() if known.is_lesson]

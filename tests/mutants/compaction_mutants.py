@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import pytest
 
 from fencepost.protocol.records import BatchHeader, Record
-from fencepost.server.node import log_cleaner
+from fencepost.server.node.storage import log_cleaner
 from fencepost.server.storage import DirtyRange, Log, compaction
 from fencepost.server.storage.log_cleaning import LogCleaning
 from fencepost.server.storage.log_segments import LogSegments

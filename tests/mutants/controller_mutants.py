@@ -16,7 +16,7 @@ from fencepost.server.controller import brokers, isr, partition_change
 from fencepost.server.controller.elections import Election, ElectionResult, ElectionState
 from fencepost.server.controller.leadership import Records
 from fencepost.server.metadata import MetadataImage, PartitionState, merge_change
-from fencepost.server.node.active_controller import ActiveController
+from fencepost.server.node.controller.active_controller import ActiveController
 
 
 def forget_the_epochs_of_a_proposal(patch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.server.broker.coordinator import CONSUMER_OFFSETS, TRANSACTION_STATE, HostedShard
-from fencepost.server.broker.transaction_coordinator import TransactionCoordinator
+from fencepost.server.broker.transactions.coordinator import TransactionCoordinator
 from fencepost.server.coordination.decisions import Decision
 from fencepost.server.groups import ClassicGroup, SyncRequest
 from fencepost.server.groups import shard as group_shard

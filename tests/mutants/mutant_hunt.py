@@ -10,8 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from fencepost.analysis.checks import Invariant, InvariantSet, Setting
-from fencepost.analysis.model import ClusterState
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.invariants.invariant import Invariant
+from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.lab import LabError
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Plan, make_plan, read_document, run_in_simulation

@@ -8,7 +8,7 @@ import pytest
 from mutant_catalogue import MUTANTS
 from mutant_hunt import SCHEDULES, Mutant, alarms_without_mutant, hunt
 
-from fencepost.analysis.checks import INVARIANTS
+from fencepost.analysis.invariants.registry import INVARIANTS
 
 
 @pytest.mark.thorough_except("vote-twice")

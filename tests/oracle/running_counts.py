@@ -2,7 +2,8 @@
 
 from tests.oracle.comparison import Disagreement
 
-from fencepost.analysis.model import ClusterState, TraceModel
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.state import ClusterState
 
 
 def running_counts(trace, result):

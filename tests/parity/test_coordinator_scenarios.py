@@ -8,7 +8,7 @@ import pytest
 
 from fencepost.analysis.report import terminal_text
 from fencepost.scenario import make_all_plans, read_document, run_in
-from fencepost.scenario.language.target_support import unsupported_features
+from fencepost.scenario.language.planning.target_support import unsupported_features
 
 FILES = sorted((Path(__file__).parent / "coordinators").glob("*.yaml"))
 

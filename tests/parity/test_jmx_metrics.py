@@ -16,10 +16,10 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from conversation import Probe
 
-from fencepost.analysis.model import ClusterState
-from fencepost.analysis.model.metrics.catalogue import METRICS
-from fencepost.analysis.model.metrics.definition import Gauge
-from fencepost.analysis.model.metrics.prometheus import samples
+from fencepost.analysis.cluster.metrics.catalogue import METRICS
+from fencepost.analysis.cluster.metrics.definition import Gauge
+from fencepost.analysis.cluster.metrics.prometheus import samples
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.lab.targets.kafka.cluster import KafkaCluster, free_ports
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution
 from fencepost.scenario import Lab, run_story

@@ -18,9 +18,9 @@ from scenario_table import row, save_row
 
 from fencepost.analysis.report import comparison_text, differences
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution
+from fencepost.parity.second_opinion import reproduce
 from fencepost.scenario import Plan, make_all_plans, read_document, run_in
-from fencepost.scenario.language.target_support import unsupported_features
-from fencepost.scenario.parity.second_opinion import reproduce
+from fencepost.scenario.language.planning.target_support import unsupported_features
 
 pytestmark = [pytest.mark.live, pytest.mark.java]
 

@@ -10,7 +10,7 @@ from tests.doubles.manual import DOCS, blocks
 from fencepost.analysis.report import terminal_text
 from fencepost.course.moments import locate_moments
 from fencepost.scenario import make_all_plans, make_plan, read_document, run_in_simulation
-from fencepost.scenario.language.client_configs import CONSUMER_CONFIGS, LIBRDKAFKA_CONSUMER, LIBRDKAFKA_PRODUCER
+from fencepost.scenario.language.keys.client_configs import CONSUMER_CONFIGS, LIBRDKAFKA_CONSUMER, LIBRDKAFKA_PRODUCER
 
 
 def without_numbers(text: str) -> str:

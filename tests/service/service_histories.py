@@ -1,11 +1,12 @@
 """Constructed traces of a service `app` that copies three inputs from in-0 to out-0."""
 
-from fencepost.analysis.checks import InvariantSet, Setting
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.base.trace.clients import OffsetListed, ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import BatchAppended, PartitionRoleChanged, Traced
 from fencepost.base.trace.groups import GroupAssigned, OffsetCommitted, OffsetFetched
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput

@@ -10,7 +10,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from functools import partial
 
-from fencepost.analysis.model.setting import Setting
+from fencepost.analysis.cluster.setting import Setting
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import BatchAppended, PartitionRoleChanged, Traced
 from fencepost.base.trace.faults import ClientFaulted
@@ -18,7 +18,7 @@ from fencepost.base.trace.groups import GroupAssigned, OffsetCommitted, OffsetFe
 from fencepost.base.trace.programs import BatchReceived, ProgramExited, ProgramStarted
 from fencepost.protocol.records import build_batch
 from fencepost.protocol.records.traced import batch_received
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import InjectedFault
 from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, choose_first_id

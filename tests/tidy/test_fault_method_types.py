@@ -7,7 +7,7 @@ import sys
 import pytest
 from tests.tidy.generate_fault_methods import ROOT, STUB, stub
 
-from fencepost.scenario.language.schema import Check
+from fencepost.scenario.language.keys.scenario import Check
 from fencepost.testing.expectations import CheckKeys
 
 PROGRAM = """

@@ -9,8 +9,8 @@ from pathlib import Path
 import generate_cli_page
 from generate_kafka_page import PAGE, page
 
-from fencepost.analysis.checks.registry import markdown
-from fencepost.scenario.language.schema import Client
+from fencepost.analysis.invariants.registry import markdown
+from fencepost.scenario.language.keys.scenario import Client
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()

@@ -37,7 +37,7 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.groups import GroupStateChanged
 from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.language.lesson_schema import View
+from fencepost.scenario.language.keys.lesson import View
 from fencepost.scenario.library import known_scenarios
 
 pytestmark = [

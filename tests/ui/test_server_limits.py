@@ -7,7 +7,7 @@ from starlette.testclient import TestClient
 
 from fencepost.lab.quantities import parse_duration_us, parse_size_bytes
 from fencepost.lab.selectors import SelectorError, parse_selector
-from fencepost.scenario.language.expressions import Vocabulary, parse_expression
+from fencepost.scenario.language.conditions.expressions import Vocabulary, parse_expression
 from fencepost.scenario.library import known_scenarios
 from fencepost.ui.console.routes import REQUESTS
 from fencepost.ui.server import make_app

@@ -10,8 +10,8 @@ from errno import EIO
 from google.protobuf.json_format import MessageToDict, ParseDict
 from tests.upstream.node_logins import HOST, Logins
 
-from fencepost.analysis.model.cluster import ClusterState
-from fencepost.analysis.model.trace_model import TraceModel
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.errors import NO_ERROR
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.event import Traced

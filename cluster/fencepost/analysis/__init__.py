@@ -1,4 +1,15 @@
-"""Trace analysis: cluster state, checks and reports. Never imports the server.
+"""Trace analysis. Each package answers one question, and imports only the packages above it in this list.
 
-The subpackages are slow to import. The modules beside them are also used by commands that analyze no trace.
+    cluster      What state is the cluster in?
+    logs         What did brokers store?
+    clients      Who sent and received what?
+    outcomes     What became of each record?
+    outages      Who waited?
+    causes       Why did an anomaly happen?
+    invariants   Does a guarantee hold?
+    views        What does the web UI draw?
+    report       What is printed?
+
+None of them imports the server. They are slow to import, so commands that analyze no trace use only the modules beside
+them.
 """

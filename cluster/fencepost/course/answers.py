@@ -16,11 +16,11 @@ import yaml
 
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, read_value
-from fencepost.scenario.language.lesson_schema import Exercise
-from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.language.schema import check_schema
+from fencepost.scenario.language.keys.lesson import Exercise
+from fencepost.scenario.language.keys.scenario import check_schema
+from fencepost.scenario.language.keys.steps import ACTIONS
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.solutions import protected_clients, targeted_clients
-from fencepost.scenario.language.steps import ACTIONS
 
 _GRADED = ("duration", "only", "cluster", "clients", "steps", "expect")
 _TASK = "lesson/exercise/task"

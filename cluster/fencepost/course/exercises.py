@@ -11,7 +11,7 @@ from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.units import US_PER_SECOND
 from fencepost.course.answers import editable_parts
 from fencepost.scenario.language.document import Document, patched
-from fencepost.scenario.language.lesson_schema import Exercise
+from fencepost.scenario.language.keys.lesson import Exercise
 from fencepost.scenario.language.solutions import protected_clients, without_solution
 
 

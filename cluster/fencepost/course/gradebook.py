@@ -19,7 +19,7 @@ from fencepost.lab.errors import LabError
 from fencepost.runtime.worker import Worker
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.lesson_schema import Exercise, Lesson
+from fencepost.scenario.language.keys.lesson import Exercise, Lesson
 
 Row = dict[str, str | int]
 

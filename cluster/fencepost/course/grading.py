@@ -10,10 +10,10 @@ from fencepost.analysis.report import RunResult
 from fencepost.course.missions import unmet_goals
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.lesson_schema import Exercise
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.language.target_support import unsupported_features
+from fencepost.scenario.language.keys.lesson import Exercise
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.planner import make_plan
+from fencepost.scenario.language.planning.target_support import unsupported_features
 from fencepost.scenario.run.launch import run_in_simulation
 
 

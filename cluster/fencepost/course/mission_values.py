@@ -10,13 +10,13 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any
 
-from fencepost.analysis.model.frames import Frame, Frames
+from fencepost.analysis.views.frames import Frame, Frames
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.producer.partitioner import key_hash
-from fencepost.scenario.language.comparisons import Value
-from fencepost.scenario.language.expressions import ExtraValue
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.reconfiguration import Reconfiguration
+from fencepost.scenario.language.conditions.comparisons import Value
+from fencepost.scenario.language.conditions.expressions import ExtraValue
+from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+from fencepost.scenario.language.planning.plan import Plan
 
 _RUNNING = (None, "running", "started", "resumed")
 _CRASHED = ("killed", "powered-off")

@@ -11,18 +11,18 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from fencepost.analysis.model.frames import Frame, Frames, model_for_frames
-from fencepost.analysis.model.wording import listed
+from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report.player import workloads_of
+from fencepost.analysis.views.frames import Frame, Frames, model_for_frames
 from fencepost.base.trace.events import StepFired, Traced
 from fencepost.course.mission_values import MissionValues
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.comparisons import Value
-from fencepost.scenario.language.expressions import Expression, Scope, parse_expression
-from fencepost.scenario.language.lesson_schema import Mission, MissionGoal
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.planner import step_planner
-from fencepost.scenario.language.reconfiguration import Reconfiguration
+from fencepost.scenario.language.conditions.comparisons import Value
+from fencepost.scenario.language.conditions.expressions import Expression, Scope, parse_expression
+from fencepost.scenario.language.keys.lesson import Mission, MissionGoal
+from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.planner import step_planner
 
 _PLACEHOLDER = re.compile(r"\{([^{}]+)\}")
 _WAIT = "Nothing needs doing yet. Let the cluster run, and watch."

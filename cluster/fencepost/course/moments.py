@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from fencepost.analysis.model import ClusterState
-from fencepost.analysis.model.trace_model import TraceModel
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.trace.events import PhaseBegan, StepFired, Traced, base_step
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.actions import FaultAction
-from fencepost.scenario.language.expressions import Scope
-from fencepost.scenario.language.lesson_planner import PlannedMoment, lesson_problems, plan_moment
-from fencepost.scenario.language.lesson_schema import GuidedMoment
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.planner import step_planner
+from fencepost.scenario.language.conditions.expressions import Scope
+from fencepost.scenario.language.keys.lesson import GuidedMoment
+from fencepost.scenario.language.planning.lesson_planner import PlannedMoment, lesson_problems, plan_moment
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.planner import step_planner
 from fencepost.scenario.run.observer import Moments
 from fencepost.scenario.run.watches import current_values
 

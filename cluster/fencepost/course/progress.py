@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Literal, get_args
 
 from fencepost.lab.home import home
-from fencepost.scenario.language.lesson_schema import Lesson
+from fencepost.scenario.language.keys.lesson import Lesson
 
 FILE = "learned.json"
 ANSWERS_FILE = "answers.json"

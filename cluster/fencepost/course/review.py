@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from fencepost.analysis.model import ClusterState
-from fencepost.analysis.model.metrics.catalogue import METRICS
+from fencepost.analysis.cluster.metrics.catalogue import METRICS
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.trace.events import Traced
 from fencepost.course.answers import handed_in, value_at
 from fencepost.course.grading import Grade, grade, simulation_problems
@@ -15,11 +15,11 @@ from fencepost.course.moments import locate_moments
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, patched
-from fencepost.scenario.language.lesson_schema import Exercise, GuidedMoment, Lesson
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.planner import make_plan
+from fencepost.scenario.language.keys.lesson import Exercise, GuidedMoment, Lesson
+from fencepost.scenario.language.keys.steps import ACTIONS
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.solutions import targeted_clients
-from fencepost.scenario.language.steps import ACTIONS
 from fencepost.scenario.run.launch import run_in_simulation
 
 _EDITABLE = ("cluster", "clients", "steps", "duration")

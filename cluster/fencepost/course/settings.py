@@ -9,10 +9,10 @@ import re
 from collections.abc import Iterator
 
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.language.client_schema import Client
-from fencepost.scenario.language.cluster_schema import ClusterSection, Storage
 from fencepost.scenario.language.document import patch_in_words, told_patch
-from fencepost.scenario.language.schema import Scenario
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.cluster import ClusterSection, Storage
+from fencepost.scenario.language.keys.scenario import Scenario
 
 _INTERNAL_TOPICS = ("offsets.topic.", "transaction.state.log.", "share.coordinator.state.topic.")
 _KAFKA_SETTING = re.compile(

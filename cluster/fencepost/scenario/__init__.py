@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from fencepost.scenario.explore.shrink import Shrunk, shrink
     from fencepost.scenario.explore.trial import Failure, Trial, fails_alike, try_document
     from fencepost.scenario.language.document import Document, patch_in_words, read_document, told_patch, with_override
-    from fencepost.scenario.language.lesson_schema import Lesson
-    from fencepost.scenario.language.plan import Plan
-    from fencepost.scenario.language.planner import make_all_plans, make_plan
-    from fencepost.scenario.language.schema import Scenario, check_schema, json_schema
+    from fencepost.scenario.language.keys.lesson import Lesson
+    from fencepost.scenario.language.keys.scenario import Scenario, check_schema, json_schema
+    from fencepost.scenario.language.planning.plan import Plan
+    from fencepost.scenario.language.planning.planner import make_all_plans, make_plan
     from fencepost.scenario.language.validation_errors import line_of
     from fencepost.scenario.run.lab import Broken, Lab
     from fencepost.scenario.run.launch import World, run_in, run_in_simulation, run_on_processes, run_story
@@ -71,10 +71,10 @@ _NAMES = {
     "explore.shrink": ("Shrunk", "shrink"),
     "explore.trial": ("Failure", "Trial", "fails_alike", "try_document"),
     "language.document": ("Document", "patch_in_words", "read_document", "told_patch", "with_override"),
-    "language.lesson_schema": ("Lesson",),
-    "language.plan": ("Plan",),
-    "language.planner": ("make_all_plans", "make_plan"),
-    "language.schema": ("Scenario", "check_schema", "json_schema"),
+    "language.keys.lesson": ("Lesson",),
+    "language.planning.plan": ("Plan",),
+    "language.planning.planner": ("make_all_plans", "make_plan"),
+    "language.keys.scenario": ("Scenario", "check_schema", "json_schema"),
     "language.validation_errors": ("line_of",),
     "run.lab": ("Broken", "Lab"),
     "run.launch": ("World", "run_in", "run_in_simulation", "run_on_processes", "run_story"),

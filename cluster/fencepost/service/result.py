@@ -9,7 +9,7 @@ from typing import Any, Literal, NamedTuple
 
 from fencepost.analysis.plurals import noun_for
 from fencepost.base.cause_codes import LOOK_FOR, CauseCode
-from fencepost.scenario.language.program import Capability
+from fencepost.scenario.language.programs.program import Capability
 
 Status = Literal["pass", "warn", "fail", "inconclusive", "skip"]
 Severity = Literal["fail", "warn", "allowed"]

@@ -16,8 +16,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from fencepost.analysis.model.fault_hits import describe_miss
-from fencepost.analysis.model.metrics.prometheus import prometheus_text
+from fencepost.analysis.cluster.fault_hits import describe_miss
+from fencepost.analysis.cluster.metrics.prometheus import prometheus_text
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB
@@ -32,7 +32,7 @@ from fencepost.testing.timeline import NotableEvents, TimelineEntry, section
 from fencepost.testing.watching.intake import Intake
 
 if TYPE_CHECKING:
-    from fencepost.scenario.language.expressions import Vocabulary
+    from fencepost.scenario.language.conditions.expressions import Vocabulary
     from fencepost.testing.live_checks import LiveChecks
 
 _SAMPLE_S = 0.1
@@ -86,7 +86,7 @@ class ConditionService:
 
     async def _vocabulary(self) -> Vocabulary:
         await asyncio.wait([self._load()])
-        from fencepost.scenario.language.expressions import Vocabulary
+        from fencepost.scenario.language.conditions.expressions import Vocabulary
 
         await self._target.settle()  # so that topics created before this call are known
         topics: dict[str, int] = {}
@@ -98,7 +98,7 @@ class ConditionService:
     async def _wait(self, request: dict[str, Any]) -> dict[str, Any]:
         """Wait until a condition is true. On timeout, return its current values and the partitions' state."""
         vocabulary = await self._vocabulary()
-        from fencepost.scenario.language.expressions import Scope, parse_expression
+        from fencepost.scenario.language.conditions.expressions import Scope, parse_expression
 
         own = {name: tuple(names) for name, names in request.get("bindings", {}).items()}
         text, bindings = request["condition"], self._supervisor.faults.bindings | own

@@ -16,7 +16,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from fencepost.analysis.checks import INVARIANTS
+from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.report import CheckResult, RunResult, terminal_text
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended
@@ -27,11 +27,11 @@ from fencepost.lab.supervisor.trace_log import TraceCheckpoint, TraceLog
 from fencepost.lab.supervisor.trace_segments import HistoryGone
 from fencepost.runtime.collector import keep_existing_objects
 from fencepost.scenario import Run
-from fencepost.scenario.language.check_planner import plan_check
-from fencepost.scenario.language.expressions import Vocabulary
-from fencepost.scenario.language.plan import PlannedCheck
-from fencepost.scenario.language.schema import Check
-from fencepost.scenario.language.step_planner import StepPlanner
+from fencepost.scenario.language.conditions.expressions import Vocabulary
+from fencepost.scenario.language.keys.scenario import Check
+from fencepost.scenario.language.planning.check_planner import plan_check
+from fencepost.scenario.language.planning.plan import PlannedCheck
+from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.language.validation_errors import describe_error_detail
 from fencepost.scenario.run.evaluation import evaluate_trace, named_check
 from fencepost.testing.expectations import DEFAULT_CHECK

@@ -18,7 +18,7 @@ from fencepost.lab.selectors import SelectorError
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.runtime.sim.loop import current_process
 from fencepost.scenario import Broken, Lab
-from fencepost.scenario.language.values import TOTALS
+from fencepost.scenario.language.conditions.values import TOTALS
 from fencepost.testing.expectations import CheckFailed, CheckKeys, GoalKeys, Inconclusive, expectations, require_pass
 from fencepost.testing.goals.in_simulation import simulated_result
 from fencepost.testing.goals.verdict import goal_text

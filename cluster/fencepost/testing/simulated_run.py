@@ -15,7 +15,7 @@ from traceback import format_exception
 from types import TracebackType
 from typing import Any
 
-from fencepost.analysis.model import ClusterState
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.report import CheckResult, terminal_text
 from fencepost.base.trace.event import TraceEvent
 from fencepost.runtime.sim import SimTimeExhausted

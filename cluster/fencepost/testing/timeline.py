@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterable
 from itertools import groupby
 from typing import NamedTuple
 
-from fencepost.analysis.model.event_text import NOTABLE, phrase
-from fencepost.analysis.model.fault_hits import describe_miss
-from fencepost.analysis.model.wording import count
+from fencepost.analysis.cluster.event_text import NOTABLE, phrase
+from fencepost.analysis.cluster.fault_hits import describe_miss
+from fencepost.analysis.cluster.wording import count
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.trace.events import (
     BatchAppended,

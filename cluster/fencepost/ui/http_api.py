@@ -16,7 +16,7 @@ from starlette.responses import HTMLResponse, JSONResponse, Response
 from starlette.routing import Route
 
 from fencepost import __version__
-from fencepost.analysis.model.metrics.prometheus import CONTENT_TYPE
+from fencepost.analysis.cluster.metrics.prometheus import CONTENT_TYPE
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.parsing import duration_us

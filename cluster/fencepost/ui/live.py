@@ -6,8 +6,8 @@ import asyncio
 import time
 from collections.abc import Sequence
 
-from fencepost.analysis.model import Frames
 from fencepost.analysis.report.player import frame_messages
+from fencepost.analysis.views.frames import Frames
 from fencepost.base.own_clients import OPERATOR
 from fencepost.base.trace.clients import (
     ClientConnected,

@@ -9,7 +9,7 @@ from fencepost.course.answers import with_json_parts
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Document, Plan, ScenarioError, make_plan, read_document
 from fencepost.scenario.language.document import read_value
-from fencepost.scenario.language.resolved import resolved_document
+from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.library import scenario_file
 from fencepost.ui.sources import Source
 

@@ -15,13 +15,13 @@ from typing import Any
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from fencepost.analysis.model import Frames
-from fencepost.analysis.model.cluster import ClusterState
-from fencepost.analysis.model.entities import ObservedPartition
-from fencepost.analysis.model.folds.producers import WritingConnection
-from fencepost.analysis.model.folds.transactions import LoggedBatch
-from fencepost.analysis.model.meters import RATE_WINDOW_US
-from fencepost.analysis.model.ranges import Ranges
+from fencepost.analysis.cluster.entities import ObservedPartition
+from fencepost.analysis.cluster.meters import RATE_WINDOW_US
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.views.folds.producers import WritingConnection
+from fencepost.analysis.views.folds.transactions import LoggedBatch
+from fencepost.analysis.views.frames import Frames
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace.clients import ProduceAppended

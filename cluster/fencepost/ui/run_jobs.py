@@ -8,8 +8,8 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from fencepost.analysis.model import Frames, merged, model_for_frames, read_trace
 from fencepost.analysis.report.player import frame_messages, head_of, run_messages
+from fencepost.analysis.views.frames import Frames, merged, model_for_frames, read_trace
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.course.exercises import description

@@ -14,7 +14,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.lab.supervisor.client import send_command
 from fencepost.scenario import Document, Plan, ScenarioError
 from fencepost.scenario.language.document import read_value
-from fencepost.scenario.language.resolved import resolved_document
+from fencepost.scenario.language.planning.resolved import resolved_document
 
 _LEAD_IN_MS = 5_000
 _AFTERWARDS_MS = 20_000

@@ -7,7 +7,7 @@ import pytest
 from aiokafka import AIOKafkaProducer
 from tests.scenario.run.test_what_a_result_says import HEADER, run
 
-from fencepost.analysis.model.outages.periods import Period, simultaneous
+from fencepost.analysis.outages.periods import Period, simultaneous
 from fencepost.analysis.report import terminal_text, variants_text
 from fencepost.analysis.report.terminal import closing_line
 from fencepost.scenario import ScenarioError, read_document, run_story

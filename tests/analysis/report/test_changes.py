@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from fencepost.analysis.model.outcomes import GroupRecords
+from fencepost.analysis.outcomes.counts import GroupRecords
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.changes import changed_figures
 

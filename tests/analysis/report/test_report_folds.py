@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from unittest.mock import patch
 
-from fencepost.analysis.model import ClusterState, model_for_frames
-from fencepost.analysis.model.handlers import dispatch
+from fencepost.analysis.cluster.handlers import dispatch
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.report.html.chart_page import client_panel, metric_charts
 from fencepost.analysis.report.html.client_points import ClientPointFold, ClientPoints
 from fencepost.analysis.report.html.fault_bands import fault_bands
@@ -15,6 +15,7 @@ from fencepost.analysis.report.html.page import Leaderless, leaderless
 from fencepost.analysis.report.html.replay import ReplayFold
 from fencepost.analysis.report.html.snapshots import PartitionSnapshot
 from fencepost.analysis.report.run_clock import RunClock
+from fencepost.analysis.views.frames import model_for_frames
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     BatchAppended,

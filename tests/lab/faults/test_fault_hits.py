@@ -10,8 +10,8 @@ import pytest
 from aiokafka import AIOKafkaProducer
 
 from fault_scripts import events, run_fault_script
-from fencepost.analysis.model.fault_hits import describe_miss
-from fencepost.analysis.model.steps import Steps
+from fencepost.analysis.cluster.fault_hits import describe_miss
+from fencepost.analysis.cluster.steps import Steps
 from fencepost.base.fault_hits import ANY_CLIENT, HitCounter
 from fencepost.base.own_clients import OPERATOR
 from fencepost.base.trace.faults import FaultHits

@@ -8,7 +8,7 @@ from uuid import UUID
 
 import pytest
 
-from fencepost.analysis.model import ClusterState
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.report import terminal_text
 from fencepost.base.errors import ErrorCode
 from fencepost.lab.targets.admin_client import admin_client

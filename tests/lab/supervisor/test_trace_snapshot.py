@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from fencepost.analysis.checks import INVARIANTS
-from fencepost.analysis.model import Frames
+from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.views.frames import Frames
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.lab import LAB
 from fencepost.lab.supervisor.trace_log import MARK, TraceLog

@@ -26,8 +26,8 @@ from tests.parity.schedules.group_cases import copies_of, generate_group_cases
 from tests.parity.schedules.races import varies_on_kafka
 from tests.parity.schedules.replay import closest_run, unreproduced_groups
 
+from fencepost.parity.tolerances import loss_differences
 from fencepost.scenario import read_document
-from fencepost.scenario.parity.tolerances import loss_differences
 
 _COPIES = 8
 

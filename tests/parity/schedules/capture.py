@@ -15,7 +15,7 @@ from fencepost.lab.targets.kafka import poller
 from fencepost.lab.targets.kafka.distribution import find_distribution
 from fencepost.lab.targets.kafka.target import KafkaTarget
 from fencepost.scenario import read_document
-from fencepost.scenario.language.planner import make_plan
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.launch import run_in_real_time
 
 _POLL_S = 0.5

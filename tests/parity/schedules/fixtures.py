@@ -15,9 +15,9 @@ from fencepost.base.trace.restarts import GracePeriodExpired
 from fencepost.lab.targets.kafka.distribution import VERSION
 from fencepost.lab.targets.kafka.metadata_log import partition_changes
 from fencepost.lab.targets.kafka.node_files import BROKER_IS_UP, CONTROLLER_IS_UP
+from fencepost.parity.outcome import faults_began_s, outcome_of
 from fencepost.scenario import read_document
-from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.parity.outcome import faults_began_s, outcome_of
+from fencepost.scenario.language.planning.planner import make_plan
 
 RECORDED = Path(__file__).parent / "recorded"
 WITH_GROUPS = Path(__file__).parent / "with_groups"

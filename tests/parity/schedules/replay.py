@@ -8,9 +8,9 @@ from random import Random
 from tests.parity.schedules.group_cases import only_cases
 
 from fencepost.base.fault_catalogue import BY_VERB
-from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.parity.outcome import group_of, outcome_of
-from fencepost.scenario.parity.tolerances import differences, group_differences
+from fencepost.parity.outcome import group_of, outcome_of
+from fencepost.parity.tolerances import differences, group_differences
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.launch import run_in_simulation
 
 ATTEMPTS = 16

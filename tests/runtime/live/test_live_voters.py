@@ -14,8 +14,8 @@ from fencepost.base.ids import NodeId
 from fencepost.rpc.raft_pb2_grpc import add_RaftServicer_to_server
 from fencepost.runtime.live.runtime import LiveRuntime
 from fencepost.server.node.config import Voter
-from fencepost.server.node.raft_peer import RaftPeer
-from fencepost.server.node.raft_service import RaftService
+from fencepost.server.node.raft.peer import RaftPeer
+from fencepost.server.node.raft.service import RaftService
 from fencepost.server.raft import Message
 from fencepost.server.raft.messages import RequestVoteReply
 

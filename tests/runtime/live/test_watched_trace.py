@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from fencepost.analysis.model import Frames, read_trace
+from fencepost.analysis.views.frames import Frames, read_trace
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import (
     BatchAppended,

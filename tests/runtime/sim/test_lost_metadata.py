@@ -13,7 +13,7 @@ from test_simulated_cluster import Load, stored, with_cluster
 from fencepost.lab import TopicSpec, numbered_cluster
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.runtime.sim import SimProcessFailed, Simulation
-from fencepost.server.node.metadata_checkpoint import METADATA_CHECKPOINT_FILE
+from fencepost.server.node.metadata.checkpoint import METADATA_CHECKPOINT_FILE
 
 SPEC = replace(numbered_cluster(1, 1), topics=(TopicSpec("orders", 1, 1),))
 ERROR_TEXT = "most controllers lost __cluster_metadata-0, or restored an old copy"

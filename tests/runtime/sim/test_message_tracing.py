@@ -4,7 +4,7 @@ from itertools import pairwise
 
 import pytest
 
-from fencepost.analysis.model import Frames, merged
+from fencepost.analysis.views.frames import Frames, merged
 from fencepost.base.trace.messages import MessageArrived, MessageLost
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 

@@ -17,7 +17,7 @@ from fencepost.rpc import (
 )
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.sim import Process, Simulation, run_simulation
-from fencepost.server.node.shared_future import result_of
+from fencepost.server.node.waiting.shared_future import result_of
 
 ECHO_PORT = 9092
 RPC_PORT = 9093

@@ -6,7 +6,7 @@ import pytest
 
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import read_document
-from fencepost.scenario.language.planner import make_all_plans
+from fencepost.scenario.language.planning.planner import make_all_plans
 from fencepost.scenario.language.validation_errors import line_of
 
 SOUND = """\

@@ -9,7 +9,7 @@ from fencepost.base.trace.capacity import LoadMeasured
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 from fencepost.base.trace.events import BatchAppended, PhaseBegan, RecordSent
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in
-from fencepost.scenario.language.target_support import unsupported_features
+from fencepost.scenario.language.planning.target_support import unsupported_features
 
 SCENARIO = """
 lab: v2

@@ -6,9 +6,13 @@ from collections.abc import Sequence
 
 import pytest
 
-from fencepost.analysis.checks import INVARIANTS, Evidence, Invariant, InvariantSet, Setting, Violation
-from fencepost.analysis.model import ClusterState
-from fencepost.analysis.model.handlers import dispatch
+from fencepost.analysis.cluster.handlers import dispatch
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.invariant_set import InvariantSet
+from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import (
     CheckResult,
     Outcome,
@@ -38,8 +42,8 @@ from fencepost.base.trace.events import (
     TraceEvent,
 )
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.language.expressions import Scope
-from fencepost.scenario.language.plan import PlannedCheck
+from fencepost.scenario.language.conditions.expressions import Scope
+from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.verdicts import CheckEvaluator
 from fencepost.scenario.run.watches import Watch

@@ -4,18 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from fencepost.analysis.checks import (
-    INVARIANTS,
-    WHITE_BOX,
-    ClientSetting,
-    DiskFault,
-    Evidence,
-    InvariantSet,
-    Setting,
-    TopicSetting,
-    Violation,
-)
-from fencepost.analysis.model.setting import LEGACY
+from fencepost.analysis.cluster.setting import LEGACY, ClientSetting, Setting, TopicSetting
+from fencepost.analysis.invariants.invariant import Violation
+from fencepost.analysis.invariants.invariant_set import InvariantSet
+from fencepost.analysis.invariants.registry import INVARIANTS, WHITE_BOX
+from fencepost.analysis.logs.timeline import DiskFault
+from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import CheckResult
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
@@ -30,7 +24,7 @@ from fencepost.base.trace.events import (
     TraceEvent,
 )
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.language.legacy import SWITCHES
+from fencepost.scenario.language.keys.legacy import SWITCHES
 from fencepost.scenario.run.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
 from fencepost.scenario.run.guarantees import setting_of
 

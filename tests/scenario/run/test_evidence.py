@@ -8,9 +8,10 @@ from typing import Any
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
-from tests.analysis.checks.traced_partition import BEGUN, Step, append, check_invariant, commit, down
+from tests.analysis.outcomes.traced_partition import BEGUN, Step, append, check_invariant, commit, down
 
-from fencepost.analysis.checks import INVARIANTS, Evidence
+from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import CheckResult, RunResult, terminal_text, variants_text
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import RecordConsumed, RecordSent, Traced

@@ -8,7 +8,7 @@ import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 
 import fencepost
-from fencepost.analysis.checks import INVARIANTS
+from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
 CONDITIONS = ("all-partitions-led", "isr-full", "active-controller != none", "leader(orders-2) != none")

@@ -11,7 +11,7 @@ import pytest
 
 from fencepost.base.config.configs import DEFINITIONS
 from fencepost.scenario import ScenarioError, make_plan, read_document
-from fencepost.scenario.language.legacy import SWITCHES, legacy_properties
+from fencepost.scenario.language.keys.legacy import SWITCHES, legacy_properties
 
 SCENARIOS = Path(__file__).resolve().parents[3] / "scenarios" / "legacy"
 

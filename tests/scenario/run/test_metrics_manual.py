@@ -21,9 +21,9 @@ from urllib.request import urlopen
 import pytest
 import yaml
 
-from fencepost.analysis.model import ClusterState
-from fencepost.analysis.model.metrics.catalogue import METRICS
-from fencepost.analysis.model.metrics.definition import Counter, Gauge, LatencyMetric, Metric
+from fencepost.analysis.cluster.metrics.catalogue import METRICS
+from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, LatencyMetric, Metric
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.scenario import Run, make_plan, run_in_simulation
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import yaml
 
-from fencepost.analysis.model import ClusterState, TraceModel
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.scenario import make_plan, run_in_simulation
 

@@ -10,7 +10,7 @@ from fencepost.lab.targets.admin_client import admin_client
 from fencepost.protocol.wire import ApiKey
 from fencepost.scenario import read_document, run_in, run_story
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.planner import make_plan
+from fencepost.scenario.language.planning.planner import make_plan
 
 SOFTWARE = {"client_software_name": "test", "client_software_version": "1"}
 

@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 import typer
 
-from fencepost.analysis.model import TraceModel
+from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.report.html import replay
 from fencepost.analysis.report.html.page import render_page, summarize_run
 from fencepost.base.trace.events import RecordConsumed

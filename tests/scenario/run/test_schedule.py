@@ -5,15 +5,16 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from fencepost.analysis.checks import InvariantSet, Setting
-from fencepost.analysis.model import ClusterState
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.base.trace.events import PhaseBegan, StepEnded, StepFired, Traced
 from fencepost.lab import LAB
 from fencepost.lab.faults.injector import FaultInjector
 from fencepost.runtime.sim import Simulation, run_simulation
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.language.expressions import Scope, Vocabulary
-from fencepost.scenario.language.step_planner import StepPlanner
+from fencepost.scenario.language.conditions.expressions import Scope, Vocabulary
+from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.schedule import Schedule

@@ -6,7 +6,7 @@ import pytest
 
 from fencepost.lab.targets.user_calls import set_users_requests
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
-from fencepost.scenario.language.target_support import unsupported_features
+from fencepost.scenario.language.planning.target_support import unsupported_features
 
 DENIED = "{user: p1, operation: write, topic: orders}"
 SECURED = f"""

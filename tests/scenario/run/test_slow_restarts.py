@@ -6,8 +6,8 @@ from fencepost.base.trace.events import BatchAppended, BrokerStateChanged, NodeF
 from fencepost.base.trace.restarts import BrokerPhaseBegan, GracePeriodExpired
 from fencepost.scenario import read_document, run_in
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.language.target_support import ignored_on_kafka, unsupported_features
+from fencepost.scenario.language.planning.planner import make_plan
+from fencepost.scenario.language.planning.target_support import ignored_on_kafka, unsupported_features
 
 SCENARIO = """
 lab: v2

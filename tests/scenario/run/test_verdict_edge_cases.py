@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from fencepost.analysis.checks import Evidence, contract
+from fencepost.analysis.causes import contract
+from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import RunResult
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.scenario import Plan, make_plan, read_document, run_in_simulation

@@ -6,7 +6,7 @@ import pytest
 
 from fencepost.analysis.report import terminal_text
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.run.stalls import ReceivedError, Stall, intended_cause
 
 HEADER = """

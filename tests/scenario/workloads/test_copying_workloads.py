@@ -14,7 +14,7 @@ from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.run import runner
 from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
 from fencepost.scenario.workloads.transactional_copy import TransactionalCopy
-from fencepost.server.broker.transaction_coordinator import TransactionCoordinator
+from fencepost.server.broker.transactions.coordinator import TransactionCoordinator
 
 SCENARIO = """
 lab: v1

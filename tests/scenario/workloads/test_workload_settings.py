@@ -14,7 +14,7 @@ from fencepost.base.trace.events import ConsumerPlaced, RecordConsumed, RecordFa
 from fencepost.base.trace.groups import ConsumerAssigned
 from fencepost.lab.errors import LabError
 from fencepost.scenario import Lab, Plan, Run, ScenarioError, make_plan, read_document, run_in, run_story
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.records import RecordSource
 from fencepost.scenario.workloads.value_formats import AVRO_SCHEMA
 

@@ -42,8 +42,8 @@ from fencepost.server.metadata import (
     apply_batch,
     delta_between,
 )
-from fencepost.server.node.sharing_service import SharingService
-from fencepost.server.node.transaction_service import TransactionService
+from fencepost.server.node.peers.sharing_service import SharingService
+from fencepost.server.node.peers.transaction_service import TransactionService
 from fencepost.server.replication import Partition, Replicas
 from memory_disk import MemoryDisk
 

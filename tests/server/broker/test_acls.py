@@ -13,8 +13,8 @@ from named_requests import named_body, named_request
 from fencepost.base.security.acls import Acl, Authorizer, Operation, Pattern, Permission, Resource
 from fencepost.base.security.listeners import SASL_PLAINTEXT, Listener
 from fencepost.server.broker import APIS
-from fencepost.server.broker.authorization import serve_authorized
-from fencepost.server.broker.request import Request
+from fencepost.server.broker.requests.request import Request
+from fencepost.server.broker.security.authorization import serve_authorized
 
 PRODUCE, FETCH, METADATA, HEARTBEAT = 0, 1, 3, 12
 CREATE_TOPICS, DESCRIBE_ACLS, CREATE_ACLS, DELETE_ACLS = 19, 29, 30, 31

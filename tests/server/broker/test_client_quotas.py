@@ -10,7 +10,7 @@ from lone_broker import LoneBroker, batch, on_broker, run_ready
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
-from fencepost.server.broker.quotas import FETCH, PRODUCE, ClientQuotas, QuotaSensor
+from fencepost.server.broker.requests.quotas import FETCH, PRODUCE, ClientQuotas, QuotaSensor
 from fencepost.server.metadata import MetadataImage, QuotaEntity, quota_entity, read_snapshot, write_snapshot
 from fencepost.server.rate import Rate
 

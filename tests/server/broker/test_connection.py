@@ -35,7 +35,7 @@ from fencepost.base.limits import CONNECTION_REPLIES_PENDING_MAX, CONNECTION_REQ
 from fencepost.protocol.wire import FrameBuffer, MalformedMessage, is_flexible, version_range
 from fencepost.protocol.wire.primitives import string, unsigned_varint
 from fencepost.server.broker import APIS, api_table
-from fencepost.server.broker.deadlines import Deadlines
+from fencepost.server.broker.requests.deadlines import Deadlines
 
 PRODUCE, FETCH, METADATA, API_VERSIONS = 0, 1, 3, 18
 st.register_type_strategy(Records, st.binary(max_size=300))

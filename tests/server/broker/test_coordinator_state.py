@@ -16,7 +16,7 @@ from test_transaction_apis import ADD_OFFSETS, OFFSET_FETCH, TXN_OFFSET_COMMIT, 
 
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.ids import NodeId, TopicPartition
-from fencepost.server.broker.share_states import read_state
+from fencepost.server.broker.share.states import read_state
 from fencepost.server.groups import CommitOffset
 from fencepost.server.groups.offsets import CommittedOffsets
 from fencepost.server.groups.record_codec import OffsetKey, write_offset

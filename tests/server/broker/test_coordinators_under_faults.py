@@ -15,9 +15,9 @@ from test_transaction_apis import PROPERTIES as TRANSACTION_PROPERTIES
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId, TopicPartition
-from fencepost.server.broker.peer_queues import PeerQueues
-from fencepost.server.broker.producer_id_allocation import new_producer_id
-from fencepost.server.broker.transaction_requests import add_or_verify_partitions
+from fencepost.server.broker.transactions.peer_queues import PeerQueues
+from fencepost.server.broker.transactions.producer_id_allocation import new_producer_id
+from fencepost.server.broker.transactions.requests import add_or_verify_partitions
 from fencepost.server.share import ACCEPT
 from fencepost.server.transactions import AddRequest
 

@@ -20,8 +20,8 @@ from fencepost.base.errors import ErrorCode
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.kafka.distribution import find_distribution
 from fencepost.server.broker import APIS
-from fencepost.server.broker.error_responses import error_response
-from fencepost.server.broker.request import Request
+from fencepost.server.broker.requests.error_responses import error_response
+from fencepost.server.broker.requests.request import Request
 
 PRODUCE, FETCH, METADATA, API_VERSIONS = 0, 1, 3, 18
 VERSIONS = [(api, version) for api in APIS for version in range(api.oldest, api.newest + 1)]

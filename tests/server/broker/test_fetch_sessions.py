@@ -13,7 +13,7 @@ from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.protocol.wire import FetchPartition, FetchRequest
-from fencepost.server.broker.fetch_sessions import FetchSession, FetchSessions, next_epoch
+from fencepost.server.broker.fetching.sessions import FetchSession, FetchSessions, next_epoch
 
 SLOTS = {"max.incremental.fetch.session.cache.slots": "2", "min.incremental.fetch.session.eviction.ms": "1000"}
 

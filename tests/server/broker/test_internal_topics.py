@@ -11,7 +11,7 @@ from test_transaction_apis import TransactionalClient
 
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.ids import NodeId
-from fencepost.server.broker.share_states import delete_state, reset_state
+from fencepost.server.broker.share.states import delete_state, reset_state
 from fencepost.server.share import ACCEPT, SharePartitionKey
 
 TRANSACTIONS = "__transaction_state"

@@ -9,7 +9,7 @@ from lone_broker import EPOCH_MS, LoneBroker, batch, on_broker, run_ready
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ports import DiskError
-from fencepost.server.node.log_flusher import LogFlusher
+from fencepost.server.node.storage.log_flusher import LogFlusher
 
 
 def test_flush_fails_when_partition_goes_offline() -> None:

@@ -9,7 +9,7 @@ from lone_broker import EPOCH_MS, LoneBroker, on_broker
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.records import build_batch
-from fencepost.server.node import log_cleaner
+from fencepost.server.node.storage import log_cleaner
 from fencepost.server.replication import Partition
 
 PROPERTIES = {"log.cleanup.policy": "compact,delete", "log.retention.ms": "1", "log.cleaner.backoff.ms": "100"}

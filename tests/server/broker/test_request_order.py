@@ -17,7 +17,7 @@ from test_transaction_apis import END_TXN, PROPERTIES, TransactionalClient
 
 from fencepost.server.broker import APIS
 from fencepost.server.broker.network import router
-from fencepost.server.broker.request import ResponseSlot
+from fencepost.server.broker.requests.request import ResponseSlot
 
 LIST_OFFSETS, DELETE_RECORDS = 2, 21
 

@@ -27,7 +27,7 @@ from share_client import (
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId
-from fencepost.server.broker.share_states import BACKOFFS_MS, read_state, write_state
+from fencepost.server.broker.share.states import BACKOFFS_MS, read_state, write_state
 from fencepost.server.share import ACCEPT, RELEASE, SharePartitionKey, ShareState
 
 

@@ -10,8 +10,8 @@ from uuid import UUID
 import pytest
 
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.server.broker import share_partitions
-from fencepost.server.broker.share_partitions import HostedSharePartition, SharePartitions
+from fencepost.server.broker.share import partitions as share_partitions
+from fencepost.server.broker.share.partitions import HostedSharePartition, SharePartitions
 from fencepost.server.share import SharePartitionKey
 
 TOPIC = UUID(int=1)

@@ -10,7 +10,7 @@ from test_transaction_apis import PROPERTIES, TransactionalClient
 
 from fencepost.base.ids import NO_EPOCH
 from fencepost.server.broker.coordinator import TRANSACTION_STATE, HostedShard
-from fencepost.server.broker.transaction_coordinator import settings_of
+from fencepost.server.broker.transactions.coordinator import settings_of
 from fencepost.server.storage import compact, dirty_range
 from fencepost.server.transactions import TransactionShard
 

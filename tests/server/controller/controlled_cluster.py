@@ -11,11 +11,11 @@ from fencepost.rpc import controller_pb2 as rpc
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.sim import Process, Simulation
 from fencepost.server.metadata import MetadataDelta, MetadataImage
-from fencepost.server.node.broker_lifecycle import BrokerLifecycle
 from fencepost.server.node.config import NodeConfig, Voter
-from fencepost.server.node.controller_client import ControllerClient
-from fencepost.server.node.controller_role import ControllerRole
-from fencepost.server.node.metadata_follower import MetadataFollower
+from fencepost.server.node.controller.role import ControllerRole
+from fencepost.server.node.metadata.broker_lifecycle import BrokerLifecycle
+from fencepost.server.node.metadata.controller_client import ControllerClient
+from fencepost.server.node.metadata.follower import MetadataFollower
 from fencepost.server.node.runtime import Runtime
 
 CLUSTER_ID = "controlled"

@@ -16,8 +16,8 @@ from fencepost.base.ids import NodeId
 from fencepost.base.trace.events import TraceEvent
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.server.controller import create_topics, delete_topics
-from fencepost.server.node.active_controller import ActiveController
 from fencepost.server.node.config import NodeConfig, Voter
+from fencepost.server.node.controller.active_controller import ActiveController
 from fencepost.server.raft import Entry, EntryKind, VoterStatus
 
 

@@ -15,7 +15,8 @@ import aiokafka
 import pytest
 from controlled_cluster import following_client
 
-from fencepost.analysis.checks import INVARIANTS, Evidence
+from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.base.trace.events import ControllerActivated, PartitionMetadataApplied, Traced

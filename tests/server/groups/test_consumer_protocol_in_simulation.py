@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from test_groups_in_simulation import GROUP, OFFSETS_PARTITIONS, PARTITIONS, SPEC, break_coordinator, heal
 
-from fencepost.analysis.checks import INVARIANTS
+from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.events import CoordinatorLoaded, Traced
 from fencepost.base.trace.groups import ConsumerAssigned, ConsumerGone, ConsumerReported

@@ -14,7 +14,8 @@ from typing import Any
 import aiokafka
 import pytest
 
-from fencepost.analysis.checks import INVARIANTS, Evidence
+from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.trace.events import CoordinatorLoaded, Traced
 from fencepost.base.trace.groups import GroupAssigned, OffsetCommitted
 from fencepost.lab import TopicSpec, numbered_cluster

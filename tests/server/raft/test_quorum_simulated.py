@@ -15,7 +15,7 @@ from fencepost.rpc.raft_pb2_grpc import add_RaftServicer_to_server
 from fencepost.runtime.faulty_disk import DiskRule
 from fencepost.runtime.sim import Process, Simulation, SimulationResult, run_simulation
 from fencepost.server.node.config import NodeConfig, Voter
-from fencepost.server.node.quorum import Quorum
+from fencepost.server.node.raft.quorum import Quorum
 from fencepost.server.raft import METADATA_DIRECTORY, Entry, EntryKind, Message, to_protobuf
 from fencepost.server.raft.messages import AppendEntries
 
@@ -280,7 +280,7 @@ def test_snapshot_above_message_limit_is_skipped(
 ) -> None:
     """The log is kept instead, so a late voter receives entries and does not wait for an unsendable snapshot."""
     monkeypatch.setattr("fencepost.server.raft.node.RAFT_ENTRIES_KEPT", 2)
-    monkeypatch.setattr("fencepost.server.node.quorum.RAFT_SNAPSHOT_BYTES_MAX", 1500)
+    monkeypatch.setattr("fencepost.server.node.raft.quorum.RAFT_SNAPSHOT_BYTES_MAX", 1500)
     taken: list[int] = []
     original = Register.take_snapshot
 

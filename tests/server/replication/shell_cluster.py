@@ -27,8 +27,8 @@ from fencepost.server.metadata import (
     delta_between,
 )
 from fencepost.server.node.config import NodeConfig
-from fencepost.server.node.metadata_checkpoint import MetadataCheckpoint
-from fencepost.server.node.replication_shell import ReplicationShell
+from fencepost.server.node.metadata.checkpoint import MetadataCheckpoint
+from fencepost.server.node.replication.shell import ReplicationShell
 from fencepost.server.replication import Partition, Replicas
 
 PORT = 1000

@@ -23,7 +23,7 @@ from fencepost.lab.targets.sim import SimTarget
 from fencepost.protocol.wire import decode_response, encode_request
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.sim import Simulation, run_simulation
-from fencepost.server.broker.share_partitions import HostedSharePartition
+from fencepost.server.broker.share.partitions import HostedSharePartition
 from fencepost.server.share import ACCEPT
 
 METADATA, FIND_COORDINATOR, HEARTBEAT, FETCH, ACKNOWLEDGE = 3, 10, 76, 78, 79

@@ -10,7 +10,7 @@ import psutil
 import pytest
 
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.program import Compose
+from fencepost.scenario.language.programs.program import Compose
 from fencepost.service.compose.dockerfile import rename_images
 from fencepost.service.compose.keys import ENGINE_KEYS, REMOVED_KEYS
 from fencepost.service.compose.model import ComposeModel

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, choose_first_id
 
 FIRST = choose_first_id(0)

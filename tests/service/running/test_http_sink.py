@@ -4,7 +4,7 @@ import asyncio
 import http.client
 from contextlib import closing
 
-from fencepost.scenario.language.contract import Sink
+from fencepost.scenario.language.programs.contract import Sink
 from fencepost.service.processes.proxy import Address
 from fencepost.service.running.http_sink import HttpSink
 

@@ -11,8 +11,8 @@ import pytest
 from pydantic import ValidationError
 
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.feed import Feed
-from fencepost.scenario.language.program import Program
+from fencepost.scenario.language.programs.feed import Feed
+from fencepost.scenario.language.programs.program import Program
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.running.deployment import Deployment
 from fencepost.service.running.feed import Feeder

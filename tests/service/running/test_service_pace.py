@@ -3,7 +3,7 @@
 import pytest
 from tests.service.service_histories import COMMIT, FETCH, activity_of
 
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.processes.logs import trim_log
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.tracker import InputTracker, TrackedInput

@@ -8,7 +8,7 @@ import pytest
 
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.kafka import distribution
-from fencepost.scenario.language.planner import make_plan
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.service.result import Profile, ServiceResult
 from fencepost.service.suite.output_schedules import output_schedules
 from fencepost.service.suite.report import ScheduleOutcome, SuiteReport

@@ -11,8 +11,8 @@ from fencepost.cli.experiments.test import _list, _Screen
 from fencepost.lab.errors import LabError
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import read_document
-from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.planning.planner import make_plan
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.scenario.run.launch import run_in
 from fencepost.service.result import Aggregates, Cause, Profile, RunningTotal, ServiceFinding, ServiceResult
 from fencepost.service.running.startup import foreign_address

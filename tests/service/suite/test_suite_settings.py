@@ -9,8 +9,8 @@ import typer
 
 from fencepost.cli.experiments import test as command
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.program import Verify
-from fencepost.scenario.language.service_settings import FILE_NAME, GROUPS, SETTINGS
+from fencepost.scenario.language.programs.program import Verify
+from fencepost.scenario.language.programs.service_settings import FILE_NAME, GROUPS, SETTINGS
 from fencepost.service.recording.records import RecordFormat, choose_first_id
 from fencepost.service.suite import schedules
 from fencepost.service.suite.settings_file import append_contract, read_settings

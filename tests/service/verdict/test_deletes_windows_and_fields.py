@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, choose_first_id, iso_time
 from fencepost.service.recording.tracker import TrackedInput

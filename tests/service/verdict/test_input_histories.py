@@ -17,7 +17,7 @@ from fencepost.base.trace.groups import GroupAssigned, OffsetCommitted
 from fencepost.base.trace.programs import BatchReceived, ProgramStarted
 from fencepost.protocol.records import Compression, build_batch
 from fencepost.protocol.records.traced import batch_received
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.processes.logs import LogReader
 from fencepost.service.recording.dead_letter_ids import dead_letter_numbers
 from fencepost.service.recording.records import RecordFormat, ServiceRecord

@@ -4,7 +4,7 @@ import pytest
 from tests.service.service_histories import COMMIT, FETCH, activity_of
 
 from fencepost.base.trace.groups import GroupAssigned, OffsetFetched
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, choose_first_id
 from fencepost.service.result import Aggregates, Cause, Profile, ServiceFinding, ServiceResult
 from fencepost.service.verdict.like_baseline.final_values import final_values, has_updates, value_findings

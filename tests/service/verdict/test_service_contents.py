@@ -4,7 +4,7 @@ import pytest
 from tests.service.service_histories import FETCH, activity_of
 
 from fencepost.base.trace.groups import GroupAssigned, OffsetFetched
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, choose_first_id
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.result import ServiceResult

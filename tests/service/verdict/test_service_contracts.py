@@ -12,7 +12,7 @@ from tests.service.simulated_services import FIRST_ID, simulate
 from fencepost.base.trace.clients import ClientDisconnected, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import Traced
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.fields import field_text, is_same
 from fencepost.service.recording.recording_file import load_recording, save_recording
 from fencepost.service.recording.records import RecordFormat, ServiceRecord

@@ -38,7 +38,7 @@ from fencepost.base.trace.groups import (
 from fencepost.base.trace.programs import ProgramExited
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.program import Program, Verify
+from fencepost.scenario.language.programs.program import Program, Verify
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.running.startup import exit_error
 from fencepost.service.verdict import causes, loss_causes

@@ -12,7 +12,7 @@ from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, Reco
 from fencepost.base.trace.events import BatchAppended, PartitionRoleChanged, Traced
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.base.trace.programs import ProgramExited
-from fencepost.scenario.language.program import Program, Verify
+from fencepost.scenario.language.programs.program import Program, Verify
 from fencepost.service.recording.fields import field_text
 from fencepost.service.recording.output_numbers import as_number
 from fencepost.service.recording.records import RecordFormat, ServiceRecord

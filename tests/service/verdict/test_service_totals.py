@@ -8,7 +8,7 @@ import pytest
 from tests.service.service_histories import COMMIT, FETCH, RESTART, activity_of
 
 from fencepost.base.trace.groups import GroupAssigned, OffsetFetched
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.output_numbers import named_numbers
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, choose_first_id
 from fencepost.service.recording.tracker import InputTracker, TrackedInput

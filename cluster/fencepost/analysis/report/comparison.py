@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
-from fencepost.analysis.model.outages.outage import CLIENT_KINDS
+from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.report.result import CheckResult, RunResult
 from fencepost.analysis.report.terminal import aligned
 from fencepost.base.plain_text import shown

@@ -7,9 +7,9 @@ from itertools import zip_longest
 from math import inf
 from typing import NamedTuple
 
-from fencepost.analysis.model.outages.outage import CLIENT_KINDS, ClientService, Outage, OutageEvent, duration_text
-from fencepost.analysis.model.outcomes import GroupRecords, ShareGroupRecords
-from fencepost.analysis.model.wording import count
+from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.outages.outage import CLIENT_KINDS, ClientService, Outage, OutageEvent, duration_text
+from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.result import Anomaly, RunResult
 from fencepost.base.plain_text import shown

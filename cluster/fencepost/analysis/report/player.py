@@ -20,8 +20,8 @@ from typing import Any
 
 import msgspec
 
-from fencepost.analysis.model import Frame, Frames, model_for_frames
 from fencepost.analysis.scenario_defaults import default_library, is_program
+from fencepost.analysis.views.frames import Frame, Frames, model_for_frames
 from fencepost.base.trace.events import Traced
 
 _PACKAGE = Path(__file__).parents[2]
@@ -150,8 +150,9 @@ def saved_messages(path: Path) -> list[str]:
 def model_version() -> str:
     """Return a hash of the code that makes frames."""
     digest = blake2b(digest_size=8)
-    for path in sorted((_PACKAGE / "analysis" / "model").rglob("*.py")):
-        digest.update(path.read_bytes())
+    for package in ("cluster", "logs", "clients", "outcomes", "outages", "views"):
+        for path in sorted((_PACKAGE / "analysis" / package).rglob("*.py")):
+            digest.update(path.read_bytes())
     return digest.hexdigest()
 
 

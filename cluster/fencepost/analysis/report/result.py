@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal
 
-from fencepost.analysis.model.outages.outage import ClientService, Outage
-from fencepost.analysis.model.outcomes import GroupRecords, TopicRecords
+from fencepost.analysis.outages.outage import ClientService, Outage
+from fencepost.analysis.outcomes.counts import GroupRecords, TopicRecords
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 
 Outcome = Literal["holds", "violated", "unknown"]

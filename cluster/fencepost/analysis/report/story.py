@@ -7,7 +7,7 @@ from typing import get_args
 
 from msgspec import Struct, field
 
-from fencepost.analysis.model.event_text import step_text
+from fencepost.analysis.cluster.event_text import step_text
 from fencepost.analysis.report.result import HistoryEntry, RecordHistory
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import TopicPartition

@@ -11,9 +11,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import repeat
 
-from fencepost.analysis.model.outages.outage import OutageEvent
-from fencepost.analysis.model.outcomes import ShareGroupRecords
-from fencepost.analysis.model.wording import count, listed
+from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.outages.outage import OutageEvent
+from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import harm
 from fencepost.analysis.report.result import Anomaly, CheckResult, HistoryEntry, RunResult

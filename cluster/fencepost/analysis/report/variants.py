@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from fencepost.analysis.model.outages.outage import ClientService, Outage, duration_text
-from fencepost.analysis.model.outages.thresholds import DEGRADED_FACTOR
+from fencepost.analysis.outages.outage import ClientService, Outage, duration_text
+from fencepost.analysis.outages.thresholds import DEGRADED_FACTOR
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.terminal import WIDTH, aligned, title, wrapped
 from fencepost.base.plain_text import shown

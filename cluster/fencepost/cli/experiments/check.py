@@ -19,10 +19,10 @@ from fencepost.lab.text_files import file_lines, plain_or_gzipped
 from fencepost.runtime.collector import ProcessKind, tune_collector
 
 if TYPE_CHECKING:
-    from fencepost.analysis.checks import Judgement
-    from fencepost.analysis.checks.history import HistoryReader, HistoryReport
-    from fencepost.analysis.checks.history.operations import HistoryOperation
-    from fencepost.analysis.model.setting import Setting
+    from fencepost.analysis.causes.judgement import Judgement
+    from fencepost.analysis.cluster.setting import Setting
+    from fencepost.analysis.outcomes.history import HistoryReader, HistoryReport
+    from fencepost.analysis.outcomes.history.operations import HistoryOperation
     from fencepost.analysis.verdicts import VerdictWords
 
 
@@ -32,7 +32,7 @@ def register(app: typer.Typer) -> None:
 
 def _existing_history(file: Path) -> Path:
     """Reject a missing file. Python's `check` takes the name of a check, so users also pass one here."""
-    from fencepost.analysis.checks.registry import INVARIANTS
+    from fencepost.analysis.invariants.registry import INVARIANTS
 
     if file.exists():
         return file
@@ -71,8 +71,10 @@ def check(
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
 ) -> None:
     """Find the anomalies in a client history, and say which of them its configuration permits."""
-    from fencepost.analysis.checks import DiskFault, SettingError, setting_from_json, weigh
-    from fencepost.analysis.checks.history import HistoryError, HistoryReader, check_history
+    from fencepost.analysis.causes.judgement import weigh
+    from fencepost.analysis.cluster.setting import SettingError, setting_from_json
+    from fencepost.analysis.logs.timeline import DiskFault
+    from fencepost.analysis.outcomes.history import HistoryError, HistoryReader, check_history
 
     tune_collector(ProcessKind.BULK)  # collection would take a third of the time
     reader = HistoryReader()
@@ -116,8 +118,8 @@ def _verdict(report: HistoryReport, judgements: tuple[Judgement, ...]) -> tuple[
 
 def _check_setting(reader: HistoryReader) -> None:
     """Validate the history's setting before options are merged in. Raises HistoryError with the line number."""
-    from fencepost.analysis.checks import SettingError, setting_from_json
-    from fencepost.analysis.checks.history import HistoryError
+    from fencepost.analysis.cluster.setting import SettingError, setting_from_json
+    from fencepost.analysis.outcomes.history import HistoryError
 
     try:
         setting_from_json(reader.setting or {"type": "setting"})

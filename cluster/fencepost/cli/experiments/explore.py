@@ -28,7 +28,7 @@ from fencepost.runtime.worker import silence_clients
 if TYPE_CHECKING:
     from fencepost.scenario import Document, Exploration, Failure, Trial
     from fencepost.scenario.explore.dask_pool import DaskPool
-    from fencepost.scenario.language.program import Execution
+    from fencepost.scenario.language.programs.program import Execution
 
 
 def register(app: typer.Typer) -> None:
@@ -192,7 +192,7 @@ def _replay(command: Sequence[str], seed: int) -> str:
 
 def _conclude(trials: Sequence[Trial], *, as_json: bool) -> int:
     """Print the verdict of all seeds together, and return the exit code."""
-    from fencepost.analysis.model.wording import count
+    from fencepost.analysis.cluster.wording import count
     from fencepost.analysis.verdicts import BY_EXIT_CODE, FAIL, INCONCLUSIVE, PASS
 
     verdict, seeds = BY_EXIT_CODE[_exit_code(trials)], count(len(trials), "seed")

@@ -8,7 +8,7 @@ from typing import Annotated, Any
 
 import typer
 
-from fencepost.analysis.model.fault_hits import describe_miss
+from fencepost.analysis.cluster.fault_hits import describe_miss
 from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE
 from fencepost.base.trace.faults import FaultHits
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption

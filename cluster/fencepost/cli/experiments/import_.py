@@ -40,11 +40,11 @@ def import_cluster(
     rendered Helm charts, Terraform and Compose files. Omissions and assumptions are listed on standard error.
     Secrets are never copied.
     """
+    from fencepost.importer.files import read_files
+    from fencepost.importer.generator import generate_scenario
+    from fencepost.importer.inventory import Inventory
+    from fencepost.importer.running_cluster import read_running_cluster
     from fencepost.scenario import ScenarioError, make_plan, read_document
-    from fencepost.scenario.importer.files import read_files
-    from fencepost.scenario.importer.generator import generate_scenario
-    from fencepost.scenario.importer.inventory import Inventory
-    from fencepost.scenario.importer.running_cluster import read_running_cluster
 
     if bootstrap_server is None and (not files or command_config):
         cause = "--command-config needs --bootstrap-server." if files else "There is nothing to import."

@@ -10,7 +10,7 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperCommand
 
-from fencepost.scenario.language.service_settings import GROUPS, SETTINGS, ServiceSetting
+from fencepost.scenario.language.programs.service_settings import GROUPS, SETTINGS, ServiceSetting
 
 _TYPES: Mapping[str, Any] = {
     "number": int | None,

@@ -21,7 +21,7 @@ from fencepost.cli.experiments.setting_flags import GroupedCommand, given_flags,
 from fencepost.cli.options import JsonOption, properties
 from fencepost.cli.show import fitted, say, show_json, show_lines, show_table
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.scenario.language.service_settings import FILE_NAME
+from fencepost.scenario.language.programs.service_settings import FILE_NAME
 
 if TYPE_CHECKING:
     from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
@@ -168,7 +168,7 @@ def _run(
     contract_file: Path | None,
     as_json: bool,
 ) -> int:
-    from fencepost.scenario.language.program import Verify
+    from fencepost.scenario.language.programs.program import Verify
     from fencepost.service.result import ServiceResult, counted
     from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
     from fencepost.service.suite.runner import SuiteRunner

@@ -24,7 +24,7 @@ def validate(files: Annotated[list[Path], typer.Argument(metavar="FILE...", help
     A lesson's moments and an exercise's solution are run in the simulator. No command in a file is executed.
     """
     from fencepost.scenario import ScenarioError, make_all_plans
-    from fencepost.scenario.language.planner import check_lesson
+    from fencepost.scenario.language.planning.planner import check_lesson
 
     code = 0
     for file in files:

@@ -16,7 +16,7 @@ from fencepost.cli.runs.scenario_files import exit_with_problems, load
 if TYPE_CHECKING:
     from fencepost.course.grading import Grade
     from fencepost.scenario import Document, Lesson
-    from fencepost.scenario.language.lesson_schema import Exercise
+    from fencepost.scenario.language.keys.lesson import Exercise
     from fencepost.scenario.library import KnownScenario
 
 

@@ -209,7 +209,7 @@ class _LessonSession:
         from fencepost.analysis.verdicts import BY_EXIT_CODE
         from fencepost.course.settings import changed_settings
         from fencepost.scenario import ScenarioError, make_plan
-        from fencepost.scenario.language.planner import check_lesson
+        from fencepost.scenario.language.planning.planner import check_lesson
 
         if self._lesson.exercise is not None:
             from fencepost.cli.learning.exercise import grade, task

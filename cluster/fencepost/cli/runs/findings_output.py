@@ -6,7 +6,7 @@ import json
 import sys
 from dataclasses import dataclass
 
-from fencepost.analysis.model.wording import count
+from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.terminal import REPLAY_PREFIX, counts_line, heading, summary, wrapped
 from fencepost.analysis.verdicts import PASS
@@ -14,9 +14,9 @@ from fencepost.cli.runs.result_output import ResultOutput
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.variant_pool import Finished
-from fencepost.scenario.survival.exports import findings_html, findings_json, reassignment_json, run_json
-from fencepost.scenario.survival.findings import Survey
-from fencepost.scenario.survival.summary import summarize
+from fencepost.importer.survival.exports import findings_html, findings_json, reassignment_json, run_json
+from fencepost.importer.survival.findings import Survey
+from fencepost.importer.survival.summary import summarize
 
 _FAILURES_IN_FULL_MAX = 6
 _PLAN_FILE = "reassignment.json"

@@ -12,7 +12,7 @@ from typing import Any
 
 import typer
 
-from fencepost.analysis.model.wording import count as counted
+from fencepost.analysis.cluster.wording import count as counted
 from fencepost.analysis.report import EXIT_CODES, RunResult, comparison_text, differences
 from fencepost.analysis.report.terminal import closing_line
 from fencepost.analysis.verdicts import BY_EXIT_CODE, FAIL, PASS
@@ -68,7 +68,7 @@ class RunRequest:
         if any(plan.scenario.imported is None for plan in self.plans):
             return ResultOutput(runs=len(self.plans), **options)
         from fencepost.cli.runs.findings_output import FindingsOutput
-        from fencepost.scenario.survival.findings import Survey
+        from fencepost.importer.survival.findings import Survey
 
         return FindingsOutput(runs=len(self.plans), survey=Survey(self.plans[0]), **options)
 
@@ -126,7 +126,7 @@ class RunRequest:
         results: dict[str, RunResult] = {on: run.result for on, run in runs.items()}
         if "sim" not in runs or "kafka" not in runs or self.bootstrap:
             return comparison_text(list(results.values())), False
-        from fencepost.scenario.parity.second_opinion import opinion_text, reproduce
+        from fencepost.parity.second_opinion import opinion_text, reproduce
 
         opinion = reproduce(plan, runs["kafka"])
         return opinion_text(plan, results, opinion), runs.keys() == {"sim", "kafka"} and not opinion.persistent

@@ -16,7 +16,7 @@ from fencepost.scenario import Document, Plan, Run, ScenarioError, make_plan
 from fencepost.scenario.explore.process_pool import ProcessPool, usable_cores
 
 if TYPE_CHECKING:
-    from fencepost.scenario.survival.observation import Observation
+    from fencepost.importer.survival.observation import Observation
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class Finished:
         """Keep what the output needs."""
         if plan.scenario.imported is None:
             return cls(run.result)
-        from fencepost.scenario.survival.observation import observe
+        from fencepost.importer.survival.observation import observe
 
         return cls(run.result, observe(plan, run, plan.scenario.imported.failures.get(plan.variant or "")))
 

@@ -7,7 +7,7 @@ from typing import Literal
 
 from msgspec import Struct
 
-from fencepost.analysis.model.wording import count, listed
+from fencepost.analysis.cluster.wording import count, listed
 from fencepost.course.assignments.contracts import (
     ELECT,
     HIGH_WATERMARK,

@@ -14,7 +14,7 @@ from typing import Literal
 from msgspec import Struct
 from msgspec.structs import replace
 
-from fencepost.analysis.model.wording import count, listed
+from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.report import RunResult
 from fencepost.course.assignments import diagnosis
 from fencepost.course.assignments.answer import Answer, AnswerError
@@ -37,7 +37,7 @@ from fencepost.scenario.explore.reductions import fewer_steps, fewer_triggers, s
 from fencepost.scenario.explore.shrink import shrink
 from fencepost.scenario.explore.trial import names_of
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.planner import make_plan
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.runner import run_plan
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.node import Node

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from fencepost.analysis.model.wording import listed
+from fencepost.analysis.cluster.wording import listed
 from fencepost.course.assignments.contracts import COMMIT, VOTE, Call
 from fencepost.course.assignments.diagnosis import Diagnosis, ExplanationLine
 from fencepost.course.assignments.raft_contracts import (

@@ -21,7 +21,7 @@ from fencepost.lab.targets.interface import (
     Target,
     Upgradable,
 )
-from fencepost.server.node.shared_future import result_of
+from fencepost.server.node.waiting.shared_future import result_of
 from fencepost.server.restart_times import SHUTDOWN_TIME
 
 _ABSENT = "absent"

@@ -9,8 +9,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from fencepost.analysis.model.cluster import ClusterState
-from fencepost.analysis.model.trace_model import TraceModel
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.trace_lines import encode_lines
 from fencepost.lab.errors import LabError

@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterator
 from operator import attrgetter
 from typing import Any
 
-from fencepost.analysis.model.cluster import ClusterState
-from fencepost.analysis.model.entities import ObservedPartition, ObservedReplica
+from fencepost.analysis.cluster.entities import ObservedPartition, ObservedReplica
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace import clients, events, groups, log_dirs, restarts, shares, transactions

@@ -12,7 +12,7 @@ import grpc.aio
 from fencepost.base.limits import RPC_MESSAGE_SIZE_BYTES_MAX
 from fencepost.runtime.live.identity import open_link
 from fencepost.runtime.live.link_table import LinkTable, Outbox
-from fencepost.server.node.shared_future import result_of
+from fencepost.server.node.waiting.shared_future import result_of
 
 USER_AGENT = "fencepost/"
 """Prefix of a client's user agent. The node's name follows, which identifies the caller at no cost per call."""

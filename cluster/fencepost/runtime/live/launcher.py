@@ -11,7 +11,7 @@ from typing import Any, Protocol
 
 from fencepost.runtime.live.launch_spec import LaunchSpec
 from fencepost.runtime.live.zygote_start import StartedZygote, start_zygote
-from fencepost.server.node.shared_future import result_of
+from fencepost.server.node.waiting.shared_future import result_of
 
 _LINE_BYTES_MAX = 1 << 20
 

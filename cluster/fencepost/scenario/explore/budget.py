@@ -3,7 +3,7 @@
 Exploration never injects more than the configuration guarantees to survive, or every alarm would be false. Processes
 may die freely, since the page cache survives them, but only in a run without data loss: the controller counts every
 unclean shutdown as one. How many disks may lose data, and which checks are expected, follows
-from the same rules that explain anomalies (`fencepost.analysis.checks.contract`).
+from the same rules that explain anomalies (`fencepost.analysis.causes.contract`).
 """
 
 from __future__ import annotations
@@ -13,17 +13,18 @@ from dataclasses import dataclass, replace
 from functools import partial
 from random import Random
 
-from fencepost.analysis.checks import Circumstances, ClientSetting, DiskFault, TopicSetting, permission
-from fencepost.analysis.checks.contract import COMMITTED_LOST
-from fencepost.analysis.checks.loss_causes import STRICT_CLIENT
+from fencepost.analysis.causes.contract import COMMITTED_LOST, Circumstances, permission
+from fencepost.analysis.causes.loss_causes import STRICT_CLIENT
+from fencepost.analysis.cluster.setting import ClientSetting, TopicSetting
+from fencepost.analysis.logs.timeline import DiskFault
 from fencepost.base.config.configs import Configs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.generate import LOSSES, ScheduleGenerator
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.language.schema import check_schema
+from fencepost.scenario.language.keys.scenario import check_schema
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.guarantees import setting_of
 
 FAULTS_S = 40

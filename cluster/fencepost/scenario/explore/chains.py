@@ -14,7 +14,7 @@ from random import Random
 from fencepost.base.config.configs import Configs
 from fencepost.scenario.explore.steps import STRIKES, LossBudget, StepList, log_uniform
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.plan import Plan
+from fencepost.scenario.language.planning.plan import Plan
 
 OFFSETS, TRANSACTIONS, SHARE_STATE = "__consumer_offsets-0", "__transaction_state-0", "__share_group_state-0"
 

@@ -16,8 +16,8 @@ from fencepost.scenario.explore.steps import STRIKES, LossBudget, StepList, log_
 from fencepost.scenario.explore.upgrades import add_restarts_and_upgrades
 from fencepost.scenario.explore.voter_changes import add_voter_changes
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.schema import Scenario
+from fencepost.scenario.language.keys.scenario import Scenario
+from fencepost.scenario.language.planning.plan import Plan
 
 FAULTS_MIN, FAULTS_MAX = 2, 8
 LASTS_MS_MIN, LASTS_MS_MAX = 200, 20_000

@@ -9,7 +9,7 @@ import yaml
 
 from fencepost.scenario.explore.trial import Failure, Trial, names_of
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.schema import Scenario
+from fencepost.scenario.language.keys.scenario import Scenario
 
 
 def found_text(document: Document, trial: Trial, remark: str) -> str:

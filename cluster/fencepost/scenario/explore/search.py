@@ -16,8 +16,8 @@ from fencepost.scenario.explore.reproducer import found_text
 from fencepost.scenario.explore.shrink import shrink
 from fencepost.scenario.explore.trial import Failure, Trial, try_document
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.language.program import Execution
+from fencepost.scenario.language.planning.planner import make_plan
+from fencepost.scenario.language.programs.program import Execution
 
 SHRINKING_TRIES_MAX = 300
 RUNS = Path("runs")

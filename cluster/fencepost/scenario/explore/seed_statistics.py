@@ -10,7 +10,7 @@ from fencepost.analysis.report.result import Verdict
 from fencepost.base.trace.events import RecordAcknowledged, RecordSent, Traced
 from fencepost.scenario.explore.process_pool import ProcessPool
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.planner import make_plan
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.launch import run_in_simulation
 from fencepost.scenario.run.runner import Run
 

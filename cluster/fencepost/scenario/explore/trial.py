@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from fencepost.analysis.model.wording import listed
+from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report import RunResult, terminal_text
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed
 from fencepost.base.trace.selection import select
@@ -18,8 +18,8 @@ from fencepost.lab import LabError
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.language.program import Execution
+from fencepost.scenario.language.planning.planner import make_plan
+from fencepost.scenario.language.programs.program import Execution
 from fencepost.scenario.run.launch import run_in, run_in_simulation
 
 _PACKAGE = Path(__file__).parents[2]

@@ -16,7 +16,7 @@ from fencepost.base.features import (
 )
 from fencepost.scenario.explore.steps import StepList, log_uniform
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.plan import Plan
+from fencepost.scenario.language.planning.plan import Plan
 from fencepost.server.restart_times import RECOVERY_RATE, SHUTDOWN_TIME, STARTUP_TIME
 
 _UPGRADES = (METADATA_FEATURE, TRANSACTION_FEATURE, ELR_FEATURE, GROUP_FEATURE, SHARE_FEATURE)

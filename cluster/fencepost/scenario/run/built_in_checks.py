@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from fencepost.analysis.checks import InvariantSet, Judgement, white_box_of
-from fencepost.analysis.checks.facts import Fact
-from fencepost.analysis.checks.loss_causes import LossCauses
+from fencepost.analysis.causes.facts import Fact
+from fencepost.analysis.causes.judgement import Judgement
+from fencepost.analysis.causes.loss_causes import LossCauses
+from fencepost.analysis.invariants.invariant_set import InvariantSet
+from fencepost.analysis.invariants.registry import white_box_of
 from fencepost.analysis.report import Anomaly, CheckResult, Story, build_story
 from fencepost.analysis.report.result import ProvenFact
 from fencepost.analysis.report.story import ObservedAppend

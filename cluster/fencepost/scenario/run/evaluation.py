@@ -6,17 +6,21 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from fencepost.analysis.checks import INVARIANTS, Evidence, Invariant, InvariantSet, ReplicaLog, Setting, white_box_of
-from fencepost.analysis.checks.history import HistoryOperation
-from fencepost.analysis.model import ClusterState
-from fencepost.analysis.model.client_values import total
-from fencepost.analysis.model.fault_hits import describe_miss
-from fencepost.analysis.model.ledger import Ledger
-from fencepost.analysis.model.outages.degradation import client_services
-from fencepost.analysis.model.outages.explanation import Explanation
-from fencepost.analysis.model.outages.saturation import load_at_healing
-from fencepost.analysis.model.outages.topics import downtimes
-from fencepost.analysis.model.outages.tracker import OutageTracker
+from fencepost.analysis.clients.ledger import Ledger
+from fencepost.analysis.cluster.client_values import total
+from fencepost.analysis.cluster.fault_hits import describe_miss
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.invariants.invariant import Invariant
+from fencepost.analysis.invariants.invariant_set import InvariantSet
+from fencepost.analysis.invariants.registry import INVARIANTS, white_box_of
+from fencepost.analysis.outages.degradation import client_services
+from fencepost.analysis.outages.explanation import Explanation
+from fencepost.analysis.outages.saturation import load_at_healing
+from fencepost.analysis.outages.topics import downtimes
+from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
+from fencepost.analysis.outcomes.history import HistoryOperation
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, given_up, verdict_of
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import READER
@@ -26,8 +30,8 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB, ClusterSpec
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.expressions import Expression, Scope
-from fencepost.scenario.language.plan import PlannedCheck, PlannedStep
+from fencepost.scenario.language.conditions.expressions import Expression, Scope
+from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep
 from fencepost.scenario.run.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
 from fencepost.scenario.run.guarantees import cluster_setting
 from fencepost.scenario.run.kafka_notes import kafka_notes

@@ -12,7 +12,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.targets.kafka.external import ExternalTarget, attached_spec, find_brokers
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.plan import OperationAction, Plan, PlannedStep
+from fencepost.scenario.language.planning.plan import OperationAction, Plan, PlannedStep
 from fencepost.scenario.run.runner import Run, run_plan
 
 _TOPIC_STEPS = (

@@ -7,13 +7,13 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from typing import Any, Protocol, runtime_checkable
 
-from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.report import CheckResult
 from fencepost.base.plain_text import shown
 from fencepost.lab import Target
 from fencepost.lab.faults.injector import FaultInjector
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.plan import Plan
+from fencepost.scenario.language.planning.plan import Plan
 
 
 class ExternalPrograms(Protocol):

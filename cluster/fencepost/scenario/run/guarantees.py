@@ -2,7 +2,7 @@
 
 It determines what can be expected before a run (the fault budget of `explore`), and what is permitted when the brokers
 are not traced (Apache Kafka, and a saved run's history file). A traced run is instead evaluated against the
-configuration in effect at each moment: see `fencepost.analysis.checks.causes`.
+configuration in effect at each moment: see `fencepost.analysis.causes.anomaly_causes`.
 """
 
 from __future__ import annotations
@@ -10,17 +10,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from fencepost.analysis.checks import ClientSetting, Setting, TopicSetting
-from fencepost.analysis.model.setting import ACKS, topic_setting
+from fencepost.analysis.cluster.setting import ACKS, ClientSetting, Setting, TopicSetting, topic_setting
 from fencepost.base.config.configs import Configs
 from fencepost.base.own_clients import READER
 from fencepost.lab import ClusterSpec
 from fencepost.lab.operations.models import ConfigChange, Elect, Produce
-from fencepost.scenario.language.cluster_schema import PREFILL
-from fencepost.scenario.language.legacy import SWITCHES
-from fencepost.scenario.language.plan import OperationAction, Plan
-from fencepost.scenario.language.reconfiguration import Reconfiguration
-from fencepost.scenario.language.schema import Client
+from fencepost.scenario.language.keys.cluster import PREFILL
+from fencepost.scenario.language.keys.legacy import SWITCHES
+from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+from fencepost.scenario.language.keys.scenario import Client
+from fencepost.scenario.language.planning.plan import OperationAction, Plan
 
 
 def cluster_setting(spec: ClusterSpec) -> Setting:

@@ -55,12 +55,12 @@ from fencepost.lab.operations.operator import Operator
 from fencepost.lab.quantities import parse_duration_us
 from fencepost.lab.selectors import NothingSelected, did_you_mean
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.check_planner import plan_check
-from fencepost.scenario.language.plan import HealAction, OperationAction, PlannedCheck, PlannedStep
-from fencepost.scenario.language.reconfiguration import Reconfiguration
-from fencepost.scenario.language.schema import Check
-from fencepost.scenario.language.step_planner import StepPlanner
-from fencepost.scenario.language.steps import FullStep
+from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+from fencepost.scenario.language.keys.scenario import Check
+from fencepost.scenario.language.keys.steps import FullStep
+from fencepost.scenario.language.planning.check_planner import plan_check
+from fencepost.scenario.language.planning.plan import HealAction, OperationAction, PlannedCheck, PlannedStep
+from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.language.validation_errors import describe_error_detail
 from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.watches import current_values

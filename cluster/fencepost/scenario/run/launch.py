@@ -24,9 +24,13 @@ from fencepost.lab.targets.sim import SimTarget, latency_of
 from fencepost.runtime.sim import Simulation, run_simulation
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.planner import make_plan
-from fencepost.scenario.language.target_support import ignored_on_kafka, unsupported_features, with_few_controllers
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.planner import make_plan
+from fencepost.scenario.language.planning.target_support import (
+    ignored_on_kafka,
+    unsupported_features,
+    with_few_controllers,
+)
 from fencepost.scenario.run.external_programs import launcher_of
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.runner import ModelListener, Run, Tap, run_plan

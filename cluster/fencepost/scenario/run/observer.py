@@ -17,13 +17,14 @@ from functools import partial
 
 from msgspec import Struct
 
-from fencepost.analysis.checks import Invariant, InvariantSet
-from fencepost.analysis.model.leader_gaps import LeaderGaps
-from fencepost.analysis.model.ledger import Ledger
-from fencepost.analysis.model.steps import Steps
+from fencepost.analysis.clients.ledger import Ledger
+from fencepost.analysis.cluster.leader_gaps import LeaderGaps
+from fencepost.analysis.cluster.steps import Steps
+from fencepost.analysis.invariants.invariant import Invariant
+from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.base.trace.events import PhaseBegan, StepEnded, StepFired, Traced
-from fencepost.scenario.language.expressions import Expression, Scope
-from fencepost.scenario.language.plan import StepTime
+from fencepost.scenario.language.conditions.expressions import Expression, Scope
+from fencepost.scenario.language.planning.plan import StepTime
 from fencepost.scenario.run.watches import Watch
 
 _BATCH_SIZE = 1000

@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from typing import Any
 
-from fencepost.analysis.model import ClusterState
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import PROBE, READER, probe_value
 from fencepost.base.trace.events import (
@@ -31,7 +31,7 @@ from fencepost.client.producer import Producer
 from fencepost.lab import LabError, StoredReplica, Target
 from fencepost.lab.targets.producers import new_producer
 from fencepost.lab.targets.reader import read_partitions
-from fencepost.scenario.language.keyed_records import consumed
+from fencepost.scenario.language.planning.keyed_records import consumed
 from fencepost.scenario.run.observer import Observer
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
 

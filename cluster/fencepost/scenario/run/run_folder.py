@@ -22,10 +22,10 @@ from pathlib import Path
 
 import yaml
 
-from fencepost.analysis.checks import setting_to_json
-from fencepost.analysis.checks.history import history_of, to_lines
-from fencepost.analysis.model import TraceModel
-from fencepost.analysis.model.metrics.series import metrics_csv
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.metrics.series import metrics_csv
+from fencepost.analysis.cluster.setting import setting_to_json
+from fencepost.analysis.outcomes.history import history_of, to_lines
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.html.page import RunPage, render_page, summarize_run
 from fencepost.analysis.report.html.replay import PARTITIONS_MAX, Replay, ReplayFold, partitions_of, ranked_partitions
@@ -35,8 +35,8 @@ from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.events import Traced
 from fencepost.runtime.cache_directory import CacheDirectory
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.resolved import resolved_document
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.run.guarantees import setting_of
 from fencepost.scenario.run.message_log import MessageLog
 from fencepost.scenario.run.run_files import in_batches, write_chunks, write_events

@@ -14,19 +14,20 @@ from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from fencepost.analysis.checks import Evidence
-from fencepost.analysis.checks.history import HistoryOperation
-from fencepost.analysis.model import ClusterState, TraceModel
-from fencepost.analysis.model.outages.periods import Period
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.history import HistoryOperation
 from fencepost.analysis.report import RunResult
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB, Target
 from fencepost.lab.faults.injector import FaultInjector
-from fencepost.scenario.language.client_configs import ignored_client_configs
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.planner import step_planner
-from fencepost.scenario.language.step_planner import StepPlanner
+from fencepost.scenario.language.keys.client_configs import ignored_client_configs
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.planner import step_planner
+from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.run.built_in_checks import check_recovery
 from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.external_programs import programs_of

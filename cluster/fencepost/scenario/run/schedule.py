@@ -6,9 +6,9 @@ import asyncio
 from collections.abc import Sequence
 from random import Random
 
-from fencepost.scenario.language.plan import HealAction, PlannedStep, Repetition, StepTime
+from fencepost.scenario.language.planning.plan import HealAction, PlannedStep, Repetition, StepTime
 from fencepost.scenario.run.lab import Lab
-from fencepost.server.node.shared_future import result_of
+from fencepost.server.node.waiting.shared_future import result_of
 
 
 class Schedule:

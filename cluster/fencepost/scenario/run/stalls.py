@@ -16,7 +16,7 @@ from fencepost.base.trace.clients import LoginFailed, RequestFailed
 from fencepost.base.trace.events import RecordConsumed, Traced
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 
 _LOGIN = "SaslAuthenticate"
 _DENIALS = {code.name for code in ErrorCode if code.name.endswith("_AUTHORIZATION_FAILED")}

@@ -10,12 +10,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from fencepost.analysis.checks import WHITE_BOX, Evidence, Invariant, Violation
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.registry import WHITE_BOX
+from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import CheckResult, Outcome, ViolationLocation
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.quantities import seconds_text
-from fencepost.scenario.language.expressions import RATE_WINDOW_US, Scope
-from fencepost.scenario.language.plan import PlannedCheck, PlannedStep, StepTime
+from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Scope
+from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep, StepTime
 from fencepost.scenario.run.observer import Moments
 from fencepost.scenario.run.watches import MomentTimes, Watch, current_values, scope_of
 

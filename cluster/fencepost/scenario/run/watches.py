@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from fencepost.scenario.language.comparisons import Value
-from fencepost.scenario.language.expressions import RATE_WINDOW_US, Expression, Scope
-from fencepost.scenario.language.plan import PlannedCheck, StepTime
+from fencepost.scenario.language.conditions.comparisons import Value
+from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope
+from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
 
 
 class MomentTimes(Protocol):

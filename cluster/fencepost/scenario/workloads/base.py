@@ -22,7 +22,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.client.network import CONNECTION_LISTENER
 from fencepost.lab import Target
 from fencepost.lab.faults.clients import CoroutineClient
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.libraries import RETRY_S, error_name, library_of
 from fencepost.scenario.workloads.waits import BlockedCalls, started
 

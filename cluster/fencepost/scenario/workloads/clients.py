@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import Callable, Mapping
 
 from fencepost.lab import Target
-from fencepost.scenario.language.client_schema import Client
-from fencepost.scenario.language.reconfiguration import Reconfiguration
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 from fencepost.scenario.workloads.registry import kind_of
 
 

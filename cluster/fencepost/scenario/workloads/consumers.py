@@ -8,8 +8,8 @@ from typing import Any
 
 from fencepost.base.trace.events import ConsumerPlaced
 from fencepost.lab import Target
-from fencepost.scenario.language.client_schema import Client
-from fencepost.scenario.language.keyed_records import consumed
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.planning.keyed_records import consumed
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.libraries import RETRY_S, error_name
 

@@ -17,7 +17,7 @@ from typing import Any
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.waits import COMMIT, WorkloadFailed
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.consumers import ConsumerWorkload
 from fencepost.scenario.workloads.records import POISON
 

@@ -11,8 +11,8 @@ from fencepost.client.errors import ClientError
 from fencepost.lab import Target
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.producers import new_producer
-from fencepost.scenario.language.cluster_schema import PREFILL, Topic
-from fencepost.scenario.language.keyed_records import compacted_topics
+from fencepost.scenario.language.keys.cluster import PREFILL, Topic
+from fencepost.scenario.language.planning.keyed_records import compacted_topics
 from fencepost.scenario.workloads.libraries import error_name
 from fencepost.scenario.workloads.records import outgoing
 

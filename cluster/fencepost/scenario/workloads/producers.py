@@ -13,7 +13,7 @@ from fencepost.base.trace.waits import METADATA
 from fencepost.client.errors import BEFORE_APPEND, ClientError
 from fencepost.lab import Target
 from fencepost.lab.targets.producers import REJECTIONS
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.libraries import RETRY_S, error_name
 from fencepost.scenario.workloads.records import Outgoing, RecordSource

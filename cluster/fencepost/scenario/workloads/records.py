@@ -12,8 +12,8 @@ from msgspec import Struct
 
 from fencepost.base.trace.events import RecordSent
 from fencepost.client.producer.partitioner import key_hash
-from fencepost.scenario.language.client_schema import Client
-from fencepost.scenario.language.keyed_records import NAME_HEADER
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.planning.keyed_records import NAME_HEADER
 from fencepost.scenario.workloads.value_formats import sample_order, serialize
 
 POISON = b"\xff\xfe malformed "

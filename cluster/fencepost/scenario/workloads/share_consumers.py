@@ -22,8 +22,8 @@ from fencepost.client.consumer.share_consumer import ShareConsumer
 from fencepost.client.consumer.share_session import AcknowledgeType
 from fencepost.client.errors import ClientError
 from fencepost.lab import Target
-from fencepost.scenario.language.client_schema import Client
-from fencepost.scenario.language.keyed_records import name_of
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.planning.keyed_records import name_of
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.consumers import OFFSET_TIMEOUT_S, POLL_MS
 from fencepost.scenario.workloads.group_consumers import RESTART_DELAY_S

@@ -23,8 +23,8 @@ from fencepost.client.consumer.consumer import Consumer
 from fencepost.client.errors import ClientError
 from fencepost.lab import Target
 from fencepost.lab.operations.produce import REQUEST_TIMEOUT_MS
-from fencepost.scenario.language.client_schema import Client
-from fencepost.scenario.language.keyed_records import consumed
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.planning.keyed_records import consumed
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.consumers import partitions_to_read
 from fencepost.scenario.workloads.libraries import error_name

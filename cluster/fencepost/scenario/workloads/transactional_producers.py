@@ -15,8 +15,8 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.waits import METADATA, TRANSACTIONS
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
-from fencepost.scenario.language.client_configs import DELIVERY_TIMEOUT
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.client_configs import DELIVERY_TIMEOUT
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.libraries import RETRY_S, error_name
 from fencepost.scenario.workloads.records import RecordSource

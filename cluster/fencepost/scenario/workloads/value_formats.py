@@ -7,7 +7,7 @@ import json
 from functools import cache
 from typing import Any
 
-from fencepost.scenario.language.client_schema import ValueFormat
+from fencepost.scenario.language.keys.clients import ValueFormat
 
 _FIELDS = {"order_id": "string", "customer": "string", "amount_cents": "long"}
 AVRO_SCHEMA = {

@@ -9,7 +9,7 @@ from typing import TypeVar
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.waits import WorkloadBlocked, WorkloadStarted
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 
 _BLOCKED_US = 250_000
 """A shorter wait is the ordinary setup of a connection."""

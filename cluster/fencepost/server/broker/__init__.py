@@ -3,14 +3,14 @@
 from fencepost.server.broker.context import BrokerContext, BrokerRuntime, ControllerPort
 from fencepost.server.broker.network.listener import KafkaListener
 from fencepost.server.broker.registry import APIS, Api, api_table
-from fencepost.server.broker.share_states import (
+from fencepost.server.broker.share.states import (
     serve_begin_state,
     serve_delete_state,
     serve_read_state,
     serve_write_state,
 )
-from fencepost.server.broker.transaction_coordinator import PeerPort
-from fencepost.server.broker.transaction_requests import serve_add_partitions, serve_write_markers
+from fencepost.server.broker.transactions.coordinator import PeerPort
+from fencepost.server.broker.transactions.requests import serve_add_partitions, serve_write_markers
 
 __all__ = [
     "APIS",

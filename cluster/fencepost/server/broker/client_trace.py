@@ -28,7 +28,7 @@ from fencepost.base.trace.event import TraceEvent
 from fencepost.protocol.records import BatchHeader
 from fencepost.protocol.wire import API_VERSIONS_KEY, MalformedMessage, ProduceResult, api_name, decode_request
 from fencepost.protocol.wire.response_errors import response_errors
-from fencepost.server.broker.fetch_sessions import ReadTarget
+from fencepost.server.broker.fetching.sessions import ReadTarget
 from fencepost.server.broker.security.authenticator import AUTHENTICATE, HANDSHAKE, Caller
 
 _SUMMARY_INTERVAL_S = 1.0

@@ -21,23 +21,23 @@ from fencepost.base.security.tls import TlsSettings
 from fencepost.base.trace.programs import TRACE_RECORDS
 from fencepost.server.broker.capacity.broker_capacity import BrokerCapacity
 from fencepost.server.broker.client_trace import RequestStatistics, TracedTopicNames
-from fencepost.server.broker.deadlines import Deadlines
-from fencepost.server.broker.fetch_sessions import FetchSessions
+from fencepost.server.broker.fetching.sessions import FetchSessions
 from fencepost.server.broker.group_coordinator import GroupCoordinator
-from fencepost.server.broker.peer_queues import PeerQueues
-from fencepost.server.broker.producer_ids import ProducerIdBlock
-from fencepost.server.broker.producer_queues import ProducerQueues
-from fencepost.server.broker.quotas import ClientQuotas
-from fencepost.server.broker.response_cache import ResponseCache
+from fencepost.server.broker.requests.deadlines import Deadlines
+from fencepost.server.broker.requests.quotas import ClientQuotas
+from fencepost.server.broker.requests.response_cache import ResponseCache
 from fencepost.server.broker.security.authenticator import Authenticator, Caller
 from fencepost.server.broker.security.authorizer import AccessControl
 from fencepost.server.broker.security.oauthbearer import TokenRules
 from fencepost.server.broker.security.principals import PrincipalMapping, distinguished_name
 from fencepost.server.broker.security.sasl import Credentials
-from fencepost.server.broker.share_partitions import SharePartitions
-from fencepost.server.broker.share_sessions import ShareSessions
-from fencepost.server.broker.share_states import ShareCoordinator
-from fencepost.server.broker.transaction_coordinator import PeerPort, TransactionCoordinator
+from fencepost.server.broker.share.partitions import SharePartitions
+from fencepost.server.broker.share.sessions import ShareSessions
+from fencepost.server.broker.share.states import ShareCoordinator
+from fencepost.server.broker.transactions.coordinator import PeerPort, TransactionCoordinator
+from fencepost.server.broker.transactions.peer_queues import PeerQueues
+from fencepost.server.broker.transactions.producer_ids import ProducerIdBlock
+from fencepost.server.broker.transactions.producer_queues import ProducerQueues
 from fencepost.server.metadata import SHARE_FEATURE, MetadataImage, feature_level
 from fencepost.server.replication import Partition, Replicas
 from fencepost.server.request_faults import RequestFaults

@@ -79,9 +79,15 @@ from fencepost.server.broker.apis import (
     update_features,
     write_txn_markers,
 )
-from fencepost.server.broker.request import Serve, serve_async, serve_async_with_header, serve_cached, serve_sync
-from fencepost.server.broker.share_feature import if_share_groups_enabled
-from fencepost.server.broker.time_slicing import serve_time_sliced
+from fencepost.server.broker.requests.request import (
+    Serve,
+    serve_async,
+    serve_async_with_header,
+    serve_cached,
+    serve_sync,
+)
+from fencepost.server.broker.requests.time_slicing import serve_time_sliced
+from fencepost.server.broker.share.feature import if_share_groups_enabled
 
 
 class Api(Struct, frozen=True):

@@ -16,17 +16,17 @@ from fencepost.server.broker import BrokerContext, KafkaListener
 from fencepost.server.broker.capacity.broker_capacity import BrokerCapacity
 from fencepost.server.metadata import MetadataDelta, delta_between
 from fencepost.server.node import rpc_types
-from fencepost.server.node.activity import describe_activity
-from fencepost.server.node.broker_lifecycle import BrokerLifecycle, BrokerState
 from fencepost.server.node.config import NodeConfig
-from fencepost.server.node.controller_client import ControllerClient
-from fencepost.server.node.metadata_follower import MetadataFollower
-from fencepost.server.node.peer_client import PeerClient
-from fencepost.server.node.replication_shell import ReplicationShell
+from fencepost.server.node.inspection.activity import describe_activity
+from fencepost.server.node.metadata.broker_lifecycle import BrokerLifecycle, BrokerState
+from fencepost.server.node.metadata.controller_client import ControllerClient
+from fencepost.server.node.metadata.follower import MetadataFollower
+from fencepost.server.node.peers.peer_client import PeerClient
+from fencepost.server.node.peers.sharing_service import SharingService
+from fencepost.server.node.peers.transaction_service import TransactionService
+from fencepost.server.node.replication.shell import ReplicationShell
 from fencepost.server.node.restart_delays import RestartDelays
 from fencepost.server.node.runtime import Runtime
-from fencepost.server.node.sharing_service import SharingService
-from fencepost.server.node.transaction_service import TransactionService
 from fencepost.server.replication import LogDirectories, Replicas
 from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 

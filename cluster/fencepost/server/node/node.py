@@ -14,10 +14,10 @@ from fencepost.server.metadata.delta import without_secrets
 from fencepost.server.node import rpc_types
 from fencepost.server.node.broker_role import BrokerRole
 from fencepost.server.node.config import NodeConfig
-from fencepost.server.node.controller_role import ControllerRole
-from fencepost.server.node.inspect_service import InspectService
+from fencepost.server.node.controller.role import ControllerRole
+from fencepost.server.node.inspection.inspect_service import InspectService
+from fencepost.server.node.inspection.state_trace import trace_state
 from fencepost.server.node.runtime import Runtime
-from fencepost.server.node.state_trace import trace_state
 from fencepost.server.replication import Replicas
 from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 from fencepost.server.storage import check_identity

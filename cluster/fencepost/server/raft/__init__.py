@@ -1,7 +1,7 @@
 """Raft without I/O: elections, log replication, snapshots, and a voter's files on the Disk port.
 
 `RaftNode` is the state machine, `RaftStorage` persists its state, and `codec` converts its messages.
-`fencepost.server.node.quorum` connects them to a clock, a network and a disk.
+`fencepost.server.node.raft.quorum` connects them to a clock, a network and a disk.
 """
 
 from fencepost.server.raft.codec import from_protobuf, to_protobuf

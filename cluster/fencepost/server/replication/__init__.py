@@ -1,6 +1,6 @@
 """Partition replication: leader and follower roles, the ISR, high watermarks and truncation by leader epoch.
 
-Start with `partition.py`. This package does no network I/O; `server/node/replication_shell.py` drives it.
+Start with `partition.py`. This package does no network I/O; `server/node/replication/shell.py` drives it.
 """
 
 from fencepost.server.replication.fetcher_state import FIRST_BACKOFF_MS, FetcherState

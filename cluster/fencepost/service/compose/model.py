@@ -16,7 +16,7 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.selectors import did_you_mean
 from fencepost.runtime.desktop_files import is_desktop_file
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.program import Compose
+from fencepost.scenario.language.programs.program import Compose
 from fencepost.service.compose import addresses
 from fencepost.service.compose.images import Builds
 from fencepost.service.compose.keys import NAMESPACE_KEYS, REMOVED_KEYS

@@ -23,7 +23,7 @@ from fencepost.base.security.listeners import Listener
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.targets.local.ports import free_port_range
-from fencepost.scenario.language.program import DockerNetwork
+from fencepost.scenario.language.programs.program import DockerNetwork
 from fencepost.service.compose.relay import DEFAULT_IMAGE, IMAGE_VARIABLE, Relay, relay_command, running_relay
 from fencepost.service.processes.commands import with_output
 from fencepost.service.processes.proxy import Address, Proxy

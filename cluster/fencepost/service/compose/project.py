@@ -14,7 +14,7 @@ from pathlib import Path
 
 from fencepost.lab.errors import LabError
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.program import Compose
+from fencepost.scenario.language.programs.program import Compose
 from fencepost.service.compose.keys import ENGINE_KEYS
 from fencepost.service.compose.model import (
     COMPLETED,

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 
-from fencepost.analysis.checks.accounts.duplicates import find_duplicates
-from fencepost.analysis.checks.accounts.logs import LogAccounts
-from fencepost.analysis.checks.contract import ACKS_0, ACKS_1
-from fencepost.analysis.checks.evidence import Evidence
-from fencepost.analysis.checks.loss_causes import LossCauses
-from fencepost.analysis.model.ledger import Ledger, LedgerBatch
-from fencepost.analysis.model.ledger.attempts import Repetition
-from fencepost.analysis.model.ledger.cursor import ReadCursor
+from fencepost.analysis.causes.contract import ACKS_0, ACKS_1
+from fencepost.analysis.causes.loss_causes import LossCauses
+from fencepost.analysis.clients.cursor import ReadCursor
+from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
+from fencepost.analysis.logs.attempts import Repetition
+from fencepost.analysis.outcomes.accounts.duplicates import find_duplicates
+from fencepost.analysis.outcomes.accounts.logs import LogAccounts
+from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 from fencepost.base.trace.events import NodeFaulted, PhaseBegan, StepEnded, StepFired, Traced

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from fencepost.base.trace.programs import ProgramStarted
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity, Copy, Identity, Write
 from fencepost.service.recording.records import ServiceRecord
 

@@ -10,8 +10,8 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from fencepost.analysis.checks.contract import ACKS_0, ACKS_1
-from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.causes.contract import ACKS_0, ACKS_1
+from fencepost.analysis.clients.ledger import Ledger
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import OffsetListed, ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import PartitionRoleChanged, Traced

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity, InjectedFault
 from fencepost.service.recording.produced import find_copies
 from fencepost.service.recording.records import RecordFormat, ServiceRecord

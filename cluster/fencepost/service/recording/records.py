@@ -18,7 +18,7 @@ from typing import Any
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.scenario.language.program import Encoding, InputTopic, Verify
+from fencepost.scenario.language.programs.program import Encoding, InputTopic, Verify
 from fencepost.service.recording.placeholders import fill
 from fencepost.tools.schemas.serialization import Serialization, make_decoder, make_encoder
 

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import msgspec
 
-from fencepost.analysis.model.cluster import ClusterState
-from fencepost.analysis.model.setting import Setting
-from fencepost.analysis.model.trace_model import TraceModel
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace_lines import decode_lines
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.recording import Recording
 

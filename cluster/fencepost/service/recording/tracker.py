@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
-from fencepost.scenario.language.program import Injection
+from fencepost.scenario.language.programs.program import Injection
 from fencepost.service.recording.records import ServiceRecord
 
 ANYWHERE = "*"

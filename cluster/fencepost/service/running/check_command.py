@@ -9,8 +9,8 @@ from typing import Any
 
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.contract import RESULTS
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import RESULTS
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.processes.commands import run_command, with_output
 from fencepost.service.processes.process import Launch
 from fencepost.service.recording.fields import field_text

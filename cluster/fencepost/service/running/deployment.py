@@ -16,7 +16,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.clients import ClientState
-from fencepost.scenario.language.program import DockerNetwork, Program
+from fencepost.scenario.language.programs.program import DockerNetwork, Program
 from fencepost.service.processes.commands import run_command
 from fencepost.service.processes.process import Instance
 from fencepost.service.processes.proxy import Address

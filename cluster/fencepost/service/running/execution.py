@@ -7,12 +7,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
-from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.clients.ledger import Ledger
 from fencepost.base.trace.programs import TRACE_RECORDS
 from fencepost.lab import Target
 from fencepost.lab.faults.injector import FaultInjector
-from fencepost.scenario.language.plan import Plan
-from fencepost.scenario.language.program import Execution
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.programs.program import Execution
 from fencepost.service.compose.network import private_network
 from fencepost.service.running.programs import Programs
 

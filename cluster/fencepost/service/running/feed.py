@@ -17,7 +17,7 @@ from urllib.parse import quote, urlsplit
 
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.feed import Feed
+from fencepost.scenario.language.programs.feed import Feed
 from fencepost.service.processes.commands import run_command, with_output
 from fencepost.service.processes.process import Instance
 from fencepost.service.recording.placeholders import fill

@@ -15,7 +15,7 @@ from contextlib import closing, suppress
 import h11
 
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.contract import Sink
+from fencepost.scenario.language.programs.contract import Sink
 from fencepost.service.processes.proxy import Address, ToggleTarget
 from fencepost.service.recording.fields import field_text
 from fencepost.service.recording.records import ServiceRecord

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.groups import JoinRequested
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.tracker import InputTracker
 

@@ -8,7 +8,7 @@ import psutil
 
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, JoinRequested, TxnOffsetCommitted
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.language.program import Capability
+from fencepost.scenario.language.programs.program import Capability
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.result import Profile
 from fencepost.service.running.deployment import Deployment

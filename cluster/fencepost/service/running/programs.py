@@ -11,7 +11,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.result import Outcome
 from fencepost.base.own_clients import INPUT_WRITER, OUTPUT_READER
@@ -24,8 +24,8 @@ from fencepost.lab.faults.clients import ANY_CLIENT
 from fencepost.lab.faults.injector import FaultInjector
 from fencepost.lab.targets.interface import ObservesClients
 from fencepost.lab.tasks import cancel_on_exit
-from fencepost.scenario.language.plan import OperationAction, Plan
-from fencepost.scenario.language.program import ERRORS, REGISTRY, RESPONSES, Verify
+from fencepost.scenario.language.planning.plan import OperationAction, Plan
+from fencepost.scenario.language.programs.program import ERRORS, REGISTRY, RESPONSES, Verify
 from fencepost.service.processes.logs import followed_logs
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.proxied_activity import ProxiedActivity

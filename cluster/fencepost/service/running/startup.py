@@ -7,7 +7,7 @@ import re
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import ClientDisconnected, RecordsFetched
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.running.deployment import Deployment
 from fencepost.service.running.surroundings import BOOTSTRAP_VARIABLES

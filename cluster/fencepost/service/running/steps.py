@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from fencepost.analysis.model.handlers import dispatch
-from fencepost.analysis.model.steps import Steps
+from fencepost.analysis.cluster.handlers import dispatch
+from fencepost.analysis.cluster.steps import Steps
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.trace.events import PartitionMetadataApplied, Traced, base_step
 from fencepost.lab.faults.actions import FaultAction
 from fencepost.lab.operations.models import CreateTopic
-from fencepost.scenario.language.plan import HealAction, OperationAction, PlannedStep
+from fencepost.scenario.language.planning.plan import HealAction, OperationAction, PlannedStep
 from fencepost.service.recording.activity import InjectedFault
 from fencepost.service.recording.recording import OUTAGE
 

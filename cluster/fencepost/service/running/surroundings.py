@@ -15,7 +15,7 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 
 from fencepost.lab.targets.local.ports import free_port
-from fencepost.scenario.language.program import ANY_PORT, REGISTRY, DockerNetwork, Program
+from fencepost.scenario.language.programs.program import ANY_PORT, REGISTRY, DockerNetwork, Program
 from fencepost.service.compose.network import PrivateNetwork
 from fencepost.service.compose.project import ComposeProject, read_model
 from fencepost.service.processes.process import Launch

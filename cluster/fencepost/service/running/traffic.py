@@ -17,7 +17,7 @@ from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.interface import ObservesClients
 from fencepost.lab.tasks import cancel_on_exit
-from fencepost.scenario.language.program import Injection, Verify
+from fencepost.scenario.language.programs.program import Injection, Verify
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.records import ID_BLOCK, RecordFormat, ServiceRecord, choose_first_id, readable
 from fencepost.service.recording.sightings import LogLine, SinkRequest, sent_batches

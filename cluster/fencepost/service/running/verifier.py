@@ -9,7 +9,7 @@ from fencepost.base.trace.clients import RecordsFetched, RequestFailed
 from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.result import Profile, ServiceFinding, ServiceResult

@@ -9,8 +9,8 @@ from pathlib import Path
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
 from fencepost.runtime.desktop_files import is_desktop_file
-from fencepost.scenario.language.field_types import IDENTIFIER
-from fencepost.scenario.language.program import REGISTRY
+from fencepost.scenario.language.keys.field_types import IDENTIFIER
+from fencepost.scenario.language.programs.program import REGISTRY
 from fencepost.service.suite.schedules import SERVICE, FaultSchedule, parse_schedule
 
 FOLDER = "dependencies"

@@ -15,7 +15,7 @@ from fencepost.lab.quantities import parse_duration_us
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.program import Program
+from fencepost.scenario.language.programs.program import Program
 from fencepost.scenario.language.validation_errors import describe_error_detail
 from fencepost.service.suite.naming import file_name, service_name
 from fencepost.service.suite.schedules import FaultSchedule, ServiceUnderTest
@@ -42,7 +42,7 @@ def make_service(
     label: Callable[[str], str] = "--{}".format,
 ) -> ServiceUnderTest:
     """Check a program's scenario keys, in which options that were not given are empty. Raises LabError (usage)."""
-    from fencepost.scenario.language.planner import make_plan  # noqa: PLC0415 (slow, and --recheck plans nothing)
+    from fencepost.scenario.language.planning.planner import make_plan  # noqa: PLC0415 (slow, and --recheck plans nothing)
 
     client = _without_unset(client)
     if not {"output", "results", "sinks"} & set(client.get("verify", ())):

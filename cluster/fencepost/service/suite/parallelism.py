@@ -7,7 +7,7 @@ import re
 
 import psutil
 
-from fencepost.scenario.language.program import ANY_PORT, Program
+from fencepost.scenario.language.programs.program import ANY_PORT, Program
 from fencepost.service.result import Profile
 from fencepost.service.suite.schedules import ServiceUnderTest
 

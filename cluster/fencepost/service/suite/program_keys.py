@@ -10,10 +10,10 @@ from pydantic import ValidationError
 
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.selectors import did_you_mean
-from fencepost.scenario.language.contract import RESULTS, Contract
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.program import ANY_PORT
-from fencepost.scenario.language.service_settings import CONTRACT, GROUPS, SETTINGS
+from fencepost.scenario.language.programs.contract import RESULTS, Contract
+from fencepost.scenario.language.programs.program import ANY_PORT
+from fencepost.scenario.language.programs.service_settings import CONTRACT, GROUPS, SETTINGS
 from fencepost.service.suite.options import describe_problem, format_of, read_samples
 from fencepost.service.suite.settings_file import SuiteSettings, as_arguments
 

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 from fencepost.analysis.verdicts import BY_EXIT_CODE, EXIT_CODES, INCONCLUSIVE, TEST_LABELS
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import COULD_NOT_START
-from fencepost.scenario.language.contract import Contract
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import Contract
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.result import ServiceResult, Status, counted
 from fencepost.service.suite.pages import CLUSTER_PAGE, PAGE, render
 from fencepost.service.suite.wording import contract_sentence, harm_sentence, short_history

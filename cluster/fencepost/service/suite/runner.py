@@ -12,7 +12,7 @@ from typing import Protocol
 
 from fencepost.lab.errors import LabError
 from fencepost.runtime.worker import Worker
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording_file import recording_path
 from fencepost.service.result import Profile, ServiceResult
 from fencepost.service.suite.pages import CLUSTER_PAGE, PAGE

@@ -17,7 +17,7 @@ from pydantic import ValidationError
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.program import Learned, Verify
+from fencepost.scenario.language.programs.program import Learned, Verify
 from fencepost.service.recording.recording import Recording
 from fencepost.service.recording.recording_file import load_recording, recording_path
 from fencepost.service.recording.records import RecordFormat

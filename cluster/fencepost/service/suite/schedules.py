@@ -19,9 +19,9 @@ from fencepost.lab.selectors import did_you_mean
 from fencepost.lab.text_files import read_text
 from fencepost.runtime.desktop_files import is_desktop_file
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.contract import Contract, Latest, Total
 from fencepost.scenario.language.document import Document, read_document
-from fencepost.scenario.language.program import Capability, Verify
+from fencepost.scenario.language.programs.contract import Contract, Latest, Total
+from fencepost.scenario.language.programs.program import Capability, Verify
 from fencepost.scenario.library import FOLDER
 from fencepost.service.recording.recording import OUTAGE
 from fencepost.service.result import Profile
@@ -122,8 +122,8 @@ class FaultSchedule:
         """Return why the schedule cannot run on the Apache Kafka that the user chose, or an empty string."""
         if service.kafka is None:
             return ""
-        from fencepost.scenario.language.planner import make_plan  # noqa: PLC0415 (slow, and --recheck plans nothing)
-        from fencepost.scenario.language.target_support import unsupported_features  # noqa: PLC0415
+        from fencepost.scenario.language.planning.planner import make_plan  # noqa: PLC0415 (slow, and --recheck plans nothing)
+        from fencepost.scenario.language.planning.target_support import unsupported_features  # noqa: PLC0415
 
         plan = make_plan(self.bind(service, profile))
         if plan.scenario.only and "kafka" not in plan.scenario.only:
@@ -288,7 +288,7 @@ def _load(path: Path) -> FaultSchedule:
 
 def parse_schedule(path: Path, text: str) -> FaultSchedule:
     """Check the text of a schedule's file. Raises LabError (usage)."""
-    from fencepost.scenario.language.planner import make_plan  # noqa: PLC0415 (slow, and --recheck plans nothing)
+    from fencepost.scenario.language.planning.planner import make_plan  # noqa: PLC0415 (slow, and --recheck plans nothing)
 
     try:
         document = read_document(text)

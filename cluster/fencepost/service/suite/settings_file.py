@@ -14,8 +14,8 @@ from fencepost.lab.selectors import did_you_mean
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import locate, read_mapping
-from fencepost.scenario.language.field_types import ConfigText, Flag
-from fencepost.scenario.language.service_settings import GROUPS, SETTINGS, ServiceSetting
+from fencepost.scenario.language.keys.field_types import ConfigText, Flag
+from fencepost.scenario.language.programs.service_settings import GROUPS, SETTINGS, ServiceSetting
 from fencepost.service.suite.options import describe_problem
 from fencepost.service.verdict.proposal import one_line
 

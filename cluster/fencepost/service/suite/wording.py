@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from fencepost.scenario.language.contract import Contract
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import Contract
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.result import InputHistory, ServiceResult, counted
 
 _SHORT_LINES, _SHORT_LOG_LINES = 10, 3

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.planner import make_plan
+from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.launch import run_on_kafka, run_on_processes
 from fencepost.scenario.run.run_folder import RunFolder
 from fencepost.service.result import ServiceResult

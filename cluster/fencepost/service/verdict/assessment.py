@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from fencepost.base.ids import TopicPartition
-from fencepost.scenario.language.contract import Latest, Total
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import Latest, Total
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.dead_letter_ids import dead_letter_numbers
 from fencepost.service.recording.recording import Recording

@@ -16,7 +16,7 @@ from fencepost.base.trace.events import BrokerStateChanged, Traced
 from fencepost.base.trace.groups import JoinRequested, OffsetFetched, TxnOffsetCommitted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.base.trace.transactions import TransactionStateChanged
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity, LostWrite, Repeat
 from fencepost.service.result import Cause, counted
 from fencepost.service.verdict.advice import KAFKA_GO, setting, uses

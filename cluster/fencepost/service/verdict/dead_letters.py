@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from fencepost.scenario.language.contract import RESULTS
+from fencepost.scenario.language.programs.contract import RESULTS
 from fencepost.service.recording.dead_letter_ids import is_for_all
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, counted

@@ -17,8 +17,8 @@ from dataclasses import replace
 from functools import cache
 
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.language.contract import RESULTS, Contract
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import RESULTS, Contract
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording import Recording
 from fencepost.service.recording.tracker import ANYWHERE
 from fencepost.service.result import (

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
-from fencepost.scenario.language.contract import Contract
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import Contract
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.fields import field_texts, has_any_value
 from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput
 

@@ -10,8 +10,8 @@ from itertools import groupby
 from typing import NamedTuple
 
 from fencepost.base.trace.clients import RecordsFetched
-from fencepost.scenario.language.contract import RESULTS
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import RESULTS
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.fields import field_texts
 from fencepost.service.recording.records import ServiceRecord, readable, readable_value

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NamedTuple
 
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.recording.tracker import InputTracker, TrackedInput

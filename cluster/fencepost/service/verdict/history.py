@@ -20,8 +20,8 @@ from fencepost.base.trace.events import NodeFaulted, StepFired, Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import JoinRequested, OffsetCommitted, TxnOffsetCommitted, TxnOffsetResolved
 from fencepost.base.trace.transactions import TransactionEnded
-from fencepost.scenario.language.contract import RESULTS
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import RESULTS
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import NEVER_US, Activity, Commit
 from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput
 from fencepost.service.result import Cause, InputHistory

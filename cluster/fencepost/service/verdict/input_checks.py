@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.scenario.language.contract import Latest, Total
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import Latest, Total
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.fields import field_text, field_texts, has_any_value
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.recording.tracker import TrackedInput

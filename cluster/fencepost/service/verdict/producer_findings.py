@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.programs import ProgramExited
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.produced import (
     Identify,

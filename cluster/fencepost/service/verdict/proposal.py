@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from fencepost.scenario.language.contract import RESULTS, Contract
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import RESULTS, Contract
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.fields import field_names, field_text
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import counted

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from fencepost.base.plain_text import shown
-from fencepost.scenario.language.contract import RESULTS, Required
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import RESULTS, Required
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.fields import field_text, has_any_value, is_same
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.tracker import InputTracker, TrackedInput

@@ -10,7 +10,7 @@ from fencepost.base.trace.facts import Reference
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.language.program import ERRORS, RESPONSES
+from fencepost.scenario.language.programs.program import ERRORS, RESPONSES
 from fencepost.service.recording.activity import NEVER_US, Activity
 from fencepost.service.verdict.facts import DependencyFailed, ProcessEnded
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
-from fencepost.scenario.language.contract import RESULTS, Latest, Total
+from fencepost.scenario.language.programs.contract import RESULTS, Latest, Total
 from fencepost.service.recording.activity import NEVER_US
 from fencepost.service.recording.fields import field_text, field_texts, has_any_value, is_same
 from fencepost.service.recording.output_numbers import as_number

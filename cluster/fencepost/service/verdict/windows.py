@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from fencepost.scenario.language.contract import Window
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import Window
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.fields import field_text
 from fencepost.service.recording.output_numbers import as_number
 from fencepost.service.recording.records import ServiceRecord, iso_time

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.clients.ledger import Ledger
 from fencepost.base.ids import partition_key
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import Traced

@@ -8,14 +8,14 @@ from typing import Annotated, Any
 import re2
 from pydantic import Field, ValidationError, model_validator
 
-from fencepost.analysis.model.wording import listed
+from fencepost.analysis.cluster.wording import listed
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.verbs import scenario_keys
 from fencepost.lab.selectors import did_you_mean
-from fencepost.scenario.language.contract import Contract, FieldName
-from fencepost.scenario.language.field_types import Flag, TextList
-from fencepost.scenario.language.program import Guarantee, InputTopic, Verify
+from fencepost.scenario.language.keys.field_types import Flag, TextList
+from fencepost.scenario.language.programs.contract import Contract, FieldName
+from fencepost.scenario.language.programs.program import Guarantee, InputTopic, Verify
 from fencepost.scenario.language.validation_errors import problems_of
 
 _ONLY_FOR_SERVICES = ("check", "cycle", "like_baseline")

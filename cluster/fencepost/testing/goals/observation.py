@@ -7,8 +7,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from fencepost.analysis.model import ClusterState, TraceModel
-from fencepost.analysis.model.ledger import LedgerBatch
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import LAB, OWN_CLIENTS
 from fencepost.base.trace.clients import RecordProcessed, RecordsFetched

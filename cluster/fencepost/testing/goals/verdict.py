@@ -10,14 +10,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import chain
 
-from fencepost.analysis.checks.coverage import how_to_report
-from fencepost.analysis.checks.remedies import REPORT_AFTER_COMMIT
-from fencepost.analysis.checks.scope import CheckScope
-from fencepost.analysis.model.wording import count, listed
+from fencepost.analysis.clients.remedies import REPORT_AFTER_COMMIT, how_to_report
+from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.outcomes.scope import CheckScope
 from fencepost.analysis.report import CheckResult, RunResult, terminal_text, verdict_of
 from fencepost.base.plain_text import shown
 from fencepost.lab.selectors import did_you_mean
-from fencepost.scenario.language.plan import PlannedCheck
+from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.evaluation import named_check
 from fencepost.service.recording.fields import field_text
 from fencepost.service.recording.records import ServiceRecord

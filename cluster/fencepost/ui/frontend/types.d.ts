@@ -12,7 +12,7 @@ type OffsetAxis = ReturnType<typeof import("./draw/offset-axis.js").offsetAxis>;
 /** Data from the server, before it is decoded into the types below. */
 // biome-ignore lint/suspicious/noExplicitAny: JSON has no static type.
 type Json = any;
-/** Reads one key of the state. The folds in analysis/model/folds document the keys. */
+/** Reads one key of the state. The folds in analysis/views/folds document the keys. */
 type Get = (key: string) => Json;
 type Receiver = (message: Json) => void;
 /** A worker that runs the requests of ui/worker.py, one at a time. */

@@ -23,15 +23,15 @@ from typing import Any
 
 from pydantic import Field, ValidationError
 
-from fencepost.analysis.model.frames import Frame, Frames, model_for_frames
 from fencepost.analysis.report.player import frame_messages, head_of
+from fencepost.analysis.views.frames import Frame, Frames, model_for_frames
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.course.missions import MissionProgress
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.strict_models import Strict
 from fencepost.scenario import make_plan, run_in_simulation
-from fencepost.scenario.language.reconfiguration import Reconfiguration
+from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 from fencepost.ui.job_table import Emit
 from fencepost.ui.playground.experiment import (
     ACTION_GAP_US,

@@ -3,7 +3,7 @@
 import pytest
 
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in
-from fencepost.scenario.language.target_support import unsupported_features, with_few_controllers
+from fencepost.scenario.language.planning.target_support import unsupported_features, with_few_controllers
 
 pytestmark = pytest.mark.thorough
 

@@ -10,9 +10,9 @@ from math import ceil, log10
 
 from msgspec import Struct
 
-from fencepost.analysis.model.folds.metrics import HEALTHY
-from fencepost.analysis.model.metrics.series import CHARTED, Sample, chart_unit
+from fencepost.analysis.cluster.metrics.series import CHARTED, Sample, chart_unit
 from fencepost.analysis.report.html.client_points import ClientPoints
+from fencepost.analysis.views.folds.metrics import HEALTHY
 
 WIDTH = 1000
 HEIGHT = 100

@@ -8,7 +8,7 @@ from itertools import groupby
 
 from msgspec import Struct, field
 
-from fencepost.analysis.model.handlers import Handlers
+from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.events import (
     RecordAcknowledged,

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping
 from msgspec import Struct
 from msgspec.structs import replace
 
-from fencepost.analysis.model.event_text import step_text
-from fencepost.analysis.model.steps import Steps
+from fencepost.analysis.cluster.event_text import step_text
+from fencepost.analysis.cluster.steps import Steps
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.trace.events import Traced, base_step

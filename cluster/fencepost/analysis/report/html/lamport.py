@@ -12,7 +12,7 @@ from itertools import chain, takewhile
 
 from msgspec import Struct
 
-from fencepost.analysis.model.event_text import Phrase, phrase
+from fencepost.analysis.cluster.event_text import Phrase, phrase
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import RequestFailed

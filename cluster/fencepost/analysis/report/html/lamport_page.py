@@ -9,7 +9,7 @@ from math import hypot
 
 from msgspec import Struct
 
-from fencepost.analysis.model.wording import count
+from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report.html.lamport import Diagram, Row
 
 LANE_PX = 26

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from fencepost.analysis.model.outages.outage import Outage, OutageEvent, duration_text
+from fencepost.analysis.outages.outage import Outage, OutageEvent, duration_text
 from fencepost.analysis.report import harm
 from fencepost.analysis.report.html.fault_bands import FaultBand
 from fencepost.analysis.report.result import RunResult

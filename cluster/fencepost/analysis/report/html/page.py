@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from markupsafe import Markup
 
-from fencepost.analysis.model.leader_gaps import LeaderGap
-from fencepost.analysis.model.metrics.series import Sample
+from fencepost.analysis.cluster.leader_gaps import LeaderGap
+from fencepost.analysis.cluster.metrics.series import Sample
 from fencepost.analysis.report.harm import shown_anomalies
 from fencepost.analysis.report.html.chart_page import (
     ClientPanel,

@@ -8,10 +8,10 @@ from typing import Any
 
 from msgspec import Struct, msgpack
 
-from fencepost.analysis.model.copies import alone_ranges, doomed_ranges
-from fencepost.analysis.model.folds.partitions import metadata_keys, replica_keys
-from fencepost.analysis.model.trace_model import TraceModel
-from fencepost.analysis.model.wording import span
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.wording import span
+from fencepost.analysis.views.copies import alone_ranges, doomed_ranges
+from fencepost.analysis.views.folds.partitions import metadata_keys, replica_keys
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.events import (
     LogTruncated,
@@ -38,7 +38,7 @@ _Reason = tuple[str, int, _Cut | None]
 
 
 class PartitionSnapshot(Struct, frozen=True):
-    """A partition at one instant. `state` has the keys of `analysis.model.folds.partitions`."""
+    """A partition at one instant. `state` has the keys of `analysis.views.folds.partitions`."""
 
     at_s: float
     captions: tuple[str, ...]

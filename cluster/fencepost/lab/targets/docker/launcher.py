@@ -28,7 +28,7 @@ from fencepost.runtime.live.launch_spec import LOG_FILE, ORDER, LaunchSpec
 from fencepost.runtime.live.launcher import NodeExit, ZygoteGone
 from fencepost.runtime.python_process import python_command, python_environment
 from fencepost.server.node.config import NodeConfig
-from fencepost.server.node.shared_future import result_of
+from fencepost.server.node.waiting.shared_future import result_of
 
 NETWORK_PORT = 9092
 RPC_PORT = 19092

@@ -13,7 +13,7 @@ from typing import Any
 from fencepost.base.errors import ErrorCode
 from fencepost.client.errors import ClientError
 from fencepost.lab import Target
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 
 RETRY_S = 0.5
 

@@ -18,13 +18,13 @@ from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.operations.produce import REQUEST_TIMEOUT_MS
 from fencepost.lab.targets.admin_client import client_security
-from fencepost.scenario.language.client_configs import (
+from fencepost.scenario.language.keys.client_configs import (
     ASSIGNORS,
     CONSUMER_CONFIGS,
     PRODUCER_CONFIGS,
     ConfigTable,
 )
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.libraries import Library
 from fencepost.scenario.workloads.libraries.aiokafka_guard import new_producer
 from fencepost.scenario.workloads.libraries.aiokafka_internals import WorkloadConsumer, patch_consumer

@@ -14,7 +14,7 @@ from fencepost.client.errors import BrokerError, ClientError, Kafka, Timeout
 from fencepost.client.producer import RecordMetadata
 from fencepost.lab import Target
 from fencepost.lab.targets.producers import new_producer
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.libraries import Library
 from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
 

@@ -16,7 +16,7 @@ from fencepost.client.security import Security
 from fencepost.lab import Target
 from fencepost.lab.targets.admin_client import ExternalCluster, client_security
 from fencepost.lab.targets.producers import bootstrap_of
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 
 _Config = TypeVar("_Config", bound=FetchConfig)
 _NO_TOPIC_CREATION = {"allow.auto.create.topics": "false"}

@@ -24,12 +24,12 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.admin_client import ExternalCluster, client_security
 from fencepost.lab.targets.interface import HasCertificates
 from fencepost.runtime.python_process import python_environment
-from fencepost.scenario.language.client_configs import (
+from fencepost.scenario.language.keys.client_configs import (
     ASSIGNORS,
     LIBRDKAFKA_CONSUMER,
     LIBRDKAFKA_PRODUCER,
 )
-from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.libraries import aiokafka_clients
 
 _SCRIPT = Path(__file__).with_name("librdkafka_process.py")

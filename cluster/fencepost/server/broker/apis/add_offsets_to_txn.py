@@ -12,8 +12,8 @@ from fencepost.base.ids import TopicPartition
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import CONSUMER_OFFSETS
-from fencepost.server.broker.topic_creation import ensure_topic
-from fencepost.server.broker.transaction_requests import add_or_verify_partitions
+from fencepost.server.broker.forwarding.topic_creation import ensure_topic
+from fencepost.server.broker.transactions.requests import add_or_verify_partitions
 from fencepost.server.transactions import AddRequest
 
 FENCED_SINCE = 2

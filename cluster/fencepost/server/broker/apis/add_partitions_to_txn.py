@@ -20,7 +20,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.transaction_requests import add_or_verify_partitions
+from fencepost.server.broker.transactions.requests import add_or_verify_partitions
 from fencepost.server.transactions import EPOCH_PER_TRANSACTION, AddRequest
 
 BROKERS_SINCE = 4

@@ -9,7 +9,7 @@ from __future__ import annotations
 from fencepost.base.config.quorum import CONTROLLER_LISTENER
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.voter_changes import forward, voter_request
+from fencepost.server.broker.forwarding.voter_changes import forward, voter_request
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:

@@ -15,7 +15,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2, metadata_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import call_controller, milliseconds, wait_until_applied
+from fencepost.server.broker.forwarding.controller_calls import call_controller, milliseconds, wait_until_applied
 from fencepost.server.metadata import MetadataImage
 
 Target = tuple[int, ...] | None

@@ -14,8 +14,8 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_OFFSET, TopicId
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.share_group_topics import NOT_HOSTED, change_shared_topics
-from fencepost.server.broker.share_states import reset_state
+from fencepost.server.broker.share.group_topics import NOT_HOSTED, change_shared_topics
+from fencepost.server.broker.share.states import reset_state
 from fencepost.server.groups import SharedTopic
 from fencepost.server.metadata import TopicState
 from fencepost.server.share import SharePartitionKey

@@ -23,7 +23,7 @@ from fencepost.base.features import VERSION_CONFIG, supported_features
 from fencepost.base.kafka_releases import has_features
 from fencepost.protocol.wire import API_VERSIONS_KEY, ApiKey, Fields, Message, encode_response
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.request import Handler
+from fencepost.server.broker.requests.request import Handler
 from fencepost.server.metadata import FEATURES, feature_level
 
 _PRODUCE_LISTED_FROM = 0

@@ -25,7 +25,7 @@ from fencepost.base.security.acls import Operation, Resource
 from fencepost.base.trace.groups import ConsumerAssigned
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.request import Request
+from fencepost.server.broker.requests.request import Request
 from fencepost.server.groups import (
     TIMEOUT_UNCHANGED,
     HeartbeatRequest,

@@ -21,8 +21,8 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.apis.describe_configs import RESOURCES_PER_SLICE, topic_entries
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import call_controller, milliseconds, wait_until_applied
-from fencepost.server.broker.time_slicing import run_time_sliced
+from fencepost.server.broker.forwarding.controller_calls import call_controller, milliseconds, wait_until_applied
+from fencepost.server.broker.requests.time_slicing import run_time_sliced
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:

@@ -11,7 +11,7 @@ from fencepost.rpc import controller_pb2
 from fencepost.server.broker.apis.create_acls import APPLIED_TIMEOUT_MS
 from fencepost.server.broker.apis.describe_acls import filter_of
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, call_controller, wait_until_applied
+from fencepost.server.broker.forwarding.controller_calls import DEFAULT_TIMEOUT_MS, call_controller, wait_until_applied
 from fencepost.server.metadata import acl_filter_message, read_acl
 
 

@@ -11,7 +11,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import TopicId
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.share_states import delete_state
+from fencepost.server.broker.share.states import delete_state
 from fencepost.server.groups import SharedTopic
 from fencepost.server.share import SharePartitionKey
 

@@ -19,10 +19,10 @@ from fencepost.base.ids import NO_OFFSET
 from fencepost.protocol.long_work import LongWork
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import milliseconds
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
+from fencepost.server.broker.forwarding.controller_calls import milliseconds
 from fencepost.server.broker.partitions import find_partition
-from fencepost.server.broker.time_slicing import PARTITIONS_PER_SLICE, run_time_sliced
+from fencepost.server.broker.requests.time_slicing import PARTITIONS_PER_SLICE, run_time_sliced
 from fencepost.server.replication import Partition
 
 

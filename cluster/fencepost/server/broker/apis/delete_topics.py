@@ -16,7 +16,7 @@ from fencepost.base.ids import topic_id_of
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import call_controller, milliseconds, wait_until_applied
+from fencepost.server.broker.forwarding.controller_calls import call_controller, milliseconds, wait_until_applied
 
 BY_ID_FROM = 6
 DISABLED_FROM = 3

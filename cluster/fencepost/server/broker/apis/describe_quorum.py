@@ -16,7 +16,7 @@ from fencepost.base.ids import METADATA_TOPIC
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, call_controller
+from fencepost.server.broker.forwarding.controller_calls import DEFAULT_TIMEOUT_MS, call_controller
 
 _METADATA = (METADATA_TOPIC, 0)
 

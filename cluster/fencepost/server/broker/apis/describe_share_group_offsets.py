@@ -13,8 +13,8 @@ from typing import Any
 from fencepost.base.errors import KafkaError
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.share_group_topics import shared_topics
-from fencepost.server.broker.share_states import read_state
+from fencepost.server.broker.share.group_topics import shared_topics
+from fencepost.server.broker.share.states import read_state
 from fencepost.server.metadata import TopicState
 from fencepost.server.share import SharePartitionKey
 

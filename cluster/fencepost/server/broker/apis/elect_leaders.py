@@ -12,7 +12,7 @@ from fencepost.base.trace.events import ElectionRequested
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import call_controller, milliseconds
+from fencepost.server.broker.forwarding.controller_calls import call_controller, milliseconds
 
 PREFERRED, UNCLEAN = 0, 1
 

@@ -16,7 +16,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.trace.transactions import TransactionAcknowledged
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.producer_id_allocation import new_producer_id
+from fencepost.server.broker.transactions.producer_id_allocation import new_producer_id
 from fencepost.server.transactions import EPOCH_PER_TRANSACTION, EndRequest
 
 FENCED_SINCE = 2

@@ -42,8 +42,8 @@ from fencepost.protocol.wire import (
 from fencepost.protocol.wire.fetch import empty_result
 from fencepost.server.broker.client_trace import RequestTrace
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.deadlines import Deadline
-from fencepost.server.broker.fetch_sessions import (
+from fencepost.server.broker.fetching.replica_selector import preferred_replica, selects_by_rack
+from fencepost.server.broker.fetching.sessions import (
     INITIAL_EPOCH,
     NO_SESSION,
     FetchForm,
@@ -58,9 +58,9 @@ from fencepost.server.broker.partitions import (
     endpoints_of,
     find_partition,
 )
-from fencepost.server.broker.quotas import FETCH, QuotaSensor
-from fencepost.server.broker.replica_selector import preferred_replica, selects_by_rack
-from fencepost.server.broker.request import Request, ResponseSlot
+from fencepost.server.broker.requests.deadlines import Deadline
+from fencepost.server.broker.requests.quotas import FETCH, QuotaSensor
+from fencepost.server.broker.requests.request import Request, ResponseSlot
 from fencepost.server.replication import Partition, PartitionRole, PartitionWatch
 
 LEADER_HINTS_FROM = 16

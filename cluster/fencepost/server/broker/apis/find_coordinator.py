@@ -21,7 +21,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import SHARE_GROUP_STATE, CoordinatorRuntime
-from fencepost.server.broker.topic_creation import ensure_topic
+from fencepost.server.broker.forwarding.topic_creation import ensure_topic
 from fencepost.server.metadata import MetadataImage
 
 GROUP = 0

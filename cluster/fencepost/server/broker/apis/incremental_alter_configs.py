@@ -19,7 +19,7 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.rpc.controller_pb2 import AlterConfigsResource
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, call_controller, wait_until_applied
+from fencepost.server.broker.forwarding.controller_calls import DEFAULT_TIMEOUT_MS, call_controller, wait_until_applied
 from fencepost.server.broker.loggers import BROKER_LOGGER_RESOURCE, check_level, check_own_name, set_level
 from fencepost.server.metadata import BROKER_RESOURCE, MetadataImage
 

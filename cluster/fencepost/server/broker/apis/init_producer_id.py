@@ -15,8 +15,8 @@ from __future__ import annotations
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import milliseconds
-from fencepost.server.broker.producer_id_allocation import new_producer_id
+from fencepost.server.broker.forwarding.controller_calls import milliseconds
+from fencepost.server.broker.transactions.producer_id_allocation import new_producer_id
 from fencepost.server.transactions import InitRequest
 
 NO_ID: Fields = {"producer_id": -1, "producer_epoch": -1}

@@ -22,8 +22,8 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.trace.groups import JoinRequested
 from fencepost.protocol.wire import Fields, MalformedMessage, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import milliseconds
-from fencepost.server.broker.request import Request
+from fencepost.server.broker.forwarding.controller_calls import milliseconds
+from fencepost.server.broker.requests.request import Request
 from fencepost.server.groups import CONSUMER_PROTOCOL, JoinRequest, JoinResponse, MemberIdentity
 from fencepost.server.groups.consumer_protocol import read_subscription
 

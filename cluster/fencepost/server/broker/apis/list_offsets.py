@@ -29,8 +29,8 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.client_trace import RequestTrace
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.partitions import find_partition
-from fencepost.server.broker.request import Request, ResponseSlot
-from fencepost.server.broker.time_slicing import PARTITIONS_PER_SLICE, serve_time_sliced
+from fencepost.server.broker.requests.request import Request, ResponseSlot
+from fencepost.server.broker.requests.time_slicing import PARTITIONS_PER_SLICE, serve_time_sliced
 from fencepost.server.replication import READ_ALL, OffsetOutcome, Partition
 
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD = -1, -2, -3, -4, -5, -6

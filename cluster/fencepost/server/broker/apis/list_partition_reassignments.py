@@ -10,7 +10,7 @@ from fencepost.base.errors import KafkaError
 from fencepost.base.ids import TopicPartition
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, controller_image
+from fencepost.server.broker.forwarding.controller_calls import DEFAULT_TIMEOUT_MS, controller_image
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:

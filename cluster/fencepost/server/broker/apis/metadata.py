@@ -30,8 +30,8 @@ from fencepost.protocol.wire import Fields, Message, decode_request, encode_resp
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
-from fencepost.server.broker.request import Request, ResponseSlot
-from fencepost.server.broker.topic_creation import create_topics
+from fencepost.server.broker.forwarding.topic_creation import create_topics
+from fencepost.server.broker.requests.request import Request, ResponseSlot
 from fencepost.server.metadata import BrokerRegistration, MetadataImage, PartitionState, TopicState
 
 TOPIC_IDS_FROM = 12

@@ -26,7 +26,7 @@ from fencepost.base.ids import NO_EPOCH, TopicPartition
 from fencepost.base.trace.groups import OffsetFetched, OffsetRemoved
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.request import Request
+from fencepost.server.broker.requests.request import Request
 from fencepost.server.broker.topic_names import BY_ID_FROM, topic_key, topic_name
 from fencepost.server.groups import NO_COMMIT, UNSTABLE, CommitOffset, MemberIdentity
 

@@ -48,12 +48,12 @@ from fencepost.protocol.wire import (
 from fencepost.server.broker.client_trace import ProducedBatch, RequestTrace
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
-from fencepost.server.broker.deadlines import Deadline
 from fencepost.server.broker.partitions import current_leader, endpoints_of, find_partition
-from fencepost.server.broker.quotas import PRODUCE, QuotaSensor
-from fencepost.server.broker.request import Request, ResponseSlot
-from fencepost.server.broker.time_slicing import PARTITIONS_PER_SLICE, start_time_sliced
-from fencepost.server.broker.transactional_produce import VerificationErrors, must_wait, produce_later
+from fencepost.server.broker.requests.deadlines import Deadline
+from fencepost.server.broker.requests.quotas import PRODUCE, QuotaSensor
+from fencepost.server.broker.requests.request import Request, ResponseSlot
+from fencepost.server.broker.requests.time_slicing import PARTITIONS_PER_SLICE, start_time_sliced
+from fencepost.server.broker.transactions.produce import VerificationErrors, must_wait, produce_later
 from fencepost.server.replication import AppendOutcome, Partition, Waiter
 
 API_KEY = 0

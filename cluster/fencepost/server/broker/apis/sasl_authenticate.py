@@ -14,7 +14,7 @@ from datetime import timedelta
 from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import Fields, decode_request, encode_response
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.request import Request, ResponseSlot
+from fencepost.server.broker.requests.request import Request, ResponseSlot
 from fencepost.server.broker.security.sasl import AuthenticationError
 
 

@@ -23,8 +23,8 @@ from fencepost.server.broker.apis.share_fetch import (
 )
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.partitions import LEADER_HINT_ERRORS, current_leader
-from fencepost.server.broker.request import Request
-from fencepost.server.broker.share_sessions import FINAL_EPOCH, INITIAL_EPOCH
+from fencepost.server.broker.requests.request import Request
+from fencepost.server.broker.share.sessions import FINAL_EPOCH, INITIAL_EPOCH
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:

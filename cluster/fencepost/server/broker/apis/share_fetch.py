@@ -26,18 +26,18 @@ from fencepost.base.trace.clients import ShareRecordsFetched
 from fencepost.protocol.records import iterate_headers
 from fencepost.protocol.wire import Fields, Message, encode_response
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import milliseconds
+from fencepost.server.broker.forwarding.controller_calls import milliseconds
 from fencepost.server.broker.partitions import LEADER_HINT_ERRORS, current_leader, endpoints_of
-from fencepost.server.broker.quotas import FETCH
-from fencepost.server.broker.request import Request, ResponseSlot, serve_async_with_header
-from fencepost.server.broker.share_partitions import (
+from fencepost.server.broker.requests.quotas import FETCH
+from fencepost.server.broker.requests.request import Request, ResponseSlot, serve_async_with_header
+from fencepost.server.broker.share.partitions import (
     NO_BATCHES,
     AcquiredBatches,
     FetchLimits,
     HostedSharePartition,
     share_limits,
 )
-from fencepost.server.broker.share_sessions import FINAL_EPOCH, INITIAL_EPOCH, SharedPartition, ShareSession
+from fencepost.server.broker.share.sessions import FINAL_EPOCH, INITIAL_EPOCH, SharedPartition, ShareSession
 from fencepost.server.share import RENEW, Acknowledgement, SharePartitionKey
 
 _RECORD_LIMIT = 1

@@ -21,9 +21,9 @@ from fencepost.base.trace.shares import ShareMemberAssigned
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.apis.consumer_group_heartbeat import heartbeat_fields
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.forwarding import hold_until
-from fencepost.server.broker.request import Request
-from fencepost.server.broker.share_states import initialize_state
+from fencepost.server.broker.forwarding.timeouts import hold_until
+from fencepost.server.broker.requests.request import Request
+from fencepost.server.broker.share.states import initialize_state
 from fencepost.server.groups import HeartbeatResponse, Partitions, ShareHeartbeat, named
 from fencepost.server.share import SharePartitionKey
 

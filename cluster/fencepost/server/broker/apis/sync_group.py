@@ -10,7 +10,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.trace.groups import GroupAssigned
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.request import Request
+from fencepost.server.broker.requests.request import Request
 from fencepost.server.groups import CONSUMER_PROTOCOL, MemberIdentity, SyncRequest, SyncResponse, assigned_partitions
 
 PROTOCOLS_FROM = 5

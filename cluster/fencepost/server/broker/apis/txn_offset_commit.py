@@ -20,8 +20,8 @@ from fencepost.base.trace.groups import OffsetCommitAsked, TxnOffsetCommitted
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import CONSUMER_OFFSETS
-from fencepost.server.broker.request import Request
-from fencepost.server.broker.transaction_membership import COORDINATOR_UNAVAILABLE_ERRORS, admit
+from fencepost.server.broker.requests.request import Request
+from fencepost.server.broker.transactions.membership import COORDINATOR_UNAVAILABLE_ERRORS, admit
 from fencepost.server.groups import CommitOffset, MemberIdentity
 from fencepost.server.storage import NO_SEQUENCE
 

@@ -10,7 +10,7 @@ from fencepost.base.errors import KafkaError
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, call_controller
+from fencepost.server.broker.forwarding.controller_calls import DEFAULT_TIMEOUT_MS, call_controller
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:

@@ -14,7 +14,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.protocol.records import EndMarker
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.transaction_requests import write_markers
+from fencepost.server.broker.transactions.requests import write_markers
 from fencepost.server.transactions import EPOCH_PER_TRANSACTION
 
 

@@ -33,7 +33,7 @@ from fencepost.protocol.records import (
 from fencepost.protocol.wire import MalformedMessage
 from fencepost.server.broker.coordinator.failures import coordinator_error
 from fencepost.server.broker.coordinator.topic import INTERNAL_TOPICS
-from fencepost.server.broker.deadlines import Deadline, Deadlines
+from fencepost.server.broker.requests.deadlines import Deadline, Deadlines
 from fencepost.server.coordination.decisions import Completion, Decision
 from fencepost.server.coordination.moments import Moment
 from fencepost.server.coordination.shard import LogPosition, Shard

@@ -38,7 +38,7 @@ from fencepost.server.broker.client_trace import ConnectionTrace
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.network.injected_faults import delay_request
 from fencepost.server.broker.network.router import api_name, serve_frame
-from fencepost.server.broker.request import ResponseSlot
+from fencepost.server.broker.requests.request import ResponseSlot
 from fencepost.server.broker.security.sasl import AuthenticationError
 from fencepost.server.request_faults import RequestFaults, RequestVerdict
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from contextvars import copy_context
 
 from fencepost.base.ports import Buffer
-from fencepost.server.broker.request import ResponseSlot
+from fencepost.server.broker.requests.request import ResponseSlot
 from fencepost.server.request_faults import RequestFaults, RequestVerdict
 
 

@@ -15,13 +15,13 @@ from fencepost.protocol.wire import API_VERSIONS_KEY, ApiKey, MalformedMessage, 
 from fencepost.server.broker.apis import produce, share_fetch
 from fencepost.server.broker.apis.api_versions import unsupported_version_response
 from fencepost.server.broker.apis.sasl_authenticate import serve_token
-from fencepost.server.broker.authorization import serve_authorized
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.error_responses import error_response
 from fencepost.server.broker.network.injected_faults import FaultyResponseSlot
 from fencepost.server.broker.registry import API_BY_KEY, served_apis
-from fencepost.server.broker.request import ClientChannel, Request, ResponseSlot
+from fencepost.server.broker.requests.error_responses import error_response
+from fencepost.server.broker.requests.request import ClientChannel, Request, ResponseSlot
 from fencepost.server.broker.security.authenticator import AUTHENTICATE as SASL_AUTHENTICATE
+from fencepost.server.broker.security.authorization import serve_authorized
 from fencepost.server.request_faults import RequestVerdict
 
 

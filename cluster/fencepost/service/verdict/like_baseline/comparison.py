@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fencepost.scenario.language.contract import BaselineCheck
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.contract import BaselineCheck
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.result import Aggregates, Profile, ServiceFinding
 from fencepost.service.verdict.assessment import Assessment
 from fencepost.service.verdict.like_baseline.final_values import ID_HINT, final_values, has_updates

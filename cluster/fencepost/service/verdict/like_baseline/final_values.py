@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from fencepost.base.plain_text import shown
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.output_numbers import numbers_in
 from fencepost.service.recording.records import RecordFormat, ServiceRecord, readable

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from fencepost.scenario.language.contract import Contract
+from fencepost.scenario.language.programs.contract import Contract
 from fencepost.service.result import Aggregates, ServiceResult
 from fencepost.service.verdict.like_baseline.comparison import cannot_compare
 from fencepost.service.verdict.like_baseline.final_values import ID_HINT

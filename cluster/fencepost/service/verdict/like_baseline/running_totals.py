@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from fencepost.base.plain_text import shown
-from fencepost.scenario.language.program import LearnedTotal, Verify
+from fencepost.scenario.language.programs.program import LearnedTotal, Verify
 from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.output_numbers import magnitudes, output_text
 from fencepost.service.recording.records import RecordFormat, ServiceRecord

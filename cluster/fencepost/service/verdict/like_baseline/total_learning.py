@@ -15,7 +15,7 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping
 
-from fencepost.scenario.language.program import Verify
+from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.output_numbers import magnitudes, output_text
 from fencepost.service.recording.records import RecordFormat
 from fencepost.service.recording.tracker import InputTracker, TrackedInput

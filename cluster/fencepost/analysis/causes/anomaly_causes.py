@@ -1,0 +1,359 @@
+"""Explain each anomaly that a client saw by a trace event that concerns the same record.
+
+A configuration alone permits nothing here: acks=1 explains a loss only if a new leader started without the record
+before it was committed, and retention only if the log start offset passed it. `Causes.explain` finds the batches that
+held the record, and looks for the event that affected them. An anomaly without such an event fails the run.
+
+For example, b1 acknowledges offset 7 with acks=1 and is killed. b2 becomes leader with a log end offset of 7, and the
+record was never committed, so the loss is permitted. If b2 had the record and it is still missing at the end, that
+election does not explain it.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Callable, Mapping
+from functools import cache, cached_property
+
+from fencepost.analysis.causes import contract, facts
+from fencepost.analysis.causes.contract import Circumstances, PermittedAnomaly, permission
+from fencepost.analysis.causes.loss_causes import LossCauses, first_permission
+from fencepost.analysis.causes.observed_causes import ObservedCauses
+from fencepost.analysis.causes.producer_causes import ProducerCauses
+from fencepost.analysis.causes.recorded_causes import RecordedCauses
+from fencepost.analysis.causes.share_causes import ShareCauses
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.clients.recorded.cursors import RecordedCursor
+from fencepost.analysis.cluster.setting import TopicSetting
+from fencepost.analysis.logs.batch import Attempt, Rejection
+from fencepost.analysis.logs.timeline import DiskFault, Leadership
+from fencepost.analysis.outcomes.accounts.workloads import batches_of
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.history.operations import OK
+from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
+from fencepost.base.trace.clients import ProduceCompleted
+from fencepost.base.trace.events import BatchAppended, KeylessRecordsCompacted, MarkersCompacted, RecordSent, StepFired
+from fencepost.base.trace.faults import FaultHits
+from fencepost.base.trace.selection import select
+from fencepost.base.trace.transactions import TransactionDecided, TransactionEnded, TransactionStateChanged
+
+
+class Causes:
+    """Explains the findings of one run whose brokers were traced."""
+
+    def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], losses: LossCauses) -> None:
+        self._evidence = evidence
+        self._writes = evidence.ledger.writes
+        self._transactions = evidence.ledger.transactions
+        self._timeline = evidence.ledger.timeline
+        self._setting = evidence.setting
+        self._versions = versions
+        self._losses = losses
+        self._consumers = consumers = ObservedCauses(evidence, versions, losses)
+        self._recorded = RecordedCauses(evidence, losses)
+        self._cursors = {(one.group, one.key): one for one in evidence.cursors}
+        self._producers = ProducerCauses(evidence, versions, losses)
+        self._missed_marker = cache(self._find_missed_marker)  # one transaction can block thousands of records
+        shares = ShareCauses(evidence, losses)
+        self._explainers: dict[str, Callable[[Finding], PermittedAnomaly | None]] = {
+            **dict.fromkeys(("lost-write", "unseen", "vanished", "removed"), self._lost),
+            **dict.fromkeys(("poll-skip", "int-poll-skip"), consumers.jumped),
+            **dict.fromkeys(("nonmonotonic-poll", "int-nonmonotonic-poll"), consumers.rewound),
+            "inconsistent-offsets": self._overwritten,
+            "duplicate": self._duplicated,
+            "moved": lambda finding: self._removed(finding, finding.offset),
+            "nonmonotonic-send": self._producers.reordered,
+            "aborted-read": self._aborted_or_failed,
+            **dict.fromkeys(("group-skip", "group-repeat"), self._of_group),
+            "blocked": self._blocked,
+            "share-aborted-read": lambda finding: shares.read_uncommitted(finding) or self._transaction_lost(finding),
+            **shares.explainers,
+        }
+
+    def explain(self, finding: Finding) -> PermittedAnomaly | None:
+        """Return why a finding is permitted, or None if nothing explains it."""
+        return self._explainers.get(finding.anomaly, self._by_client)(finding)
+
+    def _of_group(self, finding: Finding) -> PermittedAnomaly | None:
+        cursor = self._cursors.get((finding.consumer_group, finding.partition))
+        if isinstance(cursor, RecordedCursor):
+            return self._recorded.explain(finding, cursor)
+        return (self._consumers.skipped if finding.anomaly == "group-skip" else self._consumers.repeated)(finding)
+
+    def _by_client(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain anomalies that need no fault, such as a read_uncommitted consumer that sees an aborted record."""
+        client = self._setting.client(finding.process)
+        return permission(finding.anomaly, Circumstances(client, TopicSetting(), self._setting, DiskFault()))
+
+    def _aborted_or_failed(self, finding: Finding) -> PermittedAnomaly | None:
+        retried = first_permission(map(self._producers.failed_retry, self._batches(finding, finding.offset)))
+        return retried or self._read_uncommitted(finding) or self._transaction_lost(finding)
+
+    def _read_uncommitted(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain an aborted record that was read by the fetch that returned it, if that asked for all records."""
+        if finding.committed_only:
+            return None
+        fetches = self._consumers.events.fetches(finding.partition, finding.offset, [finding.process], finding.time_us)
+        for fetch in fetches:
+            if not fetch.committed_only:
+                return contract.READ_UNCOMMITTED.because(fetch.fact)
+        by_setting = None if fetches else self._by_client(finding)
+        return by_setting and by_setting.unproven()
+
+    def _batches(self, finding: Finding, offset: int) -> list[LedgerBatch]:
+        return batches_of(self._evidence.ledger, self._versions, finding, offset)
+
+    def _lost(self, finding: Finding) -> PermittedAnomaly | None:
+        if finding.offset < 0:
+            if self._setting.client(finding.process).acks != "0":
+                sender = self._versions[finding.key].senders.get(finding.value)
+                if sender is None:
+                    return None
+                return self._consumers.injected(
+                    finding, "DUPLICATE_SEQUENCE_NUMBER", sender.invoked_us, sender.ended_us
+                )
+            return self._lost_without_acks(finding)
+        copies = () if finding.batch else self._versions[finding.key].repeats.get(finding.value, ())
+        causes = [self._removed(finding, offset) for offset in copies or [finding.offset]]
+        return causes[0] if all(causes) else self._discarded(finding)
+
+    def _lost_without_acks(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a missing record that has no offset. Any later batch of its client may have held it."""
+        sender = self._versions[finding.key].senders.get(finding.value)
+        if sender is None:
+            return contract.ACKS_0.unproven()
+        committed = self._committed_without_acks.get((finding.process, finding.partition), {})
+        if place := committed.get(finding.value):  # any setting of acks would have lost it
+            return self._producers.dropped(*place)
+        if (unreadable := committed.get("")) and unreadable[0].appended_us >= sender.invoked_us:
+            return contract.ACKS_0.unproven()
+        when = self._losses.at(sender.invoked_us, RecordSent, node=finding.process, value=finding.value)
+        sent = facts.SentWithoutAcks(when, str(finding.value))
+        may_be_deleted = self._cleaned_us.get((finding.process, finding.partition), -1) >= sender.invoked_us
+        found = (contract.ACKS_0_OR_DELETED if may_be_deleted else contract.ACKS_0).because(sent)
+        attempts = self._attempts.get((finding.process, finding.partition), [])
+        first = bisect_left(attempts, sender.invoked_us, key=lambda one: one.arrived_us)
+        rejected = [one for one in attempts[first : first + 1] if isinstance(one, Rejection)]
+        return found.because(*(self._producers.attempted("the next batch", one) for one in rejected))
+
+    @cached_property
+    def _committed_without_acks(self) -> Mapping[tuple[str, TopicPartition], dict[object, tuple[LedgerBatch, int]]]:
+        """By client, partition and value: the acks=0 records that an election dropped after they were committed.
+
+        The trace has a batch's first value, and the others were sent next. A compressed batch has the empty value.
+        """
+        found: dict[tuple[str, TopicPartition], dict[object, tuple[LedgerBatch, int]]] = {}
+        for (client, partition), attempts in self._attempts.items():
+            batches = (one for one in attempts if isinstance(one, LedgerBatch) and one.event.acks == 0)
+            lost = [one for one in batches if not one.survives and one.log.was_committed(one.leader, one.offsets[0])]
+            if not lost or str(partition) not in self._versions:
+                continue
+            senders = self._versions[str(partition)].senders
+            sent = [value for value, one in senders.items() if one.process == client and one.outcome == OK]
+            positions = {value: position for position, value in enumerate(sent)}
+            places = found[client, partition] = {}
+            for batch in lost:
+                first = positions.get(batch.event.value)
+                values = [""] if first is None else sent[first : first + batch.event.count]
+                places |= {value: (batch, offset) for value, offset in zip(values, batch.offsets, strict=False)}
+        return found
+
+    @cached_property
+    def _attempts(self) -> Mapping[tuple[str, TopicPartition], list[Attempt]]:
+        """The batches that each client sent to each partition, in order of arrival."""
+        found = defaultdict(list)
+        attempts: list[Attempt] = [*self._writes.batches, *self._writes.rejections]
+        for one in sorted(attempts, key=lambda one: one.arrived_us):
+            found[one.event.client, TopicPartition(one.event.topic, one.event.partition)].append(one)
+        return found
+
+    @cached_property
+    def _cleaned_us(self) -> Mapping[tuple[str, TopicPartition], int]:
+        """By client and partition: when the last batch that deletion or compaction may have removed was appended."""
+        cleaned = (one for one in self._writes.batches if one.is_cleaned(one.event.base_offset))
+        return {(one.event.client, one.log.key): one.appended_us for one in cleaned}
+
+    def _removed(self, finding: Finding, offset: int) -> PermittedAnomaly | None:
+        for batch in self._batches(finding, offset):
+            if not batch.survives:
+                found = self._producers.dropped(batch, offset)
+            else:
+                lacks_marker = self._transactions.decision(batch) and not self._transactions.is_visible(batch)
+                found = None
+                if finding.anomaly == "removed" or not lacks_marker:  # or else it is lost even without a deletion
+                    found = self._losses.deleted(batch, offset, self._evidence.time_us)
+                    found = found or self._compacted_without_key(batch, offset)
+                is_blocked = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
+                if found is None and (is_blocked or not self._transactions.is_visible(batch)):
+                    may_be_earlier = is_blocked or self._transactions.missed_commit_marker(batch)
+                    found = self._transaction_lost(finding, 0 if may_be_earlier else batch.appended_us)
+            if found is not None:
+                return found
+        return None
+
+    def _compacted_without_key(self, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
+        """Explain a record without a key, in a topic that was changed to compaction afterwards."""
+        key, found = batch.log.key, batch.compaction_without_key(offset)
+        if found is None:
+            return None
+        when = self._losses.at(found.time_us, KeylessRecordsCompacted, node=found.node, **key._asdict())
+        return contract.KEYLESS_COMPACTED.because(facts.Compacted(when, key, found.below))
+
+    def _blocked(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain records behind a transaction that its producer has left open, or that hangs."""
+        model = self._timeline.model
+        partition = model.partitions.get(finding.partition)
+        if partition is not None and partition.transactions.unstable:
+            oldest = partition.transactions.unstable[0]
+            for batch in self._writes.at(finding.partition, oldest.first_offset)[-1:]:
+                state = model.transactions.get(batch.event.transactional_id)
+                if state is not None and (state.producer_id, state.state) == (oldest.producer_id, "Ongoing"):
+                    left_open = facts.LeftOpen(
+                        self._producers.append_of(batch), state.transactional_id, oldest.first_offset
+                    )
+                    return contract.OPEN_TRANSACTION.because(left_open)
+        return self._transaction_lost(finding)
+
+    def _overwritten(self, finding: Finding) -> PermittedAnomaly | None:
+        batches = self._writes.at(finding.partition, finding.offset)
+        return first_permission(self._producers.dropped(batch, finding.offset) for batch in batches) or self._discarded(
+            finding
+        )
+
+    def _discarded(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a record that a leader took for a retry, because its producer was given an epoch that was in use."""
+        for batch in self._writes.discarded:
+            if batch.log.key == finding.partition and finding.offset in batch.offsets:
+                state = self._timeline.coordinating(TRANSACTION_TOPIC, [batch.event.transactional_id])
+                found = self._losses.state_lost(state, 0)
+                when = self._losses.at(batch.appended_us, ProduceCompleted, duplicate=True, **batch.log.key._asdict())
+                return found and found.because(facts.TakenForRetry(when))
+        return None
+
+    def _transaction_lost(self, finding: Finding, since_us: int = 0) -> PermittedAnomaly | None:
+        """Explain a transaction that hangs or has the wrong outcome, or a record that is behind such a transaction."""
+        own = self._batches(finding, finding.offset)
+        suspects = [one for one in own if one.event.transactional_id]
+        partition = self._timeline.model.partitions.get(finding.partition)
+        hanging = [one.first_offset for one in partition.transactions.unstable] if partition else []
+        for offset in (*hanging, self._evidence.stable_offsets.get(finding.partition, finding.offset)):
+            if offset < finding.offset:
+                suspects += self._writes.at(finding.partition, offset)
+        is_unverified = "transaction-verification" in self._setting.legacy
+        if is_unverified and (late := next(filter(self._is_outside_transaction, suspects), None)):
+            return contract.UNVERIFIED_TRANSACTION.because(
+                self._producers.appended("a late record", late, late.offsets[0])
+            )
+        state = self._timeline.coordinating(TRANSACTION_TOPIC, (one.event.transactional_id for one in suspects))
+        return (
+            first_permission(map(self._aborted_by_operator, own))
+            or first_permission(map(self._ended_early, own))
+            or first_permission(map(self._missed_marker, suspects))
+            or first_permission(map(self._marker_lost, suspects))
+            or self._losses.state_lost({*state, finding.partition}, since_us)
+            or (contract.UNVERIFIED_TRANSACTION.unproven() if is_unverified else None)
+        )
+
+    def _marker_lost(self, batch: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain a transaction whose records have outlived its committed marker."""
+        marker, log = self._transactions.marker(batch), batch.log
+        if marker is None or not batch.survives or log.survives(marker.leader, marker.event.offset):
+            return None
+        is_committed = log.was_committed(marker.leader, marker.event.offset)
+        return self._losses.dropped(log, marker.leader, marker.event.offset) if is_committed else None
+
+    def _find_missed_marker(self, batch: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain a transaction whose marker was compacted while a later leader had only its records."""
+        marker, log = self._transactions.marker(batch), batch.log
+        if marker is None or not log.survives(marker.leader, marker.event.offset):
+            return None
+        offset = marker.event.offset
+        removals = {
+            one.node: one.time_us
+            for one in select(self._evidence.trace, MarkersCompacted)
+            if (one.event.topic, one.event.partition) == log.key and offset in one.event.offsets
+        }
+        if not removals:
+            return None
+        for leader in log.leaders:
+            had_batch_us = self._copied_us(leader, log.key, batch.event.base_offset)
+            copied_us = self._copied_us(leader, log.key, offset)
+            source = next((one.node for one in reversed(log.leaders) if one.began_us <= copied_us), "")
+            if source in removals and 0 <= had_batch_us < removals[source] < copied_us:
+                when = self._losses.at(removals[source], MarkersCompacted, node=source, **log.key._asdict())
+                removed = facts.MarkerRemoved(when, log.key, offset, leader.node)
+                return contract.MARKER_EXPIRED.because(removed, self._losses.took_over(log.key, leader, offset))
+        return None
+
+    def _copied_us(self, leader: Leadership, key: TopicPartition, offset: int) -> int:
+        """Return when a leader's log last grew past an offset before it took over, or -1."""
+        found, end = -1, 0
+        for one in select(self._evidence.trace, BatchAppended):
+            event = one.event
+            if one.node == leader.node and (event.topic, event.partition) == key and one.time_us <= leader.began_us:
+                if min(end, event.base_offset) <= offset <= event.last_offset:  # a compacted log has gaps
+                    found = one.time_us
+                end = event.last_offset + 1
+        return found
+
+    def _is_outside_transaction(self, batch: LedgerBatch) -> bool:
+        """Whether a batch was created before its producer's last transaction ended, and appended afterwards."""
+        created_us = batch.created_us - 1000  # its age is rounded down
+        return any(
+            isinstance(one.event, TransactionStateChanged)
+            and one.event.producer_id == batch.event.producer_id
+            and one.event.state in ("PrepareAbort", "PrepareCommit")
+            and created_us <= one.time_us <= batch.appended_us
+            for one in select(self._evidence.trace, TransactionStateChanged)
+        )
+
+    def _aborted_by_operator(self, batch: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain an abort marker that no coordinator had decided on, if it was the first after an operator's step."""
+        marker = self._transactions.marker(batch)
+        if marker is None or marker.event.is_commit or not marker.is_replayed:
+            return None
+        is_requested = False
+        for one in select(self._evidence.trace, StepFired, TransactionEnded):
+            event = one.event
+            assert isinstance(event, StepFired | TransactionEnded)
+            if event is marker.event:
+                break
+            if isinstance(event, StepFired):
+                is_requested |= event.action == "abort-transaction"
+            elif (event.producer_id, event.is_commit) == (marker.event.producer_id, False):
+                is_requested = False
+        if not is_requested:
+            return None
+        fields = {"offset": marker.event.offset, **batch.log.key._asdict()}
+        when = self._losses.at(marker.time_us, TransactionEnded, node=marker.leader.node, **fields)
+        return contract.OPERATOR_ABORT.because(facts.AbortedByOperator(when, batch.log.key, marker.event.offset))
+
+    def _ended_early(self, batch: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain a transaction that got an earlier one's outcome after a fault had affected its producer's traffic."""
+        marker, client = self._transactions.marker(batch), batch.event.client
+        if marker is None or marker.event.producer_epoch != batch.event.producer_epoch:
+            return None  # a timeout, a successor and protocol version 2 all raise the epoch
+        past = [
+            one for one in select(self._evidence.trace, TransactionDecided, FaultHits) if one.time_us <= marker.time_us
+        ]
+        requests = [
+            (one.time_us, one.event) for one in past if isinstance(one.event, TransactionDecided) and one.node == client
+        ]
+        was_delayed = any(isinstance(one.event, FaultHits) and client in one.event.clients_hit for one in past)
+        times_us = [at for at, request in requests if request.is_commit == marker.event.is_commit]
+        if not was_delayed or not times_us or times_us[-1] > batch.appended_us:
+            return None
+        when = self._losses.at(marker.time_us, TransactionEnded, offset=marker.event.offset, **batch.log.key._asdict())
+        return contract.LATE_END_TXN.because(facts.EndedByEarlierRequest(when, client, marker.event.is_commit))
+
+    def _duplicated(self, finding: Finding) -> PermittedAnomaly | None:
+        if finding.batch is not None:
+            return self._producers.duplicated_by_user(finding)
+        return first_permission(
+            self._producers.duplicated_by_workload(finding, original, copy)
+            for original in self._batches(finding, finding.offset)
+            for copy in self._batches(finding, finding.again_at)
+        )

@@ -1,0 +1,207 @@
+"""Explain what a consumer skipped, repeated or read again by the event that moved its position."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Sequence
+from dataclasses import replace
+
+from fencepost.analysis.causes import contract, facts
+from fencepost.analysis.causes.contract import PermittedAnomaly
+from fencepost.analysis.causes.loss_causes import LossCauses, first_permission
+from fencepost.analysis.causes.read_events import ENDS, ReadEvents
+from fencepost.analysis.clients.cursor import LedgerCommit, Move, ReadCursor
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.clients.moves import passing_event
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.explanations import REMOVALS
+from fencepost.analysis.outcomes.history import Finding
+
+_RESET_REASONS = {
+    "no-offset": "the group had no committed offset",
+    "offset-expired": "the group's committed offset had expired",
+    "offset-deleted": "the group's committed offset had been deleted",
+    "offset-lost": "the coordinator had lost the group's committed offset",
+    "lookup-failed": "the client library took an error for a missing committed offset",
+    "out-of-range": "the consumer's position was outside the log",
+}
+_COORDINATOR_BEHIND = "a coordinator did not have the group's commit"
+_FOLLOWER_BEHIND = "a follower that was behind rejected the consumer's position"
+
+
+class ConsumerCauses(ABC):
+    """The causes that follow from a known move or commit. A subclass decides which one concerns a finding."""
+
+    def __init__(self, evidence: Evidence, losses: LossCauses) -> None:
+        self._evidence = evidence
+        self._writes, self._reads = evidence.ledger.writes, evidence.ledger.reads
+        self._transactions = evidence.ledger.transactions
+        self._setting = evidence.setting
+        self._losses = losses
+        self.events = ReadEvents(evidence, losses)
+
+    def _skipped(self, finding: Finding, cursor: ReadCursor, moves: Sequence[Move]) -> PermittedAnomaly | None:
+        """Explain a skip by the deletion, move or commit that took a group past its record."""
+        offset = finding.offset
+        event = passing_event(cursor, moves, offset, finding.appended_us)
+        batches = [one for one in self._writes.at(cursor.key, offset) if one.appended_us == finding.appended_us]
+        was_fetched = any(offset in cursor.delivered.get(one.leader, ()) for one in batches)
+        deleted = first_permission(self._losses.deleted(one, offset, finding.time_us) for one in batches)
+        is_reset = isinstance(event, Move) and event.lookup is not None
+        if deleted and (not was_fetched or event is None or is_reset):
+            return self._then(deleted, cursor, event)
+        is_by_operator = event.cause == "operator-reset" if isinstance(event, Move) else event and event.is_by_operator
+        kept_position = not is_reset and not is_by_operator and (not was_fetched or self._is_stale(cursor, event))
+        if kept_position and (reused := self._changed_by_loss(finding, batches)):
+            if reused.code == contract.TOPIC_DELETED.code:
+                reused = contract.TOPIC_RECREATED.because(*reused.proof)
+            code = reused.code if reused.code in REMOVALS else "truncation"
+            return self._then(replace(reused, code=code), cursor, event)
+        if isinstance(event, Move) and event.cause != "committed-offset":
+            return self._moved(finding, cursor, event)
+        if event is None:
+            return None if self._reads.is_built_in(cursor) else contract.UNPROCESSED
+        if isinstance(event, LedgerCommit) and event.is_by_operator:
+            return contract.OPERATOR_RESET.because(self.events.operator_reset(cursor, event.offset, event.time_us))
+        commit_us = event.time_us if isinstance(event, LedgerCommit) else event.cause_us
+        commit = self.events.last_commit(cursor, commit_us, event.offset)
+        return self._committed_ahead(finding, cursor, event, commit)
+
+    def _changed_by_loss(self, finding: Finding, batches: Sequence[LedgerBatch]) -> PermittedAnomaly | None:
+        """Return the data loss before which a record's offset had held another record, or an aborted one."""
+        if reused := self._losses.rewritten(finding.partition, finding.offset, finding.appended_us):
+            return reused
+        for batch in batches:
+            marker = self._transactions.marker(batch)
+            if marker is not None and not marker.event.is_commit:
+                return self._losses.rewritten(finding.partition, marker.event.offset, self._evidence.time_us)
+        return None
+
+    def _returned(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
+        """Explain a repeat by the move that took a group back to its record."""
+        if move.cause == "committed-offset":
+            return self._redelivered(finding, cursor, move)
+        found = self._moved(finding, cursor, move)
+        if found is None and move.cause == "offset-lost":  # at-least-once delivery allows a stale coordinator
+            committed = self.events.last_commit(cursor, move.cause_us)
+            return contract.STALE_OFFSET.because(committed, self.events.positioned(cursor, move))
+        return found
+
+    def _redelivered(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly:
+        """Explain a repeat after a return to the committed offset, by the order of that commit and the processing."""
+        resumed = self.events.positioned(cursor, move)
+        committed = self.events.last_commit(cursor, move.cause_us, move.offset)
+        if committed is None:
+            return contract.REDELIVERY.because(resumed)
+        commit_us = committed.when.time_us
+        if undone := self.events.commit_beyond(cursor, finding.offset, commit_us):
+            return contract.COMMIT_BEHIND.because(undone, committed, resumed)
+        processed = self.events.earlier_report(cursor, finding.offset, finding.time_us)
+        if processed is not None and processed.when.time_us < commit_us:
+            return contract.COMMIT_BEHIND.because(processed, committed, resumed)
+        return contract.REDELIVERY.because(committed, resumed)
+
+    def injected(self, finding: Finding, error: str, since_us: int, until_us: int) -> PermittedAnomaly | None:
+        """Explain a finding by an error that a fault sent to its client in a period."""
+        sent = self.events.injected_error(finding.process, error, since_us, until_us)
+        return None if sent is None else contract.INJECTED_ERROR.because(sent)
+
+    # --- moves -------------------------------------------------------------------------------------
+
+    def _moved(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
+        """Return the cause of a move."""
+        resumed = self.events.positioned(cursor, move)
+        match move.cause:
+            case "committed-offset":
+                return (contract.REBALANCE if move.is_new_owner else contract.RESUMED).because(resumed)
+            case "operator-reset":
+                return contract.OPERATOR_RESET.because(self.events.operator_reset(cursor, move.offset, move.cause_us))
+            case "no-offset":
+                return self._reset(cursor, move).because(self.events.no_offset(cursor, move), resumed)
+            case "offset-expired" | "offset-deleted":
+                return self._reset(cursor, move).because(self.events.offset_gone(cursor, move), resumed)
+            case "offset-lost":
+                state = self._evidence.ledger.timeline.offsets_partitions(cursor.group)
+                loss = self._losses.state_lost(state, move.cause_us, move.time_us)
+                if loss is not None:
+                    return self._reset(cursor, move).because(*loss.proof, resumed)
+                return self._stale(cursor, move)
+            case "out-of-range" | "truncation":
+                return self._left_the_log(finding, cursor, move)
+            case _:
+                return self._sought(finding, cursor, move)
+
+    def _stale(self, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
+        """Explain a move by the response of a coordinator that did not have the group's last commit."""
+        response = self.events.stale_offset(cursor, move)
+        if response is None:
+            return None
+        found = contract.STALE_OFFSET
+        if response.offset < 0:
+            found = replace(self._reset(cursor, move, _COORDINATOR_BEHIND), code=found.code)
+        committed, resumed = self.events.last_commit(cursor, move.cause_us), self.events.positioned(cursor, move)
+        return found.because(committed, response, resumed)
+
+    def _left_the_log(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
+        resumed = self.events.positioned(cursor, move)
+        found = self._invalidated(replace(finding, time_us=move.time_us), move.previous)
+        if found is None and move.cause == "out-of-range":
+            fetched_us = max((one.time_us for one in cursor.deliveries if one.time_us < move.time_us), default=0)
+            if injected := self.injected(finding, "OFFSET_OUT_OF_RANGE", fetched_us, move.time_us):
+                return injected.because(resumed)
+            if rejection := self.events.rejection_by_follower(cursor, move, fetched_us):
+                return self._reset(cursor, move, _FOLLOWER_BEHIND).because(rejection, resumed)
+        if found is None:
+            return None if self._reads.is_built_in(cursor) else self._reset(cursor, move).because(resumed)
+        if move.cause == "out-of-range" and finding.consumer_group:
+            return self._reset(cursor, move).because(*found.proof, resumed)
+        return replace(found, code=move.cause).because(resumed)
+
+    @abstractmethod
+    def _sought(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
+        """Explain a move that no broker asked for."""
+
+    @abstractmethod
+    def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
+        """Whether a reset to one end of the log is known to follow from auto.offset.reset."""
+
+    def _reset(self, cursor: ReadCursor, move: Move, reason: str = "") -> PermittedAnomaly:
+        """Return the cause of a reset. It names the policy only if that is known."""
+        reason = reason or _RESET_REASONS.get(move.cause, "the log no longer had the consumer's last record")
+        if policy := ENDS.get(move.lookup or 0):
+            if self._has_policy(cursor, policy):
+                reason += f", so auto.offset.reset={policy} applied"
+            else:
+                reason += f", and the consumer went to the {policy} offset"
+        return PermittedAnomaly(move.cause, reason, contract.RESET_TO_LATEST.source)
+
+    def _then(self, found: PermittedAnomaly, cursor: ReadCursor, event: Move | LedgerCommit | None) -> PermittedAnomaly:
+        if isinstance(event, Move) and event.client:
+            return found.because(self.events.positioned(cursor, event))
+        return found
+
+    # --- commits -----------------------------------------------------------------------------------
+
+    def _is_stale(self, cursor: ReadCursor, event: Move | LedgerCommit | None) -> bool:
+        """Whether a committed offset follows a record that a member had fetched before the log lost it."""
+        batches = [] if event is None else self._writes.at(cursor.key, event.offset - 1)
+        gone = (one for one in batches if not one.survives or one.log.removal is not None)
+        return event is not None and any(event.offset - 1 in cursor.delivered.get(one.leader, ()) for one in gone)
+
+    @abstractmethod
+    def _committed_ahead(
+        self, finding: Finding, cursor: ReadCursor, event: Move | LedgerCommit, commit: facts.Committed | None
+    ) -> PermittedAnomaly | None:
+        """Explain a record that the group's own commit has passed."""
+
+    # --- records that a consumer could not get -----------------------------------------------------
+
+    def _invalidated(self, finding: Finding, position: int) -> PermittedAnomaly | None:
+        """Explain why a consumer could not continue at a position."""
+        nearby = position, position + 1, position - 1, position - 2  # a marker may be next to the position
+        return first_permission(self._unavailable(finding, offset) for offset in nearby)
+
+    def _unavailable(self, finding: Finding, offset: int) -> PermittedAnomaly | None:
+        batches = self._writes.at(finding.partition, offset)
+        deleted = first_permission(self._losses.deleted(batch, offset, finding.time_us) for batch in batches)
+        return deleted or self._losses.rewritten(finding.partition, offset, finding.time_us)

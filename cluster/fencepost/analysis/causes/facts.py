@@ -1,0 +1,495 @@
+"""The facts that prove a cause. Each is a value that refers to trace events, and renders its own text.
+
+For example, the loss of an acks=1 record has one fact, `TookOver(orders-0, 7, when)`. Its `when` identifies the
+PartitionRoleChanged event of b2, and its text is "b2 became leader of orders-0 at 1.250s without offset 7".
+
+To add a kind of cause, put its reason in `contract`, a class for each new fact here, and call `because` with the facts.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.wording import listed
+from fencepost.base.ids import TopicPartition
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.facts import Fact as Fact  # noqa: PLC0414
+from fencepost.base.trace.facts import Reference as Reference  # noqa: PLC0414
+
+# --- logs ------------------------------------------------------------------------------------------
+
+
+class TookOver(Fact, frozen=True):
+    """A new leader started without the record at an offset."""
+
+    partition: TopicPartition
+    offset: int
+
+    @property
+    def text(self) -> str:
+        return f"{self.when.node} became leader of {self.partition} {self.when} without offset {self.offset}"
+
+
+class ElectedUncleanly(Fact, frozen=True):
+    """A replica that was in neither the ISR nor the ELR was elected."""
+
+    leader: str
+
+    @property
+    def text(self) -> str:
+        return f"{self.leader} was elected from outside the ISR {self.when}"
+
+
+class DisksFaulted(Fact, frozen=True):
+    """A fault took data from the disks of some nodes, or from one log directory of each."""
+
+    action: str
+    nodes: tuple[str, ...]
+    directory: str = ""
+
+    @property
+    def text(self) -> str:
+        part = f"{shown(self.directory)} on " if self.directory else ""
+        return f"{self.action} of {part}{listed(self.nodes)} {self.when}"
+
+
+class LogDeleted(Fact, frozen=True):
+    """A broker or a step deleted the records below an offset."""
+
+    by: str
+    partition: TopicPartition
+    below: int
+
+    @property
+    def text(self) -> str:
+        return f"{self.by} deleted {self.partition} below offset {self.below} {self.when}"
+
+
+class TopicRemoved(Fact, frozen=True):
+    """A topic was deleted."""
+
+    topic: str
+
+    @property
+    def text(self) -> str:
+        return f"{self.topic} was deleted {self.when}"
+
+
+# --- producers -------------------------------------------------------------------------------------
+
+
+class SentWithoutAcks(Fact, frozen=True):
+    """A workload sent a record with acks=0."""
+
+    value: str
+
+    @property
+    def text(self) -> str:
+        return f"{self.when.node} sent {self.value} {self.when}, and no broker acknowledged it"
+
+
+class Rejected(Fact, frozen=True):
+    """A broker did not append a client's batch. `role` says which batch it is, such as `the first attempt`."""
+
+    role: str
+    client: str
+    error: str
+
+    @property
+    def text(self) -> str:
+        return f"{self.when.node} rejected {self.role} from {shown(self.client)} with {self.error} {self.when}"
+
+
+class Resent(Fact, frozen=True):
+    """A leader appended a client library's retry of a stored batch. `age_ms` is set where the age matters."""
+
+    client: str
+    age_ms: int | None = None
+
+    @property
+    def text(self) -> str:
+        what = "it" if self.age_ms is None else f"a batch that was {self.age_ms:,} ms old"
+        return f"{shown(self.client)} resent {what} to {self.when.node} {self.when}"
+
+
+class Reloaded(Fact, frozen=True):
+    """A broker rebuilt its producer state from disk, because it started or truncated its log."""
+
+    node: str
+
+    @property
+    def text(self) -> str:
+        return f"{self.node} reloaded the log {self.when}"
+
+
+class RetryRejected(Fact, frozen=True):
+    """A leader took the retry of a stored batch for one that is out of order."""
+
+    @property
+    def text(self) -> str:
+        return f"{self.when.node} rejected a retry with OUT_OF_ORDER_SEQUENCE_NUMBER {self.when}"
+
+
+class Appended(Fact, frozen=True):
+    """A leader appended a client's record. `role` says which record of an anomaly it is, such as `the copy`."""
+
+    role: str
+    client: str
+    offset: int
+
+    @property
+    def text(self) -> str:
+        return f"{self.when.node} appended {self.role} from {shown(self.client)} at offset {self.offset} {self.when}"
+
+
+class TakenForRetry(Fact, frozen=True):
+    """A leader acknowledged a new batch without appending it, because it had an earlier batch's sequence."""
+
+    @property
+    def text(self) -> str:
+        return f"a new producer got its predecessor's epoch, so its records were taken for retries {self.when}"
+
+
+class ErrorSent(Fact, frozen=True):
+    """A broker sent a client an error."""
+
+    client: str
+    api: str
+    error: str
+
+    @property
+    def text(self) -> str:
+        return f"{self.when.node} responded to {self.api} from {shown(self.client)} with {self.error} {self.when}"
+
+
+# --- transactions ----------------------------------------------------------------------------------
+
+
+class LeftOpen(Fact, frozen=True):
+    """A transaction that is still open wrote its first record in a partition."""
+
+    transactional_id: str
+    offset: int
+
+    @property
+    def text(self) -> str:
+        return (
+            f"{shown(self.transactional_id)} wrote offset {self.offset} {self.when} and has not ended its transaction"
+        )
+
+
+class EndedByEarlierRequest(Fact, frozen=True):
+    """A marker ended a transaction whose producer had not requested that yet."""
+
+    client: str
+    is_commit: bool
+
+    @property
+    def text(self) -> str:
+        return (
+            f"an earlier request of {shown(self.client)} {'committed' if self.is_commit else 'aborted'} it {self.when}"
+        )
+
+
+class AbortedByOperator(Fact, frozen=True):
+    """A leader wrote the abort marker that an operator had requested."""
+
+    partition: TopicPartition
+    offset: int
+
+    @property
+    def text(self) -> str:
+        return f"{self.when.node} wrote the operator's abort marker at {self.partition}@{self.offset} {self.when}"
+
+
+class MarkerRemoved(Fact, frozen=True):
+    """A compaction removed a transaction's marker that another replica had not copied."""
+
+    partition: TopicPartition
+    offset: int
+    replica: str
+
+    @property
+    def text(self) -> str:
+        marker = f"the marker at {self.partition}@{self.offset}"
+        return f"{self.when.node} removed {marker} {self.when}, before {self.replica} had copied it"
+
+
+class Compacted(Fact, frozen=True):
+    """A replica compacted its log below an offset."""
+
+    partition: TopicPartition
+    below: int
+
+    @property
+    def text(self) -> str:
+        return f"{self.when.node} compacted {self.partition} below offset {self.below} {self.when}"
+
+
+# --- consumers -------------------------------------------------------------------------------------
+
+
+class Positioned(Fact, frozen=True):
+    """A consumer's position jumped to an offset: by itself if `is_seek`, or else after a lookup or an error."""
+
+    client: str
+    partition: TopicPartition
+    offset: int
+    is_seek: bool
+
+    @property
+    def text(self) -> str:
+        verb = "continued" if self.is_seek else "resumed"
+        return f"{shown(self.client)} {verb} {self.partition} at offset {self.offset} {self.when}"
+
+
+class Fetched(Fact, frozen=True):
+    """A broker sent a client the record at an offset."""
+
+    client: str
+    partition: TopicPartition
+    offset: int
+
+    @property
+    def text(self) -> str:
+        return f"{shown(self.client)} fetched {self.partition}@{self.offset} {self.when}"
+
+
+class Processed(Fact, frozen=True):
+    """An application reported that it had processed a record."""
+
+    partition: TopicPartition
+    offset: int
+
+    @property
+    def text(self) -> str:
+        return f"{self.partition}@{self.offset} was processed {self.when}"
+
+
+class Assigned(Fact, frozen=True):
+    """A coordinator assigned a partition to a member."""
+
+    client: str
+    partition: TopicPartition
+
+    @property
+    def text(self) -> str:
+        return f"{self.partition} was assigned to {shown(self.client)} {self.when}"
+
+
+class Committed(Fact, frozen=True):
+    """A group's offset was committed. `client` is empty if the committer is not known."""
+
+    group: str
+    client: str
+    offset: int
+
+    @property
+    def text(self) -> str:
+        committer = shown(self.client) if self.client else f"group {shown(self.group)}"
+        return f"{committer} committed offset {self.offset} {self.when}"
+
+
+class FoundNoOffset(Fact, frozen=True):
+    """A coordinator had no offset for a group that had never committed one in a partition."""
+
+    group: str
+    partition: TopicPartition
+
+    @property
+    def text(self) -> str:
+        return f"group {shown(self.group)} had not committed an offset for {self.partition} {self.when}"
+
+
+class StaleOffsetReturned(Fact, frozen=True):
+    """A coordinator that was still catching up, or had been replaced, returned an offset. -1 stands for none."""
+
+    offset: int
+
+    @property
+    def text(self) -> str:
+        returned = "no offset" if self.offset < 0 else f"offset {self.offset}"
+        return f"coordinator {self.when.node}, which was not up to date, returned {returned} {self.when}"
+
+
+class RejectedByFollower(Fact, frozen=True):
+    """A follower responded to a consumer's fetch beyond its log end with OFFSET_OUT_OF_RANGE."""
+
+    client: str
+    position: int
+    log_end_offset: int
+
+    @property
+    def text(self) -> str:
+        rejected = f"rejected offset {self.position} from {shown(self.client)} with OFFSET_OUT_OF_RANGE"
+        return f"follower {self.when.node}, whose log ended at {self.log_end_offset}, {rejected} {self.when}"
+
+
+class OffsetGone(Fact, frozen=True):
+    """A coordinator removed a committed offset."""
+
+    group: str
+    has_expired: bool
+
+    @property
+    def text(self) -> str:
+        return f"the offset of group {shown(self.group)} {'expired' if self.has_expired else 'was deleted'} {self.when}"
+
+
+class ResetByOperator(Fact, frozen=True):
+    """A client that is not one of a group's consumers set its offset."""
+
+    partition: TopicPartition
+    offset: int
+
+    @property
+    def text(self) -> str:
+        return f"{self.partition} was reset to offset {self.offset} {self.when}"
+
+
+class LookedUp(Fact, frozen=True):
+    """A consumer looked up one end of a log: `earliest` or `latest`."""
+
+    client: str
+    end: str
+
+    @property
+    def text(self) -> str:
+        return f"{shown(self.client)} looked up the {self.end} offset {self.when}"
+
+
+# --- histories -------------------------------------------------------------------------------------
+
+
+class SendFailed(Fact, frozen=True):
+    """The caller of a send got an error."""
+
+    client: str
+    error: str
+
+    @property
+    def text(self) -> str:
+        return f"{shown(self.client)} got {shown(self.error)} for its first send {self.when}"
+
+
+class Polled(Fact, frozen=True):
+    """A consumer handed a record to the application."""
+
+    client: str
+    partition: TopicPartition
+    offset: int
+
+    @property
+    def text(self) -> str:
+        return f"{shown(self.client)} polled {self.partition}@{self.offset} {self.when}"
+
+
+class Sought(Fact, frozen=True):
+    """An application called seek."""
+
+    client: str
+    partition: TopicPartition
+    offset: int
+
+    @property
+    def text(self) -> str:
+        return f"{shown(self.client)} sought to {self.partition}@{self.offset} {self.when}"
+
+
+class CommitFailed(Fact, frozen=True):
+    """The caller of a commit got an error."""
+
+    client: str
+    error: str
+
+    @property
+    def text(self) -> str:
+        return f"the commit of {shown(self.client)} failed with {shown(self.error)} {self.when}"
+
+
+class BeganAborted(Fact, frozen=True):
+    """An application began a transaction that was later aborted."""
+
+    client: str
+
+    @property
+    def text(self) -> str:
+        return f"{shown(self.client or self.when.node)} began the transaction {self.when}"
+
+
+# --- share groups ----------------------------------------------------------------------------------
+
+
+class Delivered(Fact, frozen=True):
+    """A leader acquired a record for a member of a share group, for the `attempt`th time."""
+
+    partition: TopicPartition
+    offset: int
+    attempt: int
+    limit: int
+
+    @property
+    def text(self) -> str:
+        attempt = f"attempt {self.attempt} of {self.limit}"
+        return f"a member acquired {self.partition}@{self.offset} {self.when} ({attempt})"
+
+
+class Locked(Fact, frozen=True):
+    """A leader locked a record for a member, which did not acknowledge it in time."""
+
+    partition: TopicPartition
+    offset: int
+    lock_ms: int
+
+    @property
+    def text(self) -> str:
+        return f"a member acquired {self.partition}@{self.offset} {self.when} with a lock of {self.lock_ms:,} ms"
+
+
+class Acknowledged(Fact, frozen=True):
+    """A leader applied a member's decision about a record. `verb` is `accepted` or `released`."""
+
+    partition: TopicPartition
+    offset: int
+    verb: str
+
+    @property
+    def text(self) -> str:
+        return f"a member {self.verb} {self.partition}@{self.offset} {self.when}"
+
+
+class SessionClosed(Fact, frozen=True):
+    """A leader released the locks of a member whose share session had ended."""
+
+    @property
+    def text(self) -> str:
+        return f"the member's session at {self.when.node} ended {self.when}"
+
+
+class ShareStateLoaded(Fact, frozen=True):
+    """A leader read a share group's state from its coordinator."""
+
+    partition: TopicPartition
+
+    @property
+    def text(self) -> str:
+        return f"{self.when.node} loaded the group's state of {self.partition} {self.when}"
+
+
+class ShareReset(Fact, frozen=True):
+    """An administrator moved or deleted a share group's start offset."""
+
+    partition: TopicPartition
+
+    @property
+    def text(self) -> str:
+        return f"the group's state of {self.partition} was reset {self.when}"
+
+
+class StartOffsetMoved(Fact, frozen=True):
+    """A share group's start offset was stored, or chosen by a leader."""
+
+    partition: TopicPartition
+    offset: int
+
+    @property
+    def text(self) -> str:
+        return f"the group's start offset in {self.partition} became {self.offset} {self.when}"

@@ -1,0 +1,119 @@
+"""Explain anomalies without a trace of the brokers: in a history file, or on Apache Kafka.
+
+The configuration decides, narrowed by what can be seen from outside. Retention removes only the oldest records of a
+log, and an election can explain a loss only in a partition that had one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fencepost.analysis.causes import contract
+from fencepost.analysis.causes.contract import Circumstances, PermittedAnomaly, permission
+from fencepost.analysis.causes.facts import LogDeleted, Reloaded, ResetByOperator
+from fencepost.analysis.causes.loss_causes import LossCauses
+from fencepost.analysis.cluster.setting import Setting, TopicSetting
+from fencepost.analysis.logs.timeline import DiskFault
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.history import Finding, HistoryReport
+from fencepost.base.trace.events import NodeFaulted, PhaseBegan
+from fencepost.base.trace.faults import OffsetsReset, RecordsDeleted
+from fencepost.base.trace.selection import select
+
+
+def explain_in_history(
+    finding: Finding, report: HistoryReport, setting: Setting, faults: DiskFault, *, had_election: bool = True
+) -> PermittedAnomaly | None:
+    """Return why the configuration permits a finding, or None."""
+    client, topic = setting.client(finding.process), setting.topic_of(finding.key)
+    if not (finding.anomaly in contract.MISSING and topic.is_deleted and _may_have_expired(finding, report, topic)):
+        topic = replace(topic, retention_ms=None, retention_bytes=None)
+    if not had_election:
+        topic = replace(topic, unclean_leader_election=False, forced_election=False)
+        client = replace(client, acks="all") if client.acks == "1" else client
+    return permission(finding.anomaly, Circumstances(client, topic, setting, faults, finding.subscribed))
+
+
+def _last_missing(finding: Finding, report: HistoryReport) -> int:
+    if finding.anomaly in ("poll-skip", "int-poll-skip"):
+        return report.versions[finding.key].expected_between(finding.previous, finding.offset)[-1]
+    return finding.offset
+
+
+def _may_have_expired(finding: Finding, report: HistoryReport, topic: TopicSetting) -> bool:
+    versions, offset = report.versions[finding.key], _last_missing(finding, report)
+    if versions.final_at and next(iter(versions.final_at)) <= offset:
+        return False  # this record or an older one was still there at the end
+    sender = versions.senders.get(versions.at.get(offset, finding.value))
+    if topic.retention_ms is None or topic.retention_bytes is not None or sender is None:
+        return True
+    missed_us = finding.time_us if finding.anomaly.endswith("skip") else report.end_us
+    return missed_us - sender.invoked_us >= topic.retention_ms * 1000
+
+
+class PolledCauses:
+    """Explains the findings of a run whose cluster was only polled, using its metadata changes and the run's steps."""
+
+    def __init__(self, evidence: Evidence, report: HistoryReport) -> None:
+        self._evidence = evidence
+        self._report = report
+        start_us = next(
+            (one.time_us for one in select(evidence.trace, PhaseBegan) if one.event == PhaseBegan("faults")), 0
+        )
+        self._losses = LossCauses(evidence.ledger.timeline, evidence.setting, start_us)
+        self._operations = list(select(evidence.trace, RecordsDeleted, OffsetsReset))
+
+    def explain(self, finding: Finding) -> PermittedAnomaly | None:
+        """Return why a finding is permitted, or None."""
+        timeline, setting = self._evidence.ledger.timeline, self._evidence.setting
+        sender = self._report.versions[finding.key].senders.get(finding.value)
+        is_missing = finding.anomaly in ("lost-write", "unseen", "vanished", "removed")
+        since_us = sender.invoked_us if sender and is_missing else 0
+        logs = timeline.logs.get(finding.partition, [])
+        was_deleted = any(log.removal is not None and log.removal.time_us >= since_us for log in logs)
+        if was_deleted and (is_missing or finding.anomaly in contract.ANY_LOST):
+            return contract.TOPIC_DELETED
+        concurrent = [timeline.unrepaired(log, fault.time_us) for log in logs for fault in timeline.disk_events]
+        faults = timeline.count(max(concurrent, key=len, default=[]), self._evidence.time_us)
+        # Earlier elections count too, because an isolated leader still accepts records after it was replaced.
+        had_election = not logs or any(one.state.leader_epoch > 0 for log in logs for one in log.versions)
+        return (
+            self._by_operator(finding)
+            or explain_in_history(finding, self._report, setting, faults, had_election=had_election)
+            or self._by_restart(finding)
+        )
+
+    def _by_restart(self, finding: Finding) -> PermittedAnomaly | None:
+        """Permit a duplicate if a broker started and became the leader while the record was unanswered."""
+        sender = self._report.versions[finding.key].senders.get(finding.value)
+        if finding.anomaly != "duplicate" or sender is None:
+            return None
+        logs, names = self._evidence.ledger.timeline.logs.get(finding.partition, []), self._evidence.setting.names
+        for traced in select(self._evidence.trace, NodeFaulted):
+            event = traced.event
+            if event.state != "started" or not sender.invoked_us <= traced.time_us <= sender.ended_us:
+                continue
+            later = (one for log in logs for one in log.versions if one.time_us >= traced.time_us)
+            if any(names.get(one.state.leader) == event.target for one in later):
+                started = Reloaded(self._losses.at(traced.time_us, NodeFaulted, target=event.target), event.target)
+                return contract.PRODUCER_STATE_RELOADED.unproven().because(started)
+        return None
+
+    def _by_operator(self, finding: Finding) -> PermittedAnomaly | None:
+        if finding.anomaly not in contract.MISSING:
+            return None
+        for traced in self._operations:
+            event = traced.event
+            assert isinstance(event, RecordsDeleted | OffsetsReset)
+            when = self._losses.at(traced.time_us, type(event), topic=event.topic, partition=event.partition)
+            if (event.topic, event.partition) != finding.partition:
+                continue
+            if isinstance(event, RecordsDeleted) and _last_missing(finding, self._report) < event.before:
+                return contract.DELETE_RECORDS.because(LogDeleted(when, "a step", finding.partition, event.before))
+            if (
+                isinstance(event, OffsetsReset)
+                and event.group == finding.consumer_group
+                and finding.offset < event.offset <= finding.again_at
+            ):
+                return contract.OPERATOR_RESET.because(ResetByOperator(when, finding.partition, event.offset))
+        return None

@@ -1,0 +1,129 @@
+"""Group findings by anomaly and by the reason that permits them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, fields
+from typing import Any
+
+from fencepost.analysis.causes.contract import PermittedAnomaly
+from fencepost.analysis.causes.facts import Fact
+from fencepost.analysis.causes.history_causes import explain_in_history
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.logs.timeline import DiskFault
+from fencepost.analysis.outcomes.history import Finding, HistoryReport
+
+NOT_PERMITTED = "Fencepost found no cause"
+
+_NOUNS: Mapping[str, tuple[str, str]] = {
+    "lost-write": ("acknowledged record skipped for good", "acknowledged records skipped for good"),
+    "unseen": ("acknowledged record lost", "acknowledged records lost"),
+    "removed": ("acknowledged record removed", "acknowledged records removed"),
+    "blocked": ("stored record not readable", "stored records not readable"),
+    "vanished": ("record lost that was read before", "records lost that were read before"),
+    "inconsistent-offsets": ("offset given to two records", "offsets given to two records"),
+    "duplicate": ("record stored again", "records stored again"),
+    "moved": ("record lost and stored again", "records lost and stored again"),
+    "aborted-read": ("aborted or failed record read", "aborted or failed records read"),
+    "nonmonotonic-send": ("record out of order", "records out of order"),
+    "poll-skip": ("poll that skipped records", "polls that skipped records"),
+    "int-poll-skip": ("poll with a gap between its records", "polls with a gap between their records"),
+    "int-nonmonotonic-poll": ("poll whose offsets decreased", "polls whose offsets decreased"),
+    "group-skip": ("record that a group skipped", "records that a group skipped"),
+    "group-repeat": ("record that a group processed again", "records that a group processed again"),
+    "nonmonotonic-poll": ("poll that went back", "polls that went back"),
+    "share-archived": ("record that a share group gave up", "records that a share group gave up"),
+    "share-skip": ("record that a share group skipped", "records that a share group skipped"),
+    "share-removed": (
+        "record deleted before a share group finished it",
+        "records deleted before a share group finished them",
+    ),
+    "share-unprocessed": ("record accepted and not processed", "records accepted and not processed"),
+    "share-repeat": ("record that a share group processed again", "records that a share group processed again"),
+    "share-aborted-read": (
+        "aborted record that a share group processed",
+        "aborted records that a share group processed",
+    ),
+}
+_REPETITIONS = {
+    "duplicate": "{count:,} copies of {records}",
+    "group-repeat": "{count:,} repeats of {records}",
+    "aborted-read": "{records}, {count:,} times in all",
+}
+"""The anomalies that can happen to one record several times, and how to state both numbers."""
+
+
+@dataclass(frozen=True, slots=True)
+class Judgement:
+    """The findings of one anomaly that have the same explanation: permitted for one reason, or for none."""
+
+    anomaly: str
+    count: int
+    permitted: bool
+    reason: str
+    source: str
+    first: str
+    first_finding: Finding
+    event: str = ""
+    cause: str = "unknown"
+    proof: tuple[Fact, ...] = ()
+    """The facts that `event` states."""
+    records: int | None = None
+    """The number of different records, if the anomaly can recur for one."""
+
+    @property
+    def sentence(self) -> str:
+        """Return a summary such as `3 acknowledged records lost: permitted, acks=1: …`."""
+        one, many = _NOUNS.get(self.anomaly, (self.anomaly, self.anomaly))
+        verdict = "permitted" if self.permitted else "NOT PERMITTED"
+        records = self.records or self.count
+        subject = f"{records:,} {one if records == 1 else many}"
+        if records < self.count:
+            subject = _REPETITIONS[self.anomaly].format(count=self.count, records=subject)
+        return f"{subject}: {verdict}, {self.reason}"
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the object that `--json` prints."""
+        omitted = "first_finding", "proof", "records"
+        row = {one.name: getattr(self, one.name) for one in fields(self) if one.name not in omitted}
+        return {**row, "sentence": self.sentence}
+
+
+def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> tuple[Judgement, ...]:
+    """Return one judgement per anomaly and reason, those that are not permitted first."""
+    groups: dict[tuple[str, str], tuple[int, Finding, PermittedAnomaly | None]] = {}
+    records: defaultdict[tuple[str, str], set[tuple[object, ...]]] = defaultdict(set)
+    for finding, cause in explained:
+        key = finding.anomaly, "" if cause is None else cause.reason
+        count, first, first_cause = groups.get(key, (0, finding, cause))
+        groups[key] = (count + finding.count, first, first_cause)
+        if finding.anomaly in _REPETITIONS:
+            group = finding.consumer_group if finding.anomaly == "group-repeat" else ""
+            origin = finding.key, group, finding.origin or finding.batch or finding.value
+            records[key].update((*origin, offset) for offset in range(finding.offset, finding.offset + finding.count))
+    judgements = []
+    for key, (count, finding, cause) in groups.items():
+        why = cause or PermittedAnomaly("unknown", NOT_PERMITTED, "")
+        judgements.append(
+            Judgement(
+                finding.anomaly,
+                count,
+                cause is not None,
+                why.reason,
+                why.source,
+                finding.message,
+                finding,
+                why.event,
+                why.code,
+                why.proof,
+                len(records[key]) or None,
+            )
+        )
+    return tuple(sorted(judgements, key=lambda one: one.permitted))
+
+
+def weigh(report: HistoryReport, setting: Setting, faults_of: Callable[[str], DiskFault]) -> tuple[Judgement, ...]:
+    """Return the judgements of a history file. `faults_of` gives the disk faults of a partition's replicas."""
+    findings = report.findings.all()
+    return summarize((one, explain_in_history(one, report, setting, faults_of(one.key))) for one in findings)

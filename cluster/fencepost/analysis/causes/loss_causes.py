@@ -1,0 +1,229 @@
+"""Name the event that removed a record from a log, if Kafka permits that under the configuration of that moment."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import replace
+from math import inf
+
+from msgspec import structs
+
+from fencepost.analysis.causes.contract import (
+    ACKS_0,
+    ACKS_1,
+    COMMITTED_LOST,
+    DELETE_RECORDS,
+    LAST_LEADER,
+    RETENTION,
+    TOPIC_DELETED,
+    Circumstances,
+    PermittedAnomaly,
+    permission,
+)
+from fencepost.analysis.causes.facts import (
+    DisksFaulted,
+    ElectedUncleanly,
+    LogDeleted,
+    Reference,
+    TookOver,
+    TopicRemoved,
+)
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.cluster.setting import ClientSetting, Setting, TopicSetting
+from fencepost.analysis.logs.timeline import Deletion, DiskEvent, DiskFault, Leadership, PartitionLog, Timeline
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import (
+    LogStartMoved,
+    NodeFaulted,
+    PartitionMetadataApplied,
+    PartitionRoleChanged,
+    StepFired,
+    TopicDeleted,
+    TraceEvent,
+)
+from fencepost.base.units import US_PER_SECOND
+
+STRICT_CLIENT = ClientSetting(isolation="read_committed")
+"""A client whose own configuration permits nothing."""
+
+_ELECTION_REQUEST_US = 60 * US_PER_SECOND
+"""How long after an ElectLeaders request an election is attributed to it. This is Kafka's default request timeout."""
+
+_CLOCK_TOLERANCE_MS = 50
+"""Retention uses the wall clock, but the trace uses a monotonic clock."""
+
+
+def first_permission(candidates: Iterable[PermittedAnomaly | None]) -> PermittedAnomaly | None:
+    """Return the first candidate that is not None."""
+    return next(filter(None, candidates), None)
+
+
+class LossCauses:
+    """Explains losses from the timeline of one run. Events are dated in seconds since `start_us`."""
+
+    def __init__(self, timeline: Timeline, setting: Setting, start_us: int) -> None:
+        self._timeline = timeline
+        self._setting = setting
+        self._start_us = start_us
+
+    def at(self, time_us: int, *kinds: type[TraceEvent], node: str = "", **fields: object) -> Reference:
+        """Refer to the events of some kinds at a time. As text, the reference is `at 1.250s`."""
+        return Reference(time_us, (time_us - self._start_us) / US_PER_SECOND, kinds, node, tuple(fields.items()))
+
+    def took_over(self, partition: TopicPartition, leader: Leadership, offset: int) -> TookOver:
+        """Return the fact that a leader started without an offset."""
+        when = self.at(leader.began_us, PartitionRoleChanged, node=leader.node, **partition._asdict())
+        return TookOver(when, partition, offset)
+
+    def dropped(self, log: PartitionLog, origin: Leadership, offset: int, acks: int = -1) -> PermittedAnomaly | None:
+        """Explain why an election dropped the record that `origin` appended at an offset."""
+        for leader in log.droppers(origin, offset):
+            if acks != -1 and not log.was_committed(origin, offset):
+                found: PermittedAnomaly | None = ACKS_1 if acks == 1 else ACKS_0
+            else:
+                previous = log.leaders[log.leaders.index(leader) - 1]
+                epochs = range(previous.epoch + 1, leader.epoch + 1)
+                found = self._unsafe(
+                    log, origin.node, origin.appended_us(offset), leader.began_us, epochs, successor=leader.node
+                )
+            if found is not None:
+                return found.because(self.took_over(log.key, leader, offset))
+        return None
+
+    def rewritten(self, partition: TopicPartition, offset: int, until_us: int) -> PermittedAnomaly | None:
+        """Explain why a committed record at an offset was gone by a time, so that the offset could be reused."""
+        for log in self._timeline.logs.get(partition, ()):
+            for origin in log.appenders(offset):
+                if log.removal is not None and log.removal.time_us <= until_us:
+                    return self._describe(log, log.removal)
+                # The first leader without it may learn of its election only after its successor has taken over.
+                is_gone = any(one.began_us <= until_us and not has for one, has in log.possession(origin, offset))
+                if is_gone and log.was_committed(origin, offset) and (found := self.dropped(log, origin, offset)):
+                    return found
+        return None
+
+    def state_lost(
+        self, partitions: Collection[TopicPartition], since_us: int, until_us: float = inf
+    ) -> PermittedAnomaly | None:
+        """Explain why some partitions, such as those of a coordinator, lost committed records in a period."""
+        logs = [log for key, logs in self._timeline.logs.items() if key in partitions for log in logs]
+        return first_permission(found for log in logs for found in self._committed_losses(log, since_us, until_us))
+
+    def _committed_losses(self, log: PartitionLog, since_us: int, until_us: float) -> Iterator[PermittedAnomaly | None]:
+        for origin, offset in log.dropped_commits():
+            droppers = log.droppers(origin, offset)
+            if max(origin.appended_us(offset), droppers[-1].began_us) >= since_us and droppers[0].began_us <= until_us:
+                yield self.dropped(log, origin, offset)
+
+    def deleted(self, batch: LedgerBatch, offset: int, until_us: int) -> PermittedAnomaly | None:
+        """Explain why a record was deleted by a time. Retention explains it only if it was due."""
+        for deletion in batch.log.deletions:
+            is_covered = deletion.below > offset and batch.appended_us <= deletion.time_us <= until_us
+            if is_covered and (deletion.reason == "delete-records" or self._is_due(batch, deletion)):
+                return self._describe(batch.log, deletion)
+        removal = batch.log.removal
+        return self._describe(batch.log, removal) if removal is not None and removal.time_us <= until_us else None
+
+    def violation(
+        self, anomaly: str, partition: TopicPartition | None, offset: int, time_us: int
+    ) -> PermittedAnomaly | None:
+        """Explain the violation of a broker invariant, which may be noticed before a new leader takes over."""
+        logs = [] if partition is None else self._timeline.logs.get(partition, [])
+        log = next((one for one in logs if one.removal is None or one.removal.time_us >= time_us), None)
+        if anomaly != COMMITTED_LOST or log is None:
+            faults = self._timeline.count([], time_us)
+            return permission(anomaly, Circumstances(STRICT_CLIENT, TopicSetting(), self._setting, faults))
+        led = max((one.epoch for one in log.leaders if one.began_us < time_us), default=-1)
+        elected = max((one.state.leader_epoch for one in log.versions_during(time_us, time_us)), default=-1)
+        writers = [(one.node, one.appended_us(offset)) for one in log.appenders(offset)] or [("", time_us)]
+        pending = (self._unsafe(log, *writer, time_us, range(led + 1, elected + 1)) for writer in writers)
+        return self.rewritten(log.key, offset, time_us) or first_permission(pending)
+
+    def _unsafe(
+        self, log: PartitionLog, node: str, since_us: int, time_us: int, epochs: range, *, successor: str = ""
+    ) -> PermittedAnomaly | None:
+        """Explain why a record that `node` wrote at `since_us` could be lost by `time_us`, in elections of `epochs`.
+
+        `successor` is the leader that lacked the record. Unless its own disk was hit, a disk fault explains that only
+        indirectly, so every other cause comes first.
+        """
+        faults = self._timeline.unrepaired(log, time_us)
+        topic = self._weakest(log, node, min(since_us, time_us), max(since_us, time_us))
+        if topic.flush_messages == 1:
+            faults = [fault for fault in faults if fault.is_damage]
+        setting = replace(self._setting, eligible_leader_replicas=self._timeline.has_elr(since_us, time_us))
+
+        def permitted(counts: DiskFault) -> PermittedAnomaly | None:
+            return permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, setting, counts))
+
+        counts, by_legacy = self._timeline.count(faults, time_us), permitted(DiskFault())
+        by_disks = None
+        if (found := permitted(structs.replace(counts, damaged_voters=0))) != by_legacy:
+            by_disks = found and found.because(*self._disk_facts(faults))
+        elif (found := permitted(counts)) != by_legacy:
+            by_disks = found and found.because(*self._disk_facts([*faults, *self._timeline.damaged_voters(time_us)]))
+        by_election = self._unclean_election(log, epochs, faults)
+        if any(fault.node == successor for fault in faults):
+            return by_disks or (by_legacy and by_legacy.because(*self._disk_facts(faults))) or by_election
+        return by_election or by_legacy or by_disks
+
+    def _unclean_election(self, log: PartitionLog, epochs: range, faults: list[DiskEvent]) -> PermittedAnomaly | None:
+        for before, after in log.unclean_elections():
+            if after.state.leader_epoch not in epochs:
+                continue
+            leader, at_us = self._timeline.model.name(after.state.leader), after.time_us
+            configs = self._timeline.configs.during(log.key.topic, after.node, at_us, at_us)
+            topic = TopicSetting(
+                unclean_leader_election=any(one.unclean_leader_election for one in configs),
+                forced_election=any(
+                    0 <= at_us - requested_us <= _ELECTION_REQUEST_US
+                    and (request.topic, request.partition) in (log.key, ("", -1))
+                    for requested_us, request in self._timeline.unclean_requests
+                ),
+            )
+            when = self.at(at_us, PartitionMetadataApplied, node=after.node, **log.key._asdict())
+            election = ElectedUncleanly(when, leader)
+            if found := permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, Setting(), DiskFault())):
+                return found.because(election)
+            own = [fault for fault in faults if fault.node == leader]
+            if own and not before.state.elr and after.state.leader in before.state.last_known_elr:
+                return LAST_LEADER.because(*self._disk_facts(own), election)
+        return None
+
+    def _weakest(self, log: PartitionLog, node: str, since_us: int, until_us: int) -> TopicSetting:
+        """Return the least durable replication settings that a partition had in a period."""
+        configs = self._timeline.configs.during(log.key.topic, node, since_us, until_us)
+        sizes = [len(one.state.replicas) for one in log.versions_during(since_us, until_us)]
+        return TopicSetting(
+            replication_factor=min(sizes, default=configs[0].replication_factor),
+            min_insync_replicas=min(one.min_insync_replicas for one in configs),
+            flush_messages=1 if all(one.flush_messages == 1 for one in configs) else None,
+        )
+
+    def _is_due(self, batch: LedgerBatch, deletion: Deletion) -> bool:
+        age_ms = batch.event.age_ms + (deletion.time_us - batch.appended_us) // 1000 + _CLOCK_TOLERANCE_MS
+        clocks = self._timeline.clock_faults
+        is_skewed = any(
+            node in clocks and clocks[node] <= deletion.time_us for node in (deletion.node, batch.leader.node)
+        )
+        for topic in self._timeline.configs.during(batch.event.topic, deletion.node, *[deletion.time_us] * 2):
+            is_old = topic.retention_ms is not None and (is_skewed or age_ms >= topic.retention_ms)
+            if topic.is_deleted and (is_old or topic.retention_bytes is not None):
+                return True
+        return False
+
+    def _describe(self, log: PartitionLog, deletion: Deletion) -> PermittedAnomaly:
+        if deletion is log.removal:
+            when = self.at(deletion.time_us, TopicDeleted, node=deletion.node, topic=log.key.topic)
+            return TOPIC_DELETED.because(TopicRemoved(when, log.key.topic))
+        reason = DELETE_RECORDS if deletion.reason == "delete-records" else RETENTION
+        when = self.at(deletion.time_us, LogStartMoved, node=deletion.node, **log.key._asdict())
+        return reason.because(LogDeleted(when, deletion.node, log.key, deletion.below))
+
+    def _disk_facts(self, faults: Iterable[DiskEvent]) -> Iterator[DisksFaulted]:
+        nodes: dict[tuple[str, int, str], dict[str, None]] = {}
+        for fault in faults:
+            nodes.setdefault((fault.action, fault.time_us, fault.directory), {})[fault.node] = None
+        for (action, time_us, directory), names in nodes.items():
+            when = self.at(time_us, StepFired, NodeFaulted, action=action, state="powered-off")
+            yield DisksFaulted(when, action, tuple(names), directory)

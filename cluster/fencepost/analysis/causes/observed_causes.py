@@ -1,0 +1,184 @@
+"""Explain what a consumer without a history skipped, repeated or read again, by its fetches and lookups.
+
+A user's consumer may seek freely, so its moves are only described. A built-in consumer never seeks on its own, so an
+unexplained move is a bug in the cluster or in the client library.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from fencepost.analysis.causes import contract, facts
+from fencepost.analysis.causes.consumer_causes import ConsumerCauses
+from fencepost.analysis.causes.contract import Circumstances, PermittedAnomaly, permission
+from fencepost.analysis.causes.loss_causes import LossCauses, first_permission
+from fencepost.analysis.causes.read_events import ENDS
+from fencepost.analysis.clients.cursor import LedgerCommit, Move, ReadCursor
+from fencepost.analysis.clients.inference.jumps import may_have_sought_over, repeating_move, seek_after_commit
+from fencepost.analysis.cluster.setting import TopicSetting
+from fencepost.analysis.logs.timeline import DiskFault
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.history.versions import KeyVersions
+
+
+class ObservedCauses(ConsumerCauses):
+    """Each public method explains the findings of some anomalies, or returns None."""
+
+    def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], losses: LossCauses) -> None:
+        super().__init__(evidence, losses)
+        self._versions = versions
+
+    def skipped(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain records that a group did not process. The next one that it did is at `again_at`, if there is one."""
+        cursor = self._cursor(finding)
+        return (
+            contract.SHARED_CLIENT_ID if cursor.is_shared else self._skipped(finding, cursor, self._reads.moves(cursor))
+        )
+
+    def repeated(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain records that a group processed again."""
+        cursor = self._cursor(finding)
+        if cursor.is_shared:
+            return contract.SHARED_CLIENT_ID
+        move = repeating_move(cursor, finding.offset, finding.time_us)
+        if move is None:
+            return self._repeated_without_move(finding, cursor)
+        if unexplained := self._processed_twice_by_successor(finding, cursor):
+            return unexplained
+        is_concurrent = move.cause == "committed-offset" and not self.events.was_processed(
+            cursor, finding.offset, move.time_us
+        )
+        former_owner = self._by_former_owner(finding, cursor) if is_concurrent else None
+        return former_owner or self._returned(finding, cursor, move)
+
+    def _processed_twice_by_successor(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
+        """Describe a repeat that only resembles a redelivery: the first consumer had closed without processing it."""
+        processed = self.events.earlier_report(cursor, finding.offset, finding.time_us)
+        if processed is None:
+            return None
+        fetches = self.events.fetches_by_members(cursor, finding.offset, finding.time_us)
+        if len(fetches) < 2 or processed.when.time_us < fetches[-1].fact.when.time_us:
+            return None
+        *earlier, last = fetches
+        is_only_reader = all(self.events.has_closed(one, last.fact.when.time_us) for one in earlier)
+        return contract.FETCHED_TWICE.because(earlier[-1].fact, last.fact, processed) if is_only_reader else None
+
+    def _by_former_owner(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
+        """Explain a repeat by two members that both fetched a record, one of which lost the partition to the other."""
+        fetches = self.events.fetches_by_members(cursor, finding.offset, finding.time_us)[-2:]
+        if not fetches[1:] or not fetches[0].is_of_other_instance(fetches[1]):
+            return None
+        assigned = self.events.reassignment(cursor, {one.fact.client for one in fetches}, finding.time_us)
+        return None if assigned is None else contract.FORMER_OWNER.because(assigned, *(one.fact for one in fetches))
+
+    def _repeated_without_move(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
+        """Explain a repeat that no change of the group's position accounts for."""
+        fetches = self.events.fetches_by_members(cursor, finding.offset, finding.time_us)[-2:]
+        observed = [one.fact for one in fetches]
+        if former_owner := self._by_former_owner(finding, cursor):
+            return former_owner
+        if self._reads.is_built_in(cursor):
+            return None
+        if not any(finding.offset in one.offsets and one.time_us <= finding.time_us for one in cursor.redeliveries):
+            return contract.PROCESSED_TWICE.because(*observed[-1:])
+        processed = self.events.earlier_report(cursor, finding.offset, finding.time_us)
+        is_one_instance = fetches[1:] and not fetches[0].is_of_other_instance(fetches[1])
+        if is_one_instance and processed is not None and processed.when.time_us <= observed[1].when.time_us:
+            # A library fetches again only what it has not handed to the application yet.
+            return contract.SEEK.because(processed, observed[1])
+        return contract.FETCHED_TWICE.because(*observed)
+
+    def jumped(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a built-in consumer that continued at `offset` after `previous`, and left records out."""
+        cursor = self._cursor(finding)
+        skipped = self._versions[finding.key].expected_between(finding.previous, finding.offset)
+        causes = [self._withheld(finding, cursor, offset) for offset in skipped]
+        if causes and all(causes):
+            return causes[0]
+        last = max(skipped, default=finding.previous)
+        moves = (one for one in self._own_moves(finding, cursor) if one.offset > last)
+        return first_permission(self._moved(finding, cursor, one) for one in moves) or self._by_legacy(finding)
+
+    def rewound(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a built-in consumer that went back to `offset` after `previous`."""
+        cursor = self._cursor(finding)
+        moves = [one for one in self._own_moves(finding, cursor) if one.previous > one.offset]
+        found = first_permission(self._moved(finding, cursor, one) for one in moves[:1])
+        return found or self._invalidated(finding, finding.previous + 1) or self._by_legacy(finding)
+
+    def _cursor(self, finding: Finding) -> ReadCursor:
+        if finding.consumer_group:
+            return self._reads.cursor(finding.consumer_group, *finding.partition)
+        return self._reads.cursor_of_client(finding.process, finding.partition)
+
+    def _own_moves(self, finding: Finding, cursor: ReadCursor) -> list[Move]:
+        """Return the moves that can have led a finding's consumer to its record, latest first."""
+        return [
+            one
+            for one in reversed(self._reads.moves(cursor))
+            if one.client == finding.process and one.time_us <= finding.time_us and one.offset <= finding.offset
+            if one.cause != "refetch"
+        ]
+
+    def _sought(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
+        # aiokafka treats an OffsetFetch error as a missing offset, so even a built-in consumer may look one up.
+        if not self._reads.is_built_in(cursor) or (cursor.group and move.lookup in ENDS):
+            lookups = [one for one in self.events.lookups(cursor, move) if one.end == ENDS.get(move.lookup or 0)]
+            return contract.SEEK.because(*lookups[-1:], self.events.positioned(cursor, move))
+        return self._invalidated(replace(finding, time_us=move.time_us), move.previous)
+
+    def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
+        return self._reads.is_built_in(cursor)
+
+    def _committed_ahead(
+        self, finding: Finding, cursor: ReadCursor, event: Move | LedgerCommit, commit: facts.Committed | None
+    ) -> PermittedAnomaly | None:
+        if not self._reads.is_built_in(cursor):
+            seek = seek_after_commit(self._reads.moves(cursor), event)
+            if seek is not None and seek.previous <= finding.offset < seek.offset:
+                return self._sought(finding, cursor, seek)
+            lookup = None if commit is None else self.events.end_lookup(cursor, commit)
+            if lookup is not None and cursor.latest_delivery(finding.offset) is None:
+                return contract.END_COMMITTED.because(lookup, commit)
+            may_be_seek = may_have_sought_over(cursor, finding.offset, finding.again_at, event.offset, seek)
+            return (contract.PASSED_OVER if may_be_seek else contract.UNPROCESSED_COMMIT).because(commit)
+        members = [one for one in self._setting.clients.values() if one.group == cursor.group]
+        # A workload abandons records only when it exits, so another member must resume before any record is processed.
+        resumptions = [one for one in self._reads.moves(cursor) if finding.offset < one.offset <= finding.again_at]
+        if any(one.commit == "before" for one in members) and (finding.again_at < 0 or resumptions):
+            return self._then(contract.EARLY_COMMIT.because(commit), cursor, next(iter(resumptions), None))
+        return None
+
+    def _withheld(self, finding: Finding, cursor: ReadCursor, offset: int) -> PermittedAnomaly | None:
+        """Explain why a consumer skipped an offset.
+
+        The loss of an earlier record at that offset is no explanation if the consumer fetched the new one.
+        """
+        batches = self._writes.at(finding.partition, offset)
+        held = [one for one in batches if one.appended_us <= finding.time_us]
+        if len(held) < len(batches) and all(self._transactions.decision(one) is False for one in held):
+            # The consumer passed a marker or an aborted record, whose offset was reused later.
+            return self._losses.rewritten(finding.partition, offset, batches[-1].appended_us)
+        for batch in batches[1:][-1:]:
+            runs = (one for one in cursor.deliveries if one.origin is batch.leader and one.time_us <= finding.time_us)
+            if batch.appended_us <= finding.time_us and any(offset in one.offsets for one in runs):
+                deleted = self._losses.deleted(batch, offset, finding.time_us)
+                return deleted or self._losses.dropped(batch.log, batch.leader, offset, batch.event.acks)
+        return self._unavailable(finding, offset) or self._commit_lost(finding, offset)
+
+    def _commit_lost(self, finding: Finding, offset: int) -> PermittedAnomaly | None:
+        """Explain a record that outlived its commit marker, and was aborted with its producer's next transaction."""
+        if self._setting.client(finding.process).isolation == "read_committed":
+            for batch in self._writes.at(finding.partition, offset):
+                marker = self._transactions.marker(batch)
+                if marker is not None and marker.event.is_commit and self._transactions.is_visible(batch) is False:
+                    return self._losses.dropped(batch.log, marker.leader, marker.event.offset)
+        return None
+
+    def _by_legacy(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a finding by legacy consumer fencing, with which a consumer does not detect log truncation."""
+        logs = self._evidence.ledger.timeline.logs.get(finding.partition, ())
+        case = Circumstances(self._setting.client(finding.process), TopicSetting(), self._setting, DiskFault())
+        return permission(finding.anomaly, case) if any(len(log.leaders) > 1 for log in logs) else None

@@ -1,0 +1,288 @@
+"""Explain duplicates and records out of order: who sent the record again, and why the broker accepted it.
+
+The ledger decides between a library's retry and an application's resend. A built-in workload never resends, so its
+anomaly is either a retry or a bug.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import cached_property
+
+from fencepost.analysis.causes import contract, facts
+from fencepost.analysis.causes.contract import PermittedAnomaly
+from fencepost.analysis.causes.loss_causes import LossCauses, first_permission
+from fencepost.analysis.clients.histories import Send
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.cluster.retries import Match, compare
+from fencepost.analysis.logs.attempts import Repetition, is_final_error, may_be_retry
+from fencepost.analysis.logs.batch import Attempt, Rejection
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
+from fencepost.base.trace.events import LogTruncated, NodeStarted
+from fencepost.base.trace.histories import SendEnded
+from fencepost.base.trace.selection import select
+
+_STATE_ERRORS = ("OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID", "INVALID_PRODUCER_EPOCH")
+
+
+class ProducerCauses:
+    """Each public method that takes a finding explains it, or returns None."""
+
+    def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], losses: LossCauses) -> None:
+        self._evidence = evidence
+        self._writes = evidence.ledger.writes
+        self._repetitions = evidence.ledger.repetitions
+        self._versions = versions
+        self._losses = losses
+
+    def append_of(self, batch: LedgerBatch) -> facts.Reference:
+        """Refer to the event in which a leader appended a batch."""
+        fields = {**batch.log.key._asdict(), "base_offset": batch.event.base_offset}
+        return self._losses.at(batch.appended_us, ProduceAppended, node=batch.leader.node, **fields)
+
+    def appended(self, role: str, batch: LedgerBatch, offset: int) -> facts.Appended:
+        """Return the fact that a leader appended a record."""
+        return facts.Appended(self.append_of(batch), role, batch.event.client, offset)
+
+    def attempted(self, role: str, attempt: Attempt) -> facts.Fact:
+        """Return what a broker did with a batch."""
+        if not isinstance(attempt, Rejection):
+            return self.appended(role, attempt, attempt.event.base_offset)
+        event, node = attempt.event, attempt.connection.node
+        fields = {"client": event.client, "topic": event.topic, "partition": event.partition, "error": event.error}
+        when = self._losses.at(attempt.arrived_us + event.latency_us, ProduceCompleted, node=node, **fields)
+        return facts.Rejected(when, role, event.client, event.error)
+
+    def dropped(self, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
+        """Explain why a batch's record left the log, so that its offset was reused."""
+        if batch.survives and batch.log.removal is not None:
+            return self._losses.rewritten(batch.log.key, offset, self._evidence.time_us)
+        return self._losses.dropped(batch.log, batch.leader, offset, batch.event.acks)
+
+    def failed_retry(self, batch: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain a stored record whose send failed: it got no response, and its retry was rejected for good."""
+        last = batch.attempts[-1] if batch.attempts else None
+        if batch.event.transactional_id or not isinstance(last, Rejection) or not is_final_error(last):
+            return None
+        if last.event.error in _STATE_ERRORS:
+            return None
+        return contract.FAILED_RETRY.because(self.attempted("its batch", batch), self.attempted("the retry", last))
+
+    # --- duplicates --------------------------------------------------------------------------------
+
+    def duplicated_by_user(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a stored copy of a record of a user's client."""
+        repetition = finding.repetition
+        copy = self._by_arrival.get((finding.process, finding.time_us, finding.key if finding.again_at >= 0 else ""))
+        if repetition is None or copy is None or not isinstance(original := repetition.earlier, LedgerBatch):
+            return contract.SENT_AGAIN
+        both = (
+            self.appended("it", original, finding.offset),
+            self.appended("the copy", copy, finding.again_at)
+            if finding.again_at >= 0
+            else self.attempted("the copy's batch", copy),
+        )
+        if original.log is copy.log and _has_same_sequence(original, copy):
+            return self._not_deduplicated(finding, original, copy)
+        if repetition.kind != "resend" and (found := self._producer_reloaded(original, copy)):
+            return found
+        if repetition.kind == "resend":
+            return contract.SENT_TWICE.because(*both)
+        if repetition.kind == "retry" and original.event.producer_id < 0:
+            return contract.RETRIES.because(facts.Resent(self.append_of(copy), copy.event.client))
+        if repetition.kind == "retry" and _is_in_new_epoch(original, copy):
+            return contract.RETRY_IN_NEW_EPOCH.because(*both)
+        return contract.SENT_AGAIN.because(*both)
+
+    @cached_property
+    def _by_arrival(self) -> Mapping[tuple[str, int, str], LedgerBatch]:
+        """The batches of users' clients by client, time and partition. An empty partition stands for any."""
+        batches = self._evidence.observed
+        return {(one.event.client, one.appended_us, key): one for one in batches for key in (str(one.log.key), "")}
+
+    def duplicated_by_workload(
+        self, finding: Finding, original: LedgerBatch, copy: LedgerBatch
+    ) -> PermittedAnomaly | None:
+        """Explain a workload's record that was seen in two batches."""
+        if not original.survives or not copy.survives or original.log is not copy.log:
+            return self.dropped(original, finding.offset) or self.dropped(copy, finding.again_at)
+        if _has_same_sequence(original, copy):
+            return self._not_deduplicated(finding, original, copy)
+        sender = self._versions[finding.key].senders.get(finding.value)
+        ended_us = None if sender is None else sender.ended_us
+        is_retry = self._repetitions.is_retry_by_workload(original, finding.offset, copy, finding.again_at, ended_us)
+        if original.event.producer_id < 0 and is_retry:
+            return contract.RETRIES.because(facts.Resent(self.append_of(copy), copy.event.client))
+        if may_be_retry(original, copy) and (overtaken := self._first_batch_overtaken(original, copy)):
+            return overtaken.because(facts.Resent(self.append_of(copy), copy.event.client))
+        return self._producer_reloaded(original, copy) or (self._after_failure(original, copy) if is_retry else None)
+
+    def _after_failure(self, original: LedgerBatch, copy: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain a retry in a new epoch, which a producer begins when another of its batches has failed for good.
+
+        An error about its sequence or its ID is no explanation, because a broker's bug causes those too.
+        """
+        if not _is_in_new_epoch(original, copy):
+            return None
+        for rejection in self._writes.rejections:
+            is_own = _sequence_owner(rejection.event) == _sequence_owner(original.event)
+            is_between = original.appended_us <= rejection.arrived_us <= copy.appended_us
+            if is_own and is_between and is_final_error(rejection) and rejection.event.error not in _STATE_ERRORS:
+                resent = facts.Resent(self.append_of(copy), copy.event.client)
+                return contract.RETRY_IN_NEW_EPOCH.because(self.attempted("another batch", rejection), resent)
+        return None
+
+    def _not_deduplicated(self, finding: Finding, original: LedgerBatch, copy: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain an idempotent retry that was stored: the producer's state was deleted, or had expired.
+
+        Expiry uses record timestamps, and skips open transactions.
+        """
+        when, client = self.append_of(copy), copy.event.client
+        if deleted := self._losses.deleted(original, finding.offset, copy.appended_us):
+            return deleted.because(facts.Resent(when, client))
+        configs, period = self._evidence.ledger.timeline.configs, (original.appended_us, copy.appended_us)
+        limit_ms = configs.lowest("producer.id.expiration.ms", copy.leader.node, *period)
+        if copy.event.transactional_id or copy.event.age_ms < limit_ms:
+            return None
+        return contract.PRODUCER_EXPIRED.because(facts.Resent(when, client, copy.event.age_ms))
+
+    def _producer_reloaded(self, original: LedgerBatch, copy: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain a copy with a new producer epoch, after a leader that had reloaded its log rejected a retry."""
+        one, other = original.event, copy.event
+        has_new_epoch = 0 <= one.producer_id == other.producer_id and one.producer_epoch < other.producer_epoch
+        if not has_new_epoch or not may_be_retry(original, copy):
+            return None
+        for rejection in self._writes.rejections:
+            retry, node = rejection.event, rejection.connection.node
+            is_unrecognized = (
+                retry.error == "OUT_OF_ORDER_SEQUENCE_NUMBER"
+                and _sequence_owner(retry) == _sequence_owner(one)
+                and retry.base_sequence <= one.base_sequence
+                and original.appended_us <= rejection.arrived_us <= copy.appended_us
+            )
+            if is_unrecognized and (reloaded := self._reload_before(retry, node, rejection.arrived_us)):
+                when = self._losses.at(
+                    rejection.arrived_us + retry.latency_us, ProduceCompleted, node=node, error=retry.error
+                )
+                resent = facts.Resent(self.append_of(copy), other.client)
+                return contract.PRODUCER_STATE_RELOADED.because(reloaded, facts.RetryRejected(when), resent)
+        return None
+
+    def _first_batch_overtaken(self, stored: LedgerBatch, renewed: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain a producer's new epoch: its first stored batch was a later one, so an earlier one was rejected.
+
+        Kafka checks no sequence number for a producer that it does not know (`ProducerAppendInfo.checkSequence`).
+        """
+        if stored.log is not renewed.log or not stored.survives or not _is_in_new_epoch(stored, renewed):
+            return None
+        own = (one for one in self._writes.batches if one.event.producer_id == stored.event.producer_id)
+        first = next((one for one in own if one.log is stored.log and one.survives), stored)
+        for rejection in self._writes.rejections:
+            retry = rejection.event
+            is_out_of_order = retry.error == "OUT_OF_ORDER_SEQUENCE_NUMBER"
+            is_same_epoch = _sequence_owner(retry) == _sequence_owner(first.event) == _sequence_owner(stored.event)
+            was_overtaken = is_same_epoch and retry.base_sequence < first.event.base_sequence
+            is_between = first.appended_us <= rejection.arrived_us <= renewed.appended_us
+            if is_out_of_order and was_overtaken and is_between:
+                return contract.FIRST_BATCH_OVERTAKEN.because(
+                    self.appended("a later batch", first, first.event.base_offset),
+                    self.attempted("an earlier batch", rejection),
+                )
+        return None
+
+    def _reload_before(self, retry: ProduceCompleted, node: str, until_us: int) -> facts.Reloaded | None:
+        """Return a node's first reload of a log in which the retried batch was no longer its producer's last."""
+        has_successor = False
+        for traced in select(self._evidence.trace, ProduceAppended, NodeStarted, LogTruncated):
+            event = traced.event
+            if traced.time_us > until_us:
+                break
+            if isinstance(event, ProduceAppended):
+                is_own = _sequence_owner(event) == _sequence_owner(retry)
+                has_successor |= is_own and event.base_sequence > retry.base_sequence
+            elif has_successor and traced.node == node:
+                is_other_log = isinstance(event, LogTruncated) and (
+                    (event.topic, event.partition) != (retry.topic, retry.partition)
+                )
+                if not is_other_log:
+                    return facts.Reloaded(self._losses.at(traced.time_us, type(event), node=node), node)
+        return None
+
+    # --- order -------------------------------------------------------------------------------------
+
+    def reordered(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a record whose predecessor in the order of sending is at the later offset `previous`."""
+        own, late = (self._writes.at(finding.partition, offset) for offset in (finding.offset, finding.previous))
+        if finding.batch is not None:
+            stored = [one for one in late if one.survives and one.log.removal is None] or late
+            if finding.send is not None:
+                return self._late_send(finding.send, finding.batch, stored[-1], finding.previous)
+            return self._sent_late(finding, finding.repetition, stored[-1]) if finding.repetition and stored else None
+        held = [(one, finding.previous) for one in late] + [(one, finding.offset) for one in own]
+        # A lost batch is the likely cause only if the client got its offset. Others had merely held the same one.
+        acknowledged = (pair for pair in held if pair[0].event.client == finding.process and not pair[0].is_pending)
+        return (
+            first_permission(self.dropped(*pair) for pair in acknowledged)
+            or first_permission(self._overtaken(finding, one, other) for one in own for other in late)
+            or first_permission(self.dropped(*pair) for pair in held)
+        )
+
+    def _late_send(self, send: Send, overtaker: LedgerBatch, late: LedgerBatch, offset: int) -> PermittedAnomaly | None:
+        """Explain a late record by its producer's history."""
+        senders, appended, failed = self._evidence.sent.senders(late, offset), self.appended("it", late, offset), None
+        if send.end is not None and send.has_failed:
+            when = self._losses.at(send.ended_us, SendEnded, node=send.producer.name, serial=send.call.serial)
+            failed = facts.SendFailed(when, late.event.client, send.end.error)
+        if senders != [send]:
+            return (contract.SENT_AGAIN if send in senders else contract.SENT_LATE).because(failed, appended)
+        first = next((self.attempted("the first attempt", one) for one in late.attempts[:1] if one is not late), None)
+        if _is_in_new_epoch(overtaker, late):
+            return contract.RETRY_IN_NEW_EPOCH.because(first, appended)
+        if late.event.producer_id >= 0:
+            is_out_of_sequence = late.event.base_sequence < overtaker.event.base_sequence
+            return None if is_out_of_sequence else contract.ARRIVED_LATE.because(first, appended)
+        if first is None and send.batch is None:
+            return contract.ARRIVED_LATE.because(failed, appended)
+        return contract.RETRIES.because(first, appended)
+
+    def _sent_late(self, finding: Finding, repetition: Repetition, late: LedgerBatch) -> PermittedAnomaly:
+        """Explain a record of a user's client that was stored after later ones, because its first attempt failed."""
+        proof = self.attempted("the first attempt", repetition.earlier), self.appended("it", late, finding.previous)
+        if repetition.kind == "resend":
+            return contract.SENT_LATE.because(*proof)
+        if repetition.kind == "retry" and late.event.producer_id < 0:
+            return contract.RETRIES.because(*proof)
+        if repetition.kind == "retry" and _is_in_new_epoch(repetition.earlier, late):
+            return contract.RETRY_IN_NEW_EPOCH.because(*proof)
+        return contract.SENT_AGAIN.because(*proof)
+
+    def _overtaken(self, finding: Finding, overtaker: LedgerBatch, late: LedgerBatch) -> PermittedAnomaly | None:
+        is_of_sender = overtaker.event.client == late.event.client == finding.process
+        if not is_of_sender or overtaker is late:
+            return None
+        if late.event.producer_id >= 0:
+            return self._first_batch_overtaken(overtaker, late)
+        if self._repetitions.is_late_retry_by_workload(overtaker, late, self._writes.rejections):
+            return contract.RETRIES.because(self.appended("an earlier batch", late, finding.previous))
+        return None
+
+
+def _sequence_owner(batch: ProduceAppended | ProduceCompleted) -> tuple[str, int, int, int]:
+    """Return what a batch's sequence numbers belong to: a partition and a producer's epoch."""
+    return batch.topic, batch.partition, batch.producer_id, batch.producer_epoch
+
+
+def _has_same_sequence(original: LedgerBatch, copy: LedgerBatch) -> bool:
+    """Whether a broker should have recognized a batch as an idempotent producer's retry."""
+    is_identical = compare(original.event, copy.event) is Match.CHECKSUM
+    return original is not copy and original.event.producer_id >= 0 and is_identical
+
+
+def _is_in_new_epoch(earlier: Attempt, later: LedgerBatch) -> bool:
+    """Whether a producer raised its own epoch between two attempts. A restarted one gets a new ID instead."""
+    one, other = earlier.event, later.event
+    is_same_producer = one.producer_id == other.producer_id >= 0 and not other.transactional_id
+    return is_same_producer and one.producer_epoch < other.producer_epoch

@@ -1,0 +1,327 @@
+"""Find the trace events behind what the ledger knows about a consumer, and return them as facts."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from functools import cached_property
+from itertools import chain
+from typing import TypeVar
+
+from msgspec import Struct
+
+from fencepost.analysis.causes import facts
+from fencepost.analysis.causes.loss_causes import LossCauses
+from fencepost.analysis.clients.cursor import Move, ReadCursor
+from fencepost.analysis.logs.connections import ObservedConnection
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.clients import (
+    ClientConnected,
+    ClientDisconnected,
+    OffsetListed,
+    RecordProcessed,
+    RecordsFetched,
+    RequestFailed,
+)
+from fencepost.base.trace.event import Traced, TraceEvent
+from fencepost.base.trace.events import BatchAppended, LogTruncated, PartitionRoleChanged, RecordConsumed
+from fencepost.base.trace.faults import OffsetsReset
+from fencepost.base.trace.groups import (
+    ConsumerAssigned,
+    GroupAssigned,
+    OffsetCommitAsked,
+    OffsetCommitted,
+    OffsetFetched,
+    OffsetRemoved,
+    TxnOffsetResolved,
+)
+from fencepost.base.trace.histories import EARLIEST, LATEST, RecordsPolled, SeekCalled
+from fencepost.base.trace.selection import select
+
+ENDS = {EARLIEST: "earliest", LATEST: "latest"}
+"""The ends of a log, by the timestamp with which ListOffsets requests them."""
+
+_E = TypeVar("_E", RecordsFetched, OffsetListed, OffsetCommitAsked, OffsetCommitted, OffsetFetched, TxnOffsetResolved)
+_C = TypeVar("_C", RecordsFetched, OffsetListed)
+
+
+class Fetch(Struct, frozen=True):
+    """A response that had a record. `host` is the client's machine, if the trace shows it."""
+
+    fact: facts.Fetched
+    committed_only: bool
+    connection: int
+    host: str
+
+    def is_of_other_instance(self, other: Fetch) -> bool:
+        """Whether two fetches came from different consumers. A consumer that reconnects looks like another one."""
+        is_other_connection = self.fact.when.node == other.fact.when.node and self.connection != other.connection
+        return (self.fact.client, self.host) != (other.fact.client, other.host) or is_other_connection
+
+
+class ReadEvents:
+    """Queries on the trace of one run. Each kind of event is indexed when it is first needed."""
+
+    def __init__(self, evidence: Evidence, losses: LossCauses) -> None:
+        self._trace = evidence.trace
+        self._at = losses.at
+        self._indexes: dict[type[TraceEvent], defaultdict[tuple[str, int], list[Traced]]] = {}
+
+    def _in(self, kind: type[_E], key: TopicPartition, until_us: int) -> Iterator[tuple[Traced, _E]]:
+        """Yield the events of one kind in a partition, up to a time."""
+        if kind not in self._indexes:
+            index = self._indexes[kind] = defaultdict(list)
+            for one in select(self._trace, kind):
+                index[one.event.topic, one.event.partition].append(one)
+        for traced in self._indexes[kind][key]:
+            if traced.time_us <= until_us and isinstance(traced.event, kind):
+                yield traced, traced.event
+
+    def _of_members(self, kind: type[_C], cursor: ReadCursor, until_us: int) -> Iterator[tuple[Traced, _C]]:
+        """Like `_in`, but without the requests from hosts on which the group has no member."""
+        for traced, event in self._in(kind, cursor.key, until_us):
+            if cursor.may_be_member(ObservedConnection(traced.node, event.client, self._host(traced, event))):
+                yield traced, event
+
+    def _refer(self, traced: Traced, **fields: object) -> facts.Reference:
+        return self._at(traced.time_us, type(traced.event), node=traced.node, **fields)
+
+    # --- positions ---------------------------------------------------------------------------------
+
+    def positioned(self, cursor: ReadCursor, move: Move) -> facts.Positioned:
+        """Return a move. A reset happens at its lookup. The trace shows any other by the next fetch, if it has one."""
+        kinds = RecordsFetched, OffsetFetched, OffsetListed, OffsetCommitted, OffsetsReset, RecordsPolled, SeekCalled
+        time_us = move.time_us
+        if move.lookup is not None and move.cause != "seek":
+            for one, event in self._of_members(OffsetListed, cursor, move.time_us):
+                if (event.client, event.timestamp, event.offset) == (move.client, move.lookup, move.offset):
+                    time_us = one.time_us
+        when = self._at(time_us, *kinds, client=move.client, **cursor.key._asdict())
+        return facts.Positioned(
+            when, move.client, cursor.key, move.offset, move.cause in ("seek", "refetch", "unknown")
+        )
+
+    def lookups(self, cursor: ReadCursor, move: Move) -> list[facts.LookedUp]:
+        """Return a consumer's lookups of the log's ends between its previous fetch and a move."""
+        fetches = self._of_members(RecordsFetched, cursor, move.time_us - 1)
+        since_us = max((one.time_us for one, event in fetches if event.client == move.client), default=0)
+        return [
+            facts.LookedUp(self._refer(one, client=event.client, **cursor.key._asdict()), event.client, end)
+            for one, event in self._of_members(OffsetListed, cursor, move.time_us)
+            if event.client == move.client and one.time_us >= since_us and (end := ENDS.get(event.timestamp))
+        ]
+
+    def end_lookup(self, cursor: ReadCursor, commit: facts.Committed) -> facts.LookedUp | None:
+        """Return the lookup of the log's end from which a consumer took the offset that it committed."""
+        listings = self._of_members(OffsetListed, cursor, commit.when.time_us)
+        for one, event in reversed(list(listings)):
+            if (event.client, event.timestamp, event.offset) == (commit.client, LATEST, commit.offset):
+                return facts.LookedUp(
+                    self._refer(one, client=event.client, **cursor.key._asdict()), event.client, "latest"
+                )
+        return None
+
+    def has_closed(self, fetch: Fetch, until_us: int) -> bool:
+        """Whether the client had closed the connection of a fetch by a time."""
+        closed = ClientDisconnected(fetch.fact.client, fetch.connection)
+        when = fetch.fact.when
+        return any(when.time_us <= time_us <= until_us for time_us in self._closings.get((when.node, closed), ()))
+
+    @cached_property
+    def _closings(self) -> Mapping[tuple[str, ClientDisconnected], list[int]]:
+        found = defaultdict(list)
+        for one in select(self._trace, ClientDisconnected):
+            found[one.node, one.event].append(one.time_us)
+        return found
+
+    def fetches(self, key: TopicPartition, offset: int, clients: Collection[str], until_us: int) -> list[Fetch]:
+        """Return the responses in which some clients got an offset."""
+        return [
+            Fetch(
+                facts.Fetched(self._refer(one, client=event.client, **key._asdict()), event.client, key, offset),
+                event.committed_only,
+                event.connection,
+                self._host(one, event),
+            )
+            for one, event in self._in(RecordsFetched, key, until_us)
+            if event.client in clients and event.first_offset <= offset <= event.last_offset
+        ]
+
+    def fetches_by_members(self, cursor: ReadCursor, offset: int, until_us: int) -> list[Fetch]:
+        """Return the responses in which a group got an offset. A reader on another host may share its client ID."""
+        return [
+            one
+            for one in self.fetches(cursor.key, offset, cursor.clients, until_us)
+            if cursor.may_be_member(ObservedConnection(one.fact.when.node, one.fact.client, one.host))
+        ]
+
+    def _host(self, traced: Traced, event: RecordsFetched | OffsetListed | GroupAssigned | ConsumerAssigned) -> str:
+        opened = self._connections.get((traced.node, event.connection, event.client), ())
+        return next((host for time_us, host in reversed(opened) if time_us <= traced.time_us), "")
+
+    @cached_property
+    def _connections(self) -> Mapping[tuple[str, int, str], list[tuple[int, str]]]:
+        found = defaultdict(list)
+        for one in select(self._trace, ClientConnected):
+            found[one.node, one.event.connection, one.event.client].append((one.time_us, one.event.host))
+        return found
+
+    def earlier_report(self, cursor: ReadCursor, offset: int, until_us: int) -> facts.Processed | None:
+        """Return the last report of a record by a group's application before the one at a time, which repeats it."""
+        reports = [
+            one
+            for group in (cursor.group, "")
+            for one in self._reports.get(RecordProcessed(group, *cursor.key, offset), ())
+            if one.time_us <= until_us
+        ]
+        if not reports[1:]:
+            return None
+        earlier = sorted(reports, key=lambda one: one.time_us)[-2]
+        return facts.Processed(self._refer(earlier, offset=offset, **cursor.key._asdict()), cursor.key, offset)
+
+    def was_processed(self, cursor: ReadCursor, offset: int, until_us: int) -> bool:
+        """Whether a group's application, or one of its built-in members, had processed a record by a time."""
+        reports = (self._reports.get(RecordProcessed(group, *cursor.key, offset), ()) for group in (cursor.group, ""))
+        consumed = (one for one in self._consumed.get((*cursor.key, offset), ()) if one.node in cursor.clients)
+        return any(one.time_us <= until_us for one in chain(*reports, consumed))
+
+    @cached_property
+    def _consumed(self) -> Mapping[tuple[str, int, int], list[Traced[RecordConsumed]]]:
+        found = defaultdict(list)
+        for one in select(self._trace, RecordConsumed):
+            found[one.event.topic, one.event.partition, one.event.offset].append(one)
+        return found
+
+    @cached_property
+    def _reports(self) -> Mapping[RecordProcessed, list[Traced[RecordProcessed]]]:
+        found = defaultdict(list)
+        for one in select(self._trace, RecordProcessed):
+            event = one.event
+            found[RecordProcessed(event.group, event.topic, event.partition, event.offset)].append(one)
+        return found
+
+    def reassignment(self, cursor: ReadCursor, clients: Collection[str], until_us: int) -> facts.Assigned | None:
+        """Return the last assignment by a time that moved a partition from one of some clients' members to another."""
+        found: facts.Assigned | None = None
+        owner: tuple[str, str, str] | None = None
+        for one in select(self._trace, GroupAssigned, ConsumerAssigned):
+            event = one.event
+            assert isinstance(event, GroupAssigned | ConsumerAssigned)
+            is_relevant = event.group == cursor.group and event.client in clients and one.time_us <= until_us
+            if is_relevant and str(cursor.key) in event.partitions:
+                previous, owner = owner, (event.member, event.client, self._host(one, event))
+                if previous not in (None, owner):
+                    found = facts.Assigned(self._refer(one, member=event.member), event.client, cursor.key)
+        return found
+
+    def injected_error(self, client: str, error: str, since_us: int, until_us: int) -> facts.ErrorSent | None:
+        """Return the first time in a period that a fault sent a client an error."""
+        for one in select(self._trace, RequestFailed):
+            event = one.event
+            if (
+                event.injected
+                and (event.client, event.error) == (client, error)
+                and since_us <= one.time_us <= until_us
+            ):
+                return facts.ErrorSent(self._refer(one, client=client, error=error), client, event.api, error)
+        return None
+
+    def rejection_by_follower(self, cursor: ReadCursor, move: Move, since_us: int) -> facts.RejectedByFollower | None:
+        """Return the error before a move with which a follower rejected a position beyond its log end."""
+        for one in select(self._trace, RequestFailed):
+            event = one.event
+            is_rejection = (event.client, event.error, event.injected) == (move.client, "OFFSET_OUT_OF_RANGE", False)
+            if is_rejection and since_us <= one.time_us <= move.time_us:
+                end = self._follower_log_end(one.node, cursor.key, one.time_us)
+                if end is not None and end < move.previous:
+                    when = self._refer(one, client=event.client, error=event.error)
+                    return facts.RejectedByFollower(when, event.client, move.previous, end)
+        return None
+
+    def _follower_log_end(self, node: str, key: TopicPartition, time_us: int) -> int | None:
+        """Return a replica's log end offset at a time, or None if it was no follower then."""
+        role, end = "", 0
+        for one in select(self._trace, PartitionRoleChanged, BatchAppended, LogTruncated):
+            event = one.event
+            assert isinstance(event, PartitionRoleChanged | BatchAppended | LogTruncated)
+            if one.time_us > time_us:
+                break
+            if one.node != node or (event.topic, event.partition) != key:
+                continue
+            if isinstance(event, LogTruncated):
+                end = event.to_offset
+            else:
+                role = event.role
+                end = event.last_offset + 1 if isinstance(event, BatchAppended) else event.log_end_offset
+        return end if role == "follower" else None
+
+    # --- committed offsets -------------------------------------------------------------------------
+
+    def last_commit(self, cursor: ReadCursor, until_us: int, offset: int | None = None) -> facts.Committed | None:
+        """Return a group's last commit by a time. A commit of a given offset counts even if it got no response."""
+        commits = [one for one in self._commits(cursor, until_us) if offset in (None, one.offset)]
+        if not commits and offset is not None:
+            requests = self._in(OffsetCommitAsked, cursor.key, until_us)
+            commits = [
+                self._committed(one, event, event.client)
+                for one, event in requests
+                if (event.group, event.offset) == (cursor.group, offset)
+            ]
+        return commits[-1] if commits else None
+
+    def commit_beyond(self, cursor: ReadCursor, offset: int, until_us: int) -> facts.Committed | None:
+        """Return the commit that covered a record, if the one at a time replaced it by a lower offset."""
+        earlier = self._commits(cursor, until_us)[-2:-1]
+        return next((one for one in earlier if one.offset > offset), None)
+
+    def _commits(self, cursor: ReadCursor, until_us: int) -> list[facts.Committed]:
+        plain = [
+            self._committed(one, event, event.client)
+            for one, event in self._in(OffsetCommitted, cursor.key, until_us)
+            if event.group == cursor.group
+        ]
+        transactional = [
+            self._committed(one, event, "")
+            for one, event in self._in(TxnOffsetResolved, cursor.key, until_us)
+            if event.group == cursor.group and event.is_commit
+        ]
+        return sorted(plain + transactional, key=lambda one: one.when.time_us)
+
+    def _committed(
+        self, traced: Traced, event: OffsetCommitAsked | OffsetCommitted | TxnOffsetResolved, client: str
+    ) -> facts.Committed:
+        when = self._refer(traced, group=event.group, topic=event.topic, partition=event.partition)
+        return facts.Committed(when, event.group, client, event.offset)
+
+    def operator_reset(self, cursor: ReadCursor, offset: int, time_us: int) -> facts.ResetByOperator:
+        """Return an operator's commit."""
+        when = self._of_group(cursor, time_us, OffsetCommitted, OffsetsReset, OffsetFetched)
+        return facts.ResetByOperator(when, cursor.key, offset)
+
+    def no_offset(self, cursor: ReadCursor, move: Move) -> facts.FoundNoOffset:
+        """Return the response that made a consumer reset its first position."""
+        return facts.FoundNoOffset(self._of_group(cursor, move.cause_us, OffsetFetched), cursor.group, cursor.key)
+
+    def stale_offset(self, cursor: ReadCursor, move: Move) -> facts.StaleOffsetReturned | None:
+        """Return the response that led to a move, if its coordinator was catching up or had been replaced."""
+        commits = self._in(OffsetCommitted, cursor.key, move.cause_us)
+        latest_epoch = max((event.epoch for _, event in commits if event.group == cursor.group), default=0)
+        responses = [
+            (one, event)
+            for one, event in self._in(OffsetFetched, cursor.key, move.time_us)
+            if (event.group, event.client) == (cursor.group, move.client) and one.time_us >= move.cause_us
+            if event.offset == (move.offset if move.lookup is None else -1)
+        ]
+        if not responses or responses[-1][1].epoch >= latest_epoch:
+            return None
+        one, event = responses[-1]
+        return facts.StaleOffsetReturned(self._refer(one, group=event.group, **cursor.key._asdict()), event.offset)
+
+    def offset_gone(self, cursor: ReadCursor, move: Move) -> facts.OffsetGone:
+        """Return the removal of the offset that a consumer would have resumed at."""
+        when = self._of_group(cursor, move.cause_us, OffsetRemoved)
+        return facts.OffsetGone(when, cursor.group, has_expired=move.cause == "offset-expired")
+
+    def _of_group(self, cursor: ReadCursor, time_us: int, *kinds: type[TraceEvent]) -> facts.Reference:
+        return self._at(time_us, *kinds, group=cursor.group, **cursor.key._asdict())

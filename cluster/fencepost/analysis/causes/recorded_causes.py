@@ -1,0 +1,169 @@
+"""Explains what a recorded group skipped or repeated, by the calls of the members that received the record."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cached_property
+from itertools import pairwise
+
+from fencepost.analysis.causes import contract, facts
+from fencepost.analysis.causes.consumer_causes import ConsumerCauses
+from fencepost.analysis.causes.contract import PermittedAnomaly
+from fencepost.analysis.clients.cursor import LedgerCommit, Move, ReadCursor
+from fencepost.analysis.clients.recorded.cursors import RecordedCursor, repeating_move
+from fencepost.analysis.clients.recorded.polls import Delivery, Step, Steps, Work
+from fencepost.analysis.cluster.ranges import END_OF_LOG
+from fencepost.analysis.outcomes.history import Finding
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.histories import CommitEnded, OffsetsSent, SeekCalled
+
+
+class RecordedCauses(ConsumerCauses):
+    """The causes for the cursors that were built from histories."""
+
+    @cached_property
+    def _steps(self) -> Steps:
+        return Steps(self._evidence.trace, self._evidence.since_us)
+
+    def explain(self, finding: Finding, cursor: RecordedCursor) -> PermittedAnomaly | None:
+        """Explain a skip or a repeat."""
+        assert finding.origin is not None
+        record = finding.origin, finding.offset
+        if finding.anomaly == "group-repeat":
+            pairs = (pair for pair in pairwise(cursor.work[record]) if pair[1].report.time_us == finding.time_us)
+            return self._repeated(finding, cursor, *next(pairs))
+        holders = [one.consumer for one in cursor.polls.get(finding.offset, ()) if one.origin is finding.origin]
+
+        def is_held(seek: Move) -> bool:
+            """A seek does not take away a record that the application already has."""
+            return any(finding.offset not in cursor.abandoned or not one.has_ended(seek.time_us) for one in holders)
+
+        moves = [
+            one
+            for one in _without_replaced_seeks(cursor)
+            if not (one.cause == "seek" and one.offset > finding.offset and is_held(one))
+        ]
+        found = self._skipped(finding, cursor, moves)
+        if record in cursor.undone and found is not None and found.code == "committed-offset":
+            work, transaction = cursor.undone[record]
+            aborted = facts.BeganAborted(self._refer(transaction.began), transaction.producer.client)
+            return contract.ABORTED_WORK.because(aborted, self._processed(cursor, work), *found.proof)
+        return found
+
+    def _repeated(self, finding: Finding, cursor: RecordedCursor, first: Work, second: Work) -> PermittedAnomaly | None:
+        move = repeating_move(first, second)
+        if move is None:
+            return contract.PROCESSED_TWICE.because(self._polled(cursor, first))
+        old, new = (first, second) if second.delivery.move is move else (second, first)
+        polls = self._polled(cursor, old), self._polled(cursor, new)
+        if old.delivery.consumer.has_ended(first.report.time_us) and new.delivery.poll.number < first.report.number:
+            return contract.FETCHED_TWICE.because(*polls)  # the successor may have made both reports
+        if _other_causes(cursor, first, second) - {move.cause}:
+            return contract.FETCHED_TWICE.because(*polls)
+        if move.cause not in ("committed-offset", "no-offset"):
+            return self._returned(finding, cursor, move)
+        rejection = self._failed_commit(cursor, old, new.delivery)
+        if old.delivery.consumer is not new.delivery.consumer and old.report.time_us > move.time_us:
+            assigned = self.events.reassignment(cursor, cursor.clients, finding.time_us)
+            if assigned is not None:
+                return replace(contract.FORMER_OWNER, code=move.cause).because(assigned, *polls, rejection)
+        if rejection is not None:
+            proof = self._processed(cursor, old), rejection, self.events.positioned(cursor, move)
+            return replace(contract.COMMIT_FAILED, code=move.cause).because(*proof)
+        return self._returned(finding, cursor, move)
+
+    def _failed_commit(self, cursor: RecordedCursor, work: Work, again: Delivery) -> facts.Fact | None:
+        """Return the error of a member's first commit after some work. Only brokers see an automatic commit."""
+        consumer, client = work.delivery.consumer, work.delivery.client
+        # Once a consumer has received the record again, its commits are for the repeat.
+        end = again.poll.number if again.consumer is consumer else END_OF_LOG
+        calls = (one for one in self._steps.by_instance[consumer.name] if isinstance(one.event, CommitEnded))
+        if call := next((one for one in calls if work.report.number < one.number < end), None):
+            return facts.CommitFailed(self._refer(call), client, call.event.error) if call.event.error else None
+        commits_us = (one.time_us for one in cursor.commits if one.time_us > work.report.time_us)
+        period = range(work.report.time_us, next(commits_us, self._evidence.time_us))
+        for step in self._steps.errors["OffsetCommit"]:
+            is_own = consumer.may_own(step.connection) and not consumer.has_ended(step.time_us)
+            if is_own and step.event.group == cursor.group and step.time_us in period and step.number < end:
+                return facts.ErrorSent(self._refer(step), client, step.event.api, step.event.error)
+        return None
+
+    def _sought(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly:
+        positioned = self.events.positioned(cursor, move)
+        if move.cause == "seek":
+            when = self._losses.at(move.cause_us, SeekCalled, **cursor.key._asdict())
+            return contract.SEEK.because(facts.Sought(when, move.client, cursor.key, move.offset))
+        if move.cause == "lookup-failed":
+            step = next(one for one in self._steps.errors["OffsetFetch"] if one.time_us == move.cause_us)
+            error = facts.ErrorSent(self._refer(step), move.client, step.event.api, step.event.error)
+            return replace(self._reset(cursor, move), code="no-offset").because(error, positioned)
+        return contract.UNEXPLAINED_MOVE.because(positioned)
+
+    def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
+        return True  # the history has no seek there
+
+    def _committed_ahead(
+        self, finding: Finding, cursor: ReadCursor, event: Move | LedgerCommit, commit: facts.Committed | None
+    ) -> PermittedAnomaly:
+        assert isinstance(cursor, RecordedCursor)
+        if finding.offset in cursor.polls:
+            return contract.UNPROCESSED_COMMIT.because(commit)
+        # On real brokers, a seek may be traced after the commit that followed it.
+        seeks = (one for one in cursor.moves if one.cause == "seek" and one.time_us >= event.time_us)
+        if seek := next((one for one in seeks if 0 <= one.previous <= finding.offset < one.offset), None):
+            return self._sought(finding, cursor, seek)
+        if self._names_offset(cursor.key, event.offset):
+            return contract.UNPROCESSED_COMMIT.because(commit)
+        return contract.UNEXPLAINED_MOVE.because(commit)  # a library commits its position, so that had jumped
+
+    def _names_offset(self, key: TopicPartition, offset: int) -> bool:
+        """Whether an application asked to commit a certain offset, rather than its consumer's position."""
+        calls = (one.event for steps in self._steps.by_instance.values() for one in steps)
+        commits = (one for one in calls if isinstance(one, CommitEnded | OffsetsSent))
+        return any((str(key), offset) in zip(one.partitions, one.offsets, strict=True) for one in commits)
+
+    def _refer(self, step: Step) -> facts.Reference:
+        return self._losses.at(step.time_us, type(step.event), node=step.node)
+
+    def _polled(self, cursor: ReadCursor, work: Work) -> facts.Polled:
+        return facts.Polled(self._refer(work.delivery.poll), work.delivery.client, cursor.key, work.delivery.offset)
+
+    def _processed(self, cursor: ReadCursor, work: Work) -> facts.Processed:
+        report, offset = work.report, work.delivery.offset
+        when = self._losses.at(report.time_us, type(report.event), offset=offset, **cursor.key._asdict())
+        return facts.Processed(when, cursor.key, offset)
+
+
+def _other_causes(cursor: RecordedCursor, first: Work, second: Work) -> set[str]:
+    """Return the causes that a repeat has if one of its reports was for another poll of the record."""
+    pairs = [
+        *((one, second) for one in _other_polls(cursor, first) if one.delivery is not second.delivery),
+        *((first, one) for one in _other_polls(cursor, second) if one.delivery is not first.delivery),
+    ]
+    return {move.cause for pair in pairs if (move := repeating_move(*pair))}
+
+
+def _other_polls(cursor: RecordedCursor, work: Work) -> Iterator[Work]:
+    """Yield a report with each other poll that it can be for. A report names its host, but not its consumer or poll."""
+    own, report = work.delivery, work.report
+    reported_later = {one.delivery for one in cursor.work[own.origin, own.offset] if one.report.number > report.number}
+    for one in cursor.polls[own.offset]:
+        is_waiting = not one.is_reported or (one in reported_later and one.consumer is not own.consumer)
+        is_nearby = one.consumer.opened.host == own.consumer.opened.host and not one.consumer.has_ended(report.time_us)
+        if one.origin is own.origin and one.poll.number < report.number and is_waiting and is_nearby:
+            yield work._replace(delivery=one)
+
+
+def _without_replaced_seeks(cursor: ReadCursor) -> list[Move]:
+    """Return the moves without each seek that the next one replaced before any poll or commit."""
+    followed = {run.move for run in cursor.deliveries}
+
+    def is_replaced(move: Move, following: Move) -> bool:
+        if not move.cause == following.cause == "seek" or move.client != following.client or move in followed:
+            return False
+        first = bisect_left(cursor.commits, move.time_us, key=lambda one: one.time_us)
+        return all(one.time_us > following.time_us for one in cursor.commits[first : first + 1])
+
+    return [*(pair[0] for pair in pairwise(cursor.moves) if not is_replaced(*pair)), *cursor.moves[-1:]]

@@ -1,0 +1,297 @@
+"""Explain what a share group left unfinished, or processed twice, by what happened to its locks and start offset.
+
+For example, a member acquires offset 4 with a lock of 1 s, and works on it for 2 s. Another member acquires it after
+1.1 s, and both report it. Nothing released the first lock, so its expiry is the cause.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
+from functools import cached_property
+from itertools import pairwise
+
+from msgspec import Struct, field
+
+from fencepost.analysis.causes import contract, facts
+from fencepost.analysis.causes.contract import PermittedAnomaly
+from fencepost.analysis.causes.loss_causes import LossCauses
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.history import Finding
+from fencepost.base.trace.clients import RecordProcessed
+from fencepost.base.trace.event import Traced
+from fencepost.base.trace.selection import select
+from fencepost.base.trace.shares import (
+    SharePartitionLoaded,
+    ShareRecordProcessed,
+    ShareRecordsAcknowledged,
+    ShareRecordsAcquired,
+    ShareSessionClosed,
+    ShareStartOffsetStored,
+    ShareStateReset,
+)
+
+_SHARE_STATE = "__share_group_state"
+_PARTITION_EVENTS = SharePartitionLoaded, ShareStartOffsetStored, ShareStateReset, ShareSessionClosed
+_RECORD_EVENTS = ShareRecordsAcquired, ShareRecordsAcknowledged, RecordProcessed, ShareRecordProcessed
+
+
+class _Events(Struct):
+    """The events of one group in one partition, in order: those about the whole partition, and those by offset."""
+
+    partition: list[Traced] = field(default_factory=list)
+    records: defaultdict[int, list[Traced]] = field(default_factory=lambda: defaultdict(list))
+
+
+class ShareCauses:
+    """`explainers` has a method for each anomaly of a share group. Each explains the first record of a finding."""
+
+    def __init__(self, evidence: Evidence, losses: LossCauses) -> None:
+        self._evidence = evidence
+        self._losses = losses
+        self.explainers: dict[str, Callable[[Finding], PermittedAnomaly | None]] = {
+            "share-archived": self._archived,
+            "share-removed": self._removed,
+            "share-unprocessed": self._unprocessed,
+            "share-skip": self._passed,
+            "share-repeat": self._repeated,
+        }
+
+    def read_uncommitted(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain an aborted record by a delivery that did not filter it."""
+        for traced, event in self._acquisitions(finding):
+            if event.isolation != "read_committed":
+                found = contract.SHARE_READ_UNCOMMITTED
+                return (found if event.isolation else found.unproven()).because(self._delivered(finding, traced, event))
+        return None
+
+    # --- records that were not processed -----------------------------------------------------------
+
+    def _archived(self, finding: Finding) -> PermittedAnomaly:
+        last = [one for one in self._acquisitions(finding) if one[1].delivery_count >= one[1].delivery_limit]
+        return contract.DELIVERY_LIMIT.because(self._delivered(finding, *last[-1])) if last else contract.UNPROCESSED
+
+    def _removed(self, finding: Finding) -> PermittedAnomaly:
+        found = finding.batch and self._losses.deleted(finding.batch, finding.offset, self._evidence.time_us)
+        return found or contract.UNPROCESSED
+
+    def _unprocessed(self, finding: Finding) -> PermittedAnomaly:
+        accepted = self._acknowledgements(finding, "accept")
+        if not accepted:
+            return contract.UNPROCESSED
+        return contract.ACCEPTED_UNPROCESSED.because(self._acknowledged(finding, accepted[0], "accepted"))
+
+    def _passed(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain why the start offset is beyond a record that no member finished."""
+        events = self._of_partition(finding)
+        starts = [one for one in events if isinstance(one.event, SharePartitionLoaded | ShareStartOffsetStored)]
+        last_below = max((at for at, one in enumerate(starts) if _start_offset(one) <= finding.offset), default=-1)
+        since_us = starts[last_below].time_us if last_below >= 0 else 0
+        passing = next(iter(starts[last_below + 1 :]), None)
+        if passing is None:
+            return contract.UNPROCESSED
+        moved = facts.StartOffsetMoved(self._refer(finding, passing), finding.partition, _start_offset(passing))
+        if reused := self._reused_offset(finding, passing):
+            return reused.because(moved)
+        if isinstance(passing.event, SharePartitionLoaded):
+            if reset := self._reset(finding, since_us, passing.time_us):
+                return reset.because(moved)
+            if passing.event.is_reset:
+                loss = self._state_lost(since_us) if self._was_stored(starts[: last_below + 1]) else None
+                return contract.NO_START_OFFSET.because(*(loss.proof if loss else ()), moved)
+        return contract.UNPROCESSED.because(moved) if self._had_failover(finding) else None
+
+    def _reused_offset(self, finding: Finding, passing: Traced) -> PermittedAnomaly | None:
+        """Explain a record that took the offset of a lost one, which the group had passed or finished."""
+        if finding.batch is None:
+            return None
+        appended_us = finding.batch.appended_us
+        earlier = self._events_of(finding).records.get(finding.offset, [])[:1]
+        if all(one.time_us >= appended_us for one in (passing, *earlier)):
+            return None
+        found = self._losses.rewritten(finding.partition, finding.offset, appended_us)
+        return found and replace(found, code="truncation")
+
+    def _had_failover(self, finding: Finding) -> bool:
+        """Whether the partition or a share coordinator changed its leader. Otherwise the trace has every decision."""
+        logs = self._evidence.ledger.timeline.logs
+        concerned = (log for key in logs if key == finding.partition or key.topic == _SHARE_STATE for log in logs[key])
+        return self._evidence.is_running or any(len(log.leaders) > 1 or log.removal for log in concerned)
+
+    @staticmethod
+    def _was_stored(starts: list[Traced]) -> bool:
+        return any(isinstance(one.event, ShareStartOffsetStored) for one in starts)
+
+    # --- records that were processed again ---------------------------------------------------------
+
+    def _repeated(self, finding: Finding) -> PermittedAnomaly:
+        """Explain why a record was delivered again, after the earlier of the two deliveries that were processed.
+
+        A report names no delivery. If those that it can be for ended in different ways, the cause is unknown.
+        """
+        done = self._reports(finding) or self._acknowledgements(finding, "accept")
+        deliveries = [one for one in self._acquisitions(finding) if one[0].time_us <= finding.time_us]
+        observed = [self._delivered(finding, *one) for one in deliveries[-2:]]
+        if len(deliveries) < 2 or len(done) < 2:
+            return contract.PROCESSED_TWICE.because(*observed)
+        periods = self._work_periods(finding, [traced for traced, _ in deliveries])
+        first, second = ([at for at, period in enumerate(periods) if one.time_us in period] for one in done[:2])
+        causes = []
+        for number in sorted({min(one, other) for one in first for other in second if one != other}):
+            earlier, again = deliveries[number : number + 2]
+            found = self._unlocked(finding, *earlier, again[0])
+            causes.append(found and found.because(self._delivered(finding, *again)))
+        is_certain = len({one and one.code for one in causes}) == 1
+        return (causes[-1] if is_certain else None) or contract.FETCHED_TWICE.because(*observed)
+
+    def _work_periods(self, finding: Finding, deliveries: list[Traced]) -> list[range]:
+        """Return when a member may have worked on each delivery. Only its acknowledgement ends that period."""
+        periods = []
+        for traced, again in pairwise(deliveries):
+            ends_us = [one.time_us for one in self._answers(finding, traced, again, "release")]
+            if self._answers(finding, traced, again, "accept"):  # some accept a record before the work
+                ends_us.append(again.time_us)
+            periods.append(range(traced.time_us, min(ends_us, default=finding.time_us) + 1))
+        return [*periods, range(deliveries[-1].time_us, finding.time_us + 1)]
+
+    def _answers(self, finding: Finding, delivery: Traced, again: Traced, *kinds: str) -> list[Traced]:
+        """Return the acknowledgements of one delivery before the next. A former leader may take those of another."""
+        events, holder = list(self._of_record(finding)), (delivery.node, _member(delivery))
+        between = events[events.index(delivery) : events.index(again)]  # one request's events have the same time
+        return [
+            one
+            for one in self._acknowledgements(finding, *kinds)
+            if one in between and (one.node, _member(one)) == holder
+        ]
+
+    def _unlocked(
+        self, finding: Finding, traced: Traced, lock: ShareRecordsAcquired, again: Traced
+    ) -> PermittedAnomaly | None:
+        """Return what made a delivered record available again."""
+        until_us, renewals = again.time_us, self._answers(finding, traced, again, "renew")
+        expiry_us = max(one.time_us for one in (traced, *renewals)) + lock.lock_ms * 1000
+        decisions = self._answers(finding, traced, again, "accept", "release")
+        others = [one for one in self._of_partition(finding) if traced.time_us < one.time_us <= until_us]
+        loads = [one for one in others if isinstance(one.event, SharePartitionLoaded)]
+        closes = [one for one in others if one.node == traced.node and _closes_session(one, lock.member)]
+        end = min((*decisions, *loads, *closes), key=lambda one: one.time_us, default=None)
+        if end in decisions and end in self._acknowledgements(finding, "accept"):
+            return self._acceptance_undone(finding, end, loads)
+        # The broker's timer is in whole milliseconds.
+        if expiry_us - 1000 <= (until_us if end is None else end.time_us):
+            locked = facts.Locked(self._refer(finding, traced), finding.partition, finding.offset, lock.lock_ms)
+            return contract.LOCK_EXPIRED.because(locked)
+        if end is None:
+            return None
+        if end in decisions:
+            return contract.RELEASED.because(self._acknowledged(finding, end, "released"))
+        if end in closes:
+            return contract.SESSION_CLOSED.because(facts.SessionClosed(self._refer(finding, end)))
+        reset = self._reset(finding, traced.time_us, end.time_us)
+        return reset or contract.LOCKS_LOST.because(self._loaded(finding, end))
+
+    def _acceptance_undone(self, finding: Finding, accepted: Traced, loads: list[Traced]) -> PermittedAnomaly | None:
+        """Explain the delivery of a record that a member had accepted."""
+        if not loads:
+            return None
+        if reset := self._reset(finding, accepted.time_us, loads[-1].time_us):
+            return reset
+        proof = self._acknowledged(finding, accepted, "accepted"), self._loaded(finding, loads[-1])
+        confirmations = self._acknowledgements(finding, "accept", is_confirmed=True)
+        if not any(accepted.time_us <= one.time_us <= loads[-1].time_us for one in confirmations):
+            return contract.ACKNOWLEDGEMENT_FAILED.because(*proof)
+        loss = self._state_lost(accepted.time_us)
+        return loss and contract.SHARE_STATE_LOST.because(proof[0], *loss.proof)
+
+    def _reset(self, finding: Finding, since_us: int, until_us: int) -> PermittedAnomaly | None:
+        for one in reversed(self._of_partition(finding)):
+            if isinstance(one.event, ShareStateReset) and since_us <= one.time_us <= until_us:
+                return contract.OPERATOR_RESET.because(facts.ShareReset(self._refer(finding, one), finding.partition))
+        return None
+
+    def _state_lost(self, since_us: int) -> PermittedAnomaly | None:
+        logs = self._evidence.ledger.timeline.logs
+        return self._losses.state_lost({key for key in logs if key.topic == _SHARE_STATE}, since_us)
+
+    # --- events and facts --------------------------------------------------------------------------
+
+    @cached_property
+    def _events(self) -> Mapping[tuple[str, str, int], _Events]:
+        found: defaultdict[tuple[str, str, int], _Events] = defaultdict(_Events)
+        for traced in select(self._evidence.trace, *_PARTITION_EVENTS, *_RECORD_EVENTS):
+            event = traced.event
+            assert isinstance(event, (*_PARTITION_EVENTS, *_RECORD_EVENTS))
+            events = found[event.group, event.topic, event.partition]
+            if isinstance(event, ShareRecordsAcquired | ShareRecordsAcknowledged):
+                for offset in range(event.first_offset, event.last_offset + 1):
+                    events.records[offset].append(traced)
+            elif isinstance(event, RecordProcessed | ShareRecordProcessed):
+                events.records[event.offset].append(traced)
+            else:
+                events.partition.append(traced)
+        return found
+
+    def _events_of(self, finding: Finding) -> _Events:
+        return self._events[finding.consumer_group, *finding.partition]
+
+    def _of_partition(self, finding: Finding) -> list[Traced]:
+        return self._events_of(finding).partition
+
+    def _of_record(self, finding: Finding) -> Iterator[Traced]:
+        """Yield the events of a finding's record, without those of an earlier record at its offset."""
+        since_us = 0 if finding.batch is None else finding.batch.appended_us
+        return (one for one in self._events_of(finding).records.get(finding.offset, ()) if one.time_us >= since_us)
+
+    def _acquisitions(self, finding: Finding) -> list[tuple[Traced, ShareRecordsAcquired]]:
+        return [(one, one.event) for one in self._of_record(finding) if isinstance(one.event, ShareRecordsAcquired)]
+
+    def _acknowledgements(self, finding: Finding, *kinds: str, is_confirmed: bool = False) -> list[Traced]:
+        return [
+            one
+            for one in self._of_record(finding)
+            if isinstance(one.event, ShareRecordsAcknowledged)
+            and one.event.acknowledgement in kinds
+            and one.event.is_confirmed == is_confirmed
+        ]
+
+    def _reports(self, finding: Finding) -> list[Traced]:
+        """Return the reports of a record's processing. One without a group is the only group's."""
+        own = self._of_record(finding), self._of_record(replace(finding, consumer_group=""))
+        reports = (one for events in own for one in events if _is_report(one))
+        return sorted(reports, key=lambda one: one.time_us)
+
+    def _refer(self, finding: Finding, traced: Traced) -> facts.Reference:
+        fields = {"group": finding.consumer_group, **finding.partition._asdict()}
+        return self._losses.at(traced.time_us, type(traced.event), node=traced.node, **fields)
+
+    def _delivered(self, finding: Finding, traced: Traced, event: ShareRecordsAcquired) -> facts.Delivered:
+        place = finding.partition, finding.offset
+        return facts.Delivered(self._refer(finding, traced), *place, event.delivery_count, event.delivery_limit)
+
+    def _acknowledged(self, finding: Finding, traced: Traced, verb: str) -> facts.Acknowledged:
+        return facts.Acknowledged(self._refer(finding, traced), finding.partition, finding.offset, verb)
+
+    def _loaded(self, finding: Finding, traced: Traced) -> facts.ShareStateLoaded:
+        return facts.ShareStateLoaded(self._refer(finding, traced), finding.partition)
+
+
+def _start_offset(traced: Traced) -> int:
+    assert isinstance(traced.event, SharePartitionLoaded | ShareStartOffsetStored)
+    return traced.event.start_offset
+
+
+def _member(traced: Traced) -> str:
+    assert isinstance(traced.event, ShareRecordsAcquired | ShareRecordsAcknowledged)
+    return traced.event.member
+
+
+def _closes_session(traced: Traced, member: str) -> bool:
+    return isinstance(traced.event, ShareSessionClosed) and traced.event.member == member
+
+
+def _is_report(traced: Traced) -> bool:
+    event = traced.event
+    return isinstance(event, RecordProcessed) or (
+        isinstance(event, ShareRecordProcessed) and event.acknowledgement == "accept"
+    )

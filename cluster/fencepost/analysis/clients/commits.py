@@ -1,0 +1,135 @@
+"""The members and committed offsets of each group, as its coordinators traced them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from typing import Any
+
+from fencepost.analysis.clients.cursor import (
+    Abort,
+    LedgerCommit,
+    Move,
+    MoveCause,
+    ReadCursor,
+    TimedOffset,
+)
+from fencepost.analysis.clients.members import Members
+from fencepost.analysis.clients.moves import explain_offset
+from fencepost.analysis.logs.connections import Connections
+from fencepost.analysis.logs.timeline import PartitionLog, Timeline
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.key_hash import key_hash
+from fencepost.base.trace.events import CoordinatorLoaded, Traced
+from fencepost.base.trace.faults import OffsetsReset
+from fencepost.base.trace.groups import (
+    OffsetLoaded,
+    OffsetRemoved,
+    TxnOffsetCommitted,
+    TxnOffsetResolved,
+)
+from fencepost.base.trace.transactions import TransactionStateChanged
+
+
+class GroupCursors:
+    """The cursor of each group in each partition."""
+
+    def __init__(self, timeline: Timeline, connections: Connections, *, keeps_history: bool) -> None:
+        self._keeps_history = keeps_history
+        self._timeline = timeline
+        self.cursors: defaultdict[TopicPartition, dict[str, ReadCursor]] = defaultdict(dict)
+        """By partition and group."""
+        self.members = Members(timeline, connections, self.cursor)
+        self._by_producer: defaultdict[int, dict[tuple[str, str, int], None]] = defaultdict(dict)
+        self._committing: defaultdict[str, dict[ReadCursor, None]] = defaultdict(dict)
+        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
+            **self.members.handlers,
+            TxnOffsetCommitted.kind: self._on_offset_added,
+            TxnOffsetResolved.kind: self._on_offset_resolved,
+            TransactionStateChanged.kind: self._on_transaction,
+            OffsetsReset.kind: self._on_operator_reset,
+            OffsetRemoved.kind: self._on_removed,
+            CoordinatorLoaded.kind: self._on_coordinator_loaded,
+            OffsetLoaded.kind: self._on_offset_loaded,
+        }
+
+    def cursor(self, group: str, topic: str, partition: int) -> ReadCursor:
+        """Return a group's cursor in a partition."""
+        key = partition_key(topic, partition)
+        known = self.cursors[key].get(group)
+        if known is None:
+            known = self.cursors[key][group] = ReadCursor(group, key)
+        return known
+
+    def _log(self, key: TopicPartition, node: str = "") -> PartitionLog | None:
+        if leading := self._timeline.leading(node, *key):
+            return leading[0]
+        logs = self._timeline.logs.get(key)
+        return logs[-1] if logs else None
+
+    def _on_operator_reset(self, traced: Traced, event: OffsetsReset) -> None:
+        cursor = self.cursor(event.group, event.topic, event.partition)
+        if cursor.commit is None or cursor.commit.offset != event.offset:
+            self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
+        assert cursor.commit is not None
+        cursor.commit.is_by_operator = True
+
+    def _commit(self, cursor: ReadCursor, commit: LedgerCommit) -> None:
+        cursor.commit, cursor.removal, cursor.loaded = commit, None, None
+        self._committing[cursor.group][cursor] = None
+        if self._keeps_history:
+            cursor.commits.append(commit)
+        log = self._log(cursor.key)
+        if log is None:
+            return
+        cursor.committed[log] = TimedOffset(commit.offset, commit.time_us)
+        if commit.is_by_operator:
+            previous = cursor.position
+            cursor.move(Move("operator-reset", commit.time_us, "", previous, commit.offset, None, commit.time_us), log)
+
+    def _on_offset_added(self, traced: Traced, event: TxnOffsetCommitted) -> None:
+        self._by_producer[event.producer_id][event.group, event.topic, event.partition] = None
+
+    def _on_offset_resolved(self, traced: Traced, event: TxnOffsetResolved) -> None:
+        if event.is_commit:
+            cursor = self.cursor(event.group, event.topic, event.partition)
+            cursor.has_transactional_commit = cursor.is_active = True
+            self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
+
+    def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
+        if event.state != "PrepareAbort":
+            return
+        for cursors in self.cursors.values():
+            for cursor in cursors.values():
+                offset = (cursor.start or 0) if cursor.commit is None else cursor.commit.offset
+                if cursor.latest_delivery(offset) is not None:
+                    cursor.aborts.append(Abort(event.producer_id, offset, traced.time_us))
+
+    def commits_with(self, producer_id: int, cursor: ReadCursor) -> bool:
+        """Whether a producer has sent a cursor's offsets with its transactions."""
+        return (cursor.group, *cursor.key) in self._by_producer[producer_id]
+
+    def _on_removed(self, traced: Traced, event: OffsetRemoved) -> None:
+        cursor = self.cursor(event.group, event.topic, event.partition)
+        cursor.commit, cursor.removal = None, (event.reason, traced.time_us)
+
+    def _offer(self, cursor: ReadCursor, offset: int, time_us: int) -> tuple[MoveCause, int]:
+        """Record and return why a coordinator responded with an offset."""
+        reason = explain_offset(cursor, offset, time_us)
+        if self._keeps_history:
+            cursor.offers[time_us, offset] = reason
+        return reason
+
+    def _on_coordinator_loaded(self, traced: Traced, event: CoordinatorLoaded) -> None:
+        """A new coordinator has only the offsets that it goes on to report."""
+        if event.topic != "__consumer_offsets" or not self._committing:
+            return
+        partitions = sum(key.topic == event.topic for key in self._timeline.logs)
+        for group, cursors in self._committing.items():
+            if partitions and key_hash(group) % partitions == event.partition:
+                for cursor in cursors:
+                    cursor.loaded = -1
+
+    def _on_offset_loaded(self, traced: Traced, event: OffsetLoaded) -> None:
+        if cursor := self.cursors[partition_key(event.topic, event.partition)].get(event.group):
+            cursor.loaded = event.offset

@@ -1,0 +1,331 @@
+"""One group's progress in one partition: what it received and processed, and every move of its position."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from typing import Literal, NamedTuple
+
+from msgspec import Struct, field
+
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.logs.connections import ObservedConnection
+from fencepost.analysis.logs.timeline import Leadership, PartitionLog
+from fencepost.base.ids import TopicPartition
+
+MoveCause = Literal[
+    "committed-offset",
+    "operator-reset",
+    "no-offset",
+    "offset-expired",
+    "offset-deleted",
+    "offset-lost",
+    "out-of-range",
+    "truncation",
+    "refetch",
+    "seek",
+    "lookup-failed",
+    "unknown",
+]
+
+
+class TimedOffset(NamedTuple):
+    """An offset at a time. It covers only the records that existed then, because a truncated offset is reused."""
+
+    offset: int
+    time_us: int
+
+
+class Report(NamedTuple):
+    """An application reported that it has processed the record that a leader appended at an offset."""
+
+    origin: Leadership
+    offset: int
+    time_us: int
+
+
+class Abort(NamedTuple):
+    """A transaction was aborted while a group had received records from `offset` on, and had not committed them."""
+
+    producer_id: int
+    offset: int
+    time_us: int
+
+
+class BeforeAbort(NamedTuple):
+    """The offsets that were `reported` and uncommitted at an abort, and those with no sign of being done again."""
+
+    reported: Ranges
+    possibly_undone: Ranges
+
+
+class LedgerCommit(Struct):
+    """A committed offset. `is_by_operator`: it was not written by a consumer of the group."""
+
+    offset: int
+    time_us: int
+    client: str
+    is_by_operator: bool = False
+
+
+class Move(Struct, frozen=True):
+    """A jump of a consumer's position to `offset`, as opposed to advancing by reading.
+
+    `previous` is -1 for a group's first position. `lookup` is the timestamp of its ListOffsets request, if it made one.
+    `cause_us` is when the offset was committed, removed or lost. `is_by_other`: the previous fetch came from another
+    instance.
+    """
+
+    cause: MoveCause
+    time_us: int
+    client: str
+    previous: int
+    offset: int
+    lookup: int | None = None
+    cause_us: int = 0
+    is_new_owner: bool = False
+    is_by_other: bool = False
+
+
+class RecordRange(Struct):
+    """Consecutive records of one leader that a client fetched, or processed again, since `move`."""
+
+    origin: Leadership
+    first: int
+    end: int
+    time_us: int
+    client: str
+    move: Move | None
+    committed_only: bool = False
+    """Whether they were fetched with isolation.level=read_committed."""
+
+    @property
+    def offsets(self) -> range:
+        """The offsets of the run's records."""
+        return range(self.first, self.end)
+
+    @property
+    def follows_rewind(self) -> bool:
+        """Whether the group went back to these records. Otherwise they may be another reader's, with the same ID."""
+        move = self.move
+        if move is None or not move.offset <= self.first < move.previous:
+            return False
+        return move.is_new_owner or not move.is_by_other or move.cause not in ("seek", "refetch")
+
+
+class Owner(Struct, frozen=True):
+    """The member that a partition is assigned to, and its connection to the coordinator."""
+
+    member: str
+    connection: ObservedConnection
+    is_static: bool
+    since_us: int
+
+
+def _by_origin() -> defaultdict[Leadership, Ranges]:
+    return defaultdict(Ranges)
+
+
+class ReadCursor(Struct, eq=False):
+    """A cursor without a `group` collects the fetches of a client ID that belong to no group.
+
+    The fields from `delivered` on cover only the time since the last mark.
+    """
+
+    group: str
+    key: TopicPartition
+    clients: dict[str, None] = field(default_factory=dict)
+    owner: Owner | None = None
+    hosts: set[str] = field(default_factory=set)
+    """The machines from which its owners have connected. An empty name is a machine that is not known."""
+    first_assigned_us: int | None = None
+    has_new_owner: bool = False
+    is_resuming: bool = False
+    """The partition was assigned, and nothing has been fetched since."""
+    connection: ObservedConnection | None = None
+    """The connection of the latest fetch."""
+    last_fetch: range = range(0)
+    fetched_us: int = 0
+    position: int = -1
+    last_processed: int = -1
+    client_fetches: dict[str, range] = field(default_factory=dict)
+    """Each client ID's latest fetch."""
+    positions: dict[PartitionLog, TimedOffset] = field(default_factory=dict)
+    first_move: Move | None = None
+    start: int | None = None
+    """The position at the last mark, or else the first one. Older records below it are out of scope."""
+    commit: LedgerCommit | None = None
+    committed: dict[PartitionLog, TimedOffset] = field(default_factory=dict)
+    removal: tuple[str, int] | None = None
+    """Why and when the committed offset was removed, if no commit followed."""
+    loaded: int | None = None
+    """The offset that a new coordinator found in its log, or -1 for none, if no commit followed."""
+    marked_position: int | None = None
+    is_recorded: bool = False
+    """Whether it was built from the histories of the group's members, and not inferred from fetches."""
+
+    delivered: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
+    fetched_compacted: Ranges = field(default_factory=Ranges)
+    """The offsets that it fetched after a compaction had covered them, so that they may have had no record."""
+    processed: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
+    deliveries: list[RecordRange] = field(default_factory=list)
+    redeliveries: list[RecordRange] = field(default_factory=list)
+    repeats: list[RecordRange] = field(default_factory=list)
+    first_reports: list[Report] = field(default_factory=list)
+    """The first report of each record, in the order of processing. Built-in workloads process in the log's order."""
+    rolled_back: Ranges = field(default_factory=Ranges)
+    """The offsets that were processed only in aborted transactions."""
+    uncertain: Ranges = field(default_factory=Ranges)
+    """The offsets whose outcome depends on whether some work was part of an aborted transaction."""
+    abandoned: Ranges = field(default_factory=Ranges)
+    """The offsets whose consumers have ended, and that a successor has sought past."""
+    unwritten_report: int | None = None
+    """An offset that was reported as processed when no record had it. Such a report is ignored."""
+    possible_repeats: Ranges = field(default_factory=Ranges)
+    """The reused offsets whose second report was attributed to another record, and may be for the same one."""
+    possible_skips: dict[int, int] = field(default_factory=dict)
+    """The reused offsets whose only report may be for the lost record, with the time of that report."""
+    is_shared: bool = False
+    """Whether it has the fetches of two readers that cannot be told apart, of which only one is the group's."""
+    moves: list[Move] = field(default_factory=list)
+    commits: list[LedgerCommit] = field(default_factory=list)
+    offers: dict[tuple[int, int], tuple[MoveCause, int]] = field(default_factory=dict)
+    """By time and offset: the `cause` and `cause_us` of a move that follows an OffsetFetch response."""
+    is_active: bool = False
+    first_commit_us: int | None = None
+    """When the group first requested a commit after it had received records."""
+    has_plain_commit: bool = False
+    has_transactional_commit: bool = False
+    replaced_us: int | None = None
+    """When an instance that had received records was last killed, stopped or replaced."""
+    vanished_us: int | None = None
+    """When the partition's owner disconnected without leaving the group, unless it has reconnected since."""
+    aborts: list[Abort] = field(default_factory=list)
+
+    @property
+    def fetched(self) -> Mapping[Leadership, Ranges]:
+        """The deliveries among which a report of processing identifies a record only by its offset."""
+        return {} if self.is_recorded else self.delivered
+
+    @property
+    def has_used_last_fetch(self) -> bool:
+        """Whether a report or a commit shows that the latest fetch was not discarded."""
+        is_committed = self.commit is not None and self.commit.time_us > self.fetched_us
+        return is_committed or self.last_processed in self.last_fetch
+
+    def may_be_member(self, connection: ObservedConnection) -> bool:
+        """Whether a connection can belong to one of the partition's owners, as far as its host shows."""
+        return not (self.hosts and connection.machine) or not self.hosts.isdisjoint(("", connection.machine))
+
+    def is_owned_elsewhere(self, connection: ObservedConnection) -> bool:
+        """Whether the partition's owner is known to be on another machine than a connection."""
+        machine = "" if self.owner is None else self.owner.connection.machine
+        return bool(machine and connection.machine) and machine != connection.machine
+
+    def is_read_by_other(self, connection: ObservedConnection) -> bool:
+        """Whether the latest fetch came from another instance than a connection's."""
+        return self.connection is not None and self.connection.is_other_instance(connection)
+
+    def mark(self) -> None:
+        """Begin a new test at the current position."""
+        if self.position >= 0 or self.commit is not None:
+            self.start = max(self.position, 0 if self.commit is None else self.commit.offset)
+        self.marked_position, self.loaded, self.offers = self.start, None, {}
+        self.delivered, self.processed, self.aborts = _by_origin(), _by_origin(), []
+        self.deliveries, self.redeliveries, self.repeats, self.moves, self.commits = [], [], [], [], []
+        self.is_active = self.has_plain_commit = self.has_transactional_commit = False
+        self.first_commit_us = self.replaced_us = self.vanished_us = None
+        self.unwritten_report, self.possible_repeats, self.possible_skips = None, Ranges(), {}
+        self.first_reports, self.is_shared, self.fetched_compacted = [], False, Ranges()
+
+    def move(self, move: Move, log: PartitionLog) -> None:
+        """Set the position."""
+        self.moves.append(move)
+        if self.first_move is None:
+            self.first_move = move
+        if self.start is None:
+            self.start = move.offset
+        self.position, self.positions[log] = move.offset, TimedOffset(move.offset, move.time_us)
+        self.is_active = True
+
+    def deliver(
+        self, origin: Leadership, first: int, end: int, time_us: int, client: str, *, committed_only: bool
+    ) -> None:
+        """Record that a client fetched records that one leader had appended."""
+        delivered = self.delivered[origin]
+        move = self.moves[-1] if self.moves else None
+        if first < delivered.end:
+            for again in delivered.within(first, end):
+                _extend(self.redeliveries, RecordRange(origin, again.start, again.stop, time_us, client, move))
+        delivered.add(first, end)
+        _extend(self.deliveries, RecordRange(origin, first, end, time_us, client, move, committed_only))
+
+    def latest_delivery(self, offset: int, client: str = "") -> RecordRange | None:
+        """Return the latest fetch of an offset by one client, or by any."""
+        for run in reversed(self.deliveries):
+            if run.first <= offset < run.end and client in ("", run.client):
+                return run
+        return None
+
+    def unprocessed_predecessor(self, run: RecordRange, offset: int) -> RecordRange | None:
+        """Return the fetch of an unprocessed, lost record at an offset.
+
+        If its successor was fetched twice, that explains two reports, unless the first may have been for the lost one.
+        """
+        others = [one for one, offsets in self.delivered.items() if one is not run.origin and offset in offsets]
+        if not others:
+            return None
+        is_fetched_again = any(one.origin is run.origin and offset in one.offsets for one in self.redeliveries)
+        if is_fetched_again and offset not in self.possible_skips:
+            return None
+        fetches = (one for one in reversed(self.deliveries) if one.origin in others and offset in one.offsets)
+        return next((one for one in fetches if offset not in self.processed[one.origin]), None)
+
+    def process(self, origin: Leadership, offset: int, time_us: int, client: str, move: Move | None) -> None:
+        """Record that a record was processed. If that is a repeat, `move` led to it."""
+        processed = self.processed[origin]
+        if offset not in processed:
+            processed.add(offset, offset + 1)
+            return
+        _extend(self.repeats, RecordRange(origin, offset, offset + 1, time_us, client, move))
+
+    def adopt(self, other: ReadCursor) -> None:
+        """Take over the fetches of a client that has been identified as this group's consumer."""
+        self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
+        self.positions, self.first_move, self.start = other.positions, other.first_move, other.start
+        self.delivered, self.deliveries, self.redeliveries = other.delivered, other.deliveries, other.redeliveries
+        self.moves, self.fetched_us, self.is_resuming = other.moves, other.fetched_us, False
+        self.fetched_compacted, self.is_shared = other.fetched_compacted, other.is_shared
+        self.clients |= other.clients
+
+    def continue_with(self, other: ReadCursor) -> None:
+        """Add the fetches of a client that has been identified as another consumer of this group."""
+        self.moves = sorted((*self.moves, *other.moves), key=lambda one: one.time_us)
+        for run in other.deliveries:
+            self.deliver(run.origin, run.first, run.end, run.time_us, run.client, committed_only=run.committed_only)
+        self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
+        self.fetched_us, self.is_resuming = other.fetched_us, False
+        self.positions |= other.positions
+        self.fetched_compacted |= other.fetched_compacted
+        self.client_fetches |= other.client_fetches
+        self.clients |= other.clients
+        self.hosts.clear()
+        self.replaced_us = max(self.replaced_us or 0, other.deliveries[0].time_us)
+
+
+def offsets_of(runs: Iterable[RecordRange], origin: Leadership, offsets: range) -> Ranges:
+    """Return the offsets within a range at which some runs have a leader's records."""
+    return Ranges(*(run.offsets for run in runs if run.origin is origin)).within(offsets.start, offsets.stop)
+
+
+def _extend(runs: list[RecordRange], run: RecordRange) -> None:
+    last = runs[-1] if runs else None
+    if (
+        last
+        and last.end == run.first
+        and last.move is run.move
+        and (last.origin, last.client, last.committed_only) == (run.origin, run.client, run.committed_only)
+    ):
+        last.end = run.end
+    else:
+        runs.append(run)

@@ -1,0 +1,50 @@
+"""Finds the reports that an abort may have undone, if no history shows which work was part of its transaction."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from fencepost.analysis.clients.cursor import Abort, BeforeAbort, ReadCursor
+from fencepost.analysis.clients.inference.final_logs import FinalLogs
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.logs.transactions import is_carried_over
+
+
+def reported_before_abort(logs: FinalLogs, cursor: ReadCursor) -> BeforeAbort:
+    """Return the offsets that the aborts of a group's producers leave in doubt."""
+    reported, possibly_undone = Ranges(), Ranges()
+    for abort in _unrecorded_aborts(logs, cursor):
+        earlier = (one.offset for one in cursor.first_reports if one.time_us <= abort.time_us)
+        offsets = Ranges.of(earlier).within(abort.offset)
+        reported |= offsets
+        offsets -= Ranges(*(run.offsets for run in cursor.repeats if run.time_us > abort.time_us))
+        if offsets and not _is_written_again(logs, cursor, abort):
+            possibly_undone |= offsets
+    return BeforeAbort(reported, possibly_undone)
+
+
+def _unrecorded_aborts(logs: FinalLogs, cursor: ReadCursor) -> list[Abort]:
+    aborts = [one for one in cursor.aborts if logs.ledger.reads.commits_with(one.producer_id, cursor)]
+    if not aborts:
+        return []
+    writers = {one.event.producer_id for one in logs.observed}
+    if cursor.is_recorded:
+        writers -= {one.event.producer_id for one in logs.observed if one.is_confirmed}
+    return [one for one in aborts if one.producer_id in writers]
+
+
+def _is_written_again(logs: FinalLogs, cursor: ReadCursor, abort: Abort) -> bool:
+    """Whether the group's next commit came with the aborted output. Other input can have equal output."""
+    commit_us = next((one.time_us for one in cursor.commits if one.time_us > abort.time_us), abort.time_us)
+    own = [one for one in logs.observed if one.event.producer_id == abort.producer_id]
+    last = max((one.transaction for one in own if one.appended_us <= abort.time_us), default=-1)
+    aborted: Counter[object] = Counter()
+    committed: Counter[object] = Counter()
+    for batch in own:
+        records = ((batch.event.topic, one.key, one.value) for one in logs.records.get(batch, ()))
+        if not logs.ledger.transactions.is_visible(batch):
+            aborted.update(records if batch.transaction == last else ())
+        elif abort.time_us < batch.appended_us <= commit_us:
+            committed.update(records)
+    has_new_input = any(abort.time_us < one.time_us < commit_us for one in cursor.first_reports)
+    return bool(aborted) and (is_carried_over(aborted, committed) if has_new_input else aborted <= committed)

@@ -1,0 +1,604 @@
+"""Attribute fetches, commits and processing reports to groups.
+
+A Fetch request names no group, and many consumers may share a client ID. So the fetches on a connection belong to a
+group only if they continue its position: at the offset that the client had just looked up for the group, or where the
+group's previous connection ended, and if they come from a member's host. All others go to a cursor without a group,
+and are no evidence for any.
+
+That can still take another reader on the same host for a member. It shows when both connections fetch in turns,
+or when the first one looks up an offset after the second has taken over. The cursor then `is_shared`, and whatever
+depends on its fetches is unknown.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from fencepost.analysis.clients.commits import GroupCursors
+from fencepost.analysis.clients.cursor import (
+    LedgerCommit,
+    Move,
+    ReadCursor,
+    RecordRange,
+    Report,
+    TimedOffset,
+)
+from fencepost.analysis.clients.inference.lookups import (
+    Listing,
+    Offer,
+    explain_move,
+    has_dropped_buffer,
+    is_truncated,
+)
+from fencepost.analysis.clients.moves import diverges_at
+from fencepost.analysis.clients.shares import LedgerShares
+from fencepost.analysis.cluster.built_in import is_built_in
+from fencepost.analysis.logs.connections import Connections, ObservedConnection
+from fencepost.analysis.logs.timeline import PartitionLog, Timeline
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.trace.clients import OffsetListed, RecordProcessed, RecordsFetched, RequestFailed
+from fencepost.base.trace.events import PhaseBegan, RecordConsumed, Traced
+from fencepost.base.trace.groups import (
+    OffsetCommitAsked,
+    OffsetCommitted,
+    OffsetFetched,
+)
+from fencepost.base.trace.histories import EARLIEST, LATEST
+
+
+class _Stream(Struct):
+    """The fetches of one partition on one connection."""
+
+    cursor: ReadCursor
+    position: int
+    fetched_us: int
+    began_us: int
+    bypassed: Offer | None = None
+    """The lookup that the latest fetch did not follow. That fetch may have been in flight during a rebalance."""
+    resumed_after: ObservedConnection | None = None
+    """The connection that last fetched for the same cursor between two fetches of this one."""
+
+
+class LedgerReads(GroupCursors):
+    """The cursors of all groups, and of the clients that read without one."""
+
+    def __init__(
+        self, timeline: Timeline, connections: Connections, shares: LedgerShares, *, keeps_history: bool
+    ) -> None:
+        super().__init__(timeline, connections, keeps_history=keeps_history)
+        self._shares = shares
+        self._connections = connections
+        self.ungrouped: defaultdict[TopicPartition, dict[str, ReadCursor]] = defaultdict(dict)
+        """By partition and client ID."""
+        self.reporting: set[str] = set()
+        """The groups that have reported processing since the last mark."""
+        self.unattributed: list[RecordProcessed] = []
+        """Reports that fit no group's partition, or several."""
+        self.listed: defaultdict[tuple[str, TopicPartition], set[int]] = defaultdict(set)
+        """The offsets that each client has looked up."""
+        self._streams: dict[tuple[ObservedConnection, TopicPartition], _Stream] = {}
+        self._offers: defaultdict[tuple[str, TopicPartition], dict[ReadCursor, Offer]] = defaultdict(dict)
+        self._followed: dict[tuple[str, ReadCursor], Offer] = {}
+        """The last lookup that a fetch with the same client ID has followed."""
+        self._listings: defaultdict[tuple[ObservedConnection, TopicPartition], list[Listing]] = defaultdict(list)
+        self._out_of_range_us: dict[tuple[str, str], int] = {}
+        """By client ID and partition. Older traces and injected errors name no partition."""
+        self.handlers |= {
+            RecordsFetched.kind: self._on_fetched,
+            RecordConsumed.kind: self._on_consumed,
+            RecordProcessed.kind: self._on_processed,
+            OffsetFetched.kind: self._on_offset_fetched,
+            OffsetListed.kind: self._on_listed,
+            RequestFailed.kind: self._on_request_failed,
+            OffsetCommitAsked.kind: self._on_commit_requested,
+            OffsetCommitted.kind: self._on_committed,
+            PhaseBegan.kind: self._on_phase,
+        }
+
+    def cursor_of_client(self, client: str, key: TopicPartition) -> ReadCursor:
+        """Return the cursor of a built-in consumer, or the one without a group of any other client."""
+        if group := self._timeline.setting.client(client).group:
+            return self.cursor(group, *key)
+        if client not in self.ungrouped[key]:
+            self.ungrouped[key][client] = ReadCursor("", key, {client: None})
+        return self.ungrouped[key][client]
+
+    def readers(self, key: TopicPartition) -> list[ReadCursor]:
+        """Return the cursors that have fetched from a partition since the mark, with or without a group."""
+        return [one for one in (*self.cursors[key].values(), *self.ungrouped[key].values()) if one.deliveries]
+
+    def is_built_in(self, cursor: ReadCursor) -> bool:
+        """Whether a cursor's consumer is built in."""
+        model = self._timeline.model
+        return self.has_reporting_workload(cursor) or any(is_built_in(model, one) for one in cursor.clients)
+
+    def has_reporting_workload(self, cursor: ReadCursor) -> bool:
+        """Whether a cursor's group has a built-in member, which reports each record and processes them in order."""
+        return bool(cursor.group) and any(one.group == cursor.group for one in self._timeline.setting.clients.values())
+
+    def moves(self, cursor: ReadCursor) -> list[Move]:
+        """Return a cursor's moves since the mark."""
+        move = self._unfetched_move(cursor)
+        return cursor.moves if move is None or self._was_rejected(cursor, move) else [*cursor.moves, move]
+
+    def _was_rejected(self, cursor: ReadCursor, move: Move) -> bool:
+        """Whether a consumer could not go back to an offset, because the log no longer has it."""
+        log, rejected_us = self._log(cursor.key), self._rejected_us(move.client, cursor.key)
+        return log is not None and rejected_us >= move.time_us and move.offset < min(move.previous, log.start_offset)
+
+    def _unfetched_move(self, cursor: ReadCursor) -> Move | None:
+        """Return where a consumer has resumed without receiving a record since. An empty fetch is not traced."""
+        offers = [
+            (offer, client) for client in cursor.clients if (offer := self._offers[client, cursor.key].get(cursor))
+        ]
+        if not offers or not (cursor.is_resuming or cursor.connection is None):
+            return None
+        offer, client = max(offers, key=lambda pair: pair[0].time_us)
+        time_us, offset, lookup = offer.time_us, offer.offset, None
+        if offer.resets:
+            reset = offer.lowest_reset
+            time_us, offset, lookup = reset.time_us, reset.offset, reset.timestamp
+        abandons_fetches = lookup is not None and cursor.has_new_owner  # even if it resumes where they ended
+        if offset == -1 or (offset == cursor.position and not abandons_fetches):
+            return None
+        if any(one.time_us >= time_us for one in cursor.moves[-1:]):
+            return None
+        return Move(offer.cause, time_us, client, cursor.position, offset, lookup, offer.cause_us, cursor.has_new_owner)
+
+    def possible_reset(self, cursor: ReadCursor) -> TimedOffset | None:
+        """Return where a consumer may have reset its position, if it may only have measured the group's lag.
+
+        The two look alike until it receives a record, if it assigns itself a partition and has a predecessor, or if the
+        latest fetch is from the earlier position.
+        """
+        bypassed = self._bypassed(cursor)
+        if bypassed and bypassed.resets and self._awaited_reset(cursor, bypassed.resets[0].connection):
+            return TimedOffset(bypassed.lowest_reset.offset, bypassed.lowest_reset.time_us)
+        offers = (self._offers[client, cursor.key].get(cursor) for client in cursor.clients)
+        for offer in filter(None, offers):
+            if cursor.owner is None and offer.resets and offer.time_us == cursor.replaced_us:
+                return TimedOffset(offer.lowest_reset.offset, offer.lowest_reset.time_us)
+        return None
+
+    # --- fetches -----------------------------------------------------------------------------------
+
+    def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
+        key, client, time_us = partition_key(event.topic, event.partition), event.client, traced.time_us
+        log = self._log(key, traced.node)
+        if log is None or client in OWN_CLIENTS:
+            return
+        connection = self._connections.get(traced.node, event.connection, client)
+        first, end = event.first_offset, event.last_offset + 1
+        stream = self._streams.get((connection, key))
+        if stream is not None and stream.position == first and not self._may_have_moved(stream, client):
+            cursor = stream.cursor
+            stream.position, stream.fetched_us, stream.bypassed = end, time_us, None
+        else:
+            if stream is not None:
+                self._restore_offer(stream, client, first)
+            self._restore_reset(connection, key, first)
+            cursor, offer = self._reposition(connection, log, first, time_us)
+            own = cursor.client_fetches.get(client)
+            is_bypassed = offer is not None and not offer.leads_to(first) and own is not None and first <= own.stop
+            if stream is None or stream.cursor is not cursor:
+                stream = self._streams[connection, key] = _Stream(cursor, end, time_us, time_us)
+            stream.position, stream.fetched_us, stream.bypassed = end, time_us, offer if is_bypassed else None
+        if cursor.connection is not connection and stream.began_us < time_us:
+            self._on_turn(stream, connection)
+        self._listings.pop((connection, key), None)
+        if first < log.compacted_below:
+            cursor.fetched_compacted.add(first, min(end, log.compacted_below))
+        for origin, offsets in log.origins(event.leader_epoch, first, end):
+            cursor.deliver(origin, offsets.start, offsets.stop, time_us, client, committed_only=event.committed_only)
+        cursor.connection, cursor.last_fetch, cursor.position = connection, range(first, end), end
+        cursor.positions[log], cursor.client_fetches[client] = TimedOffset(end, time_us), cursor.last_fetch
+        cursor.is_active, cursor.fetched_us, cursor.vanished_us = True, time_us, None
+
+    def _on_turn(self, stream: _Stream, connection: ObservedConnection) -> None:
+        """Note that a stream continues after another's fetch. Once is a late request, but not on both connections."""
+        cursor = stream.cursor
+        other = stream.resumed_after = cursor.connection
+        rival = None if other is None else self._streams.get((other, cursor.key))
+        if rival is not None and rival.resumed_after is connection:
+            self._compare_readers(stream, connection)
+
+    def _compare_readers(self, stream: _Stream, connection: ObservedConnection) -> None:
+        """Mark a cursor as shared if a connection that is still in use looks like the one that fetched last."""
+        cursor, other = stream.cursor, stream.cursor.connection
+        rival = None if other is None else self._streams.get((other, cursor.key))
+        if other is None or rival is None:
+            return
+        is_alike = (other.client, other.machine) == (connection.client, connection.machine)
+        has_former_owner = (cursor.replaced_us or -1) >= min(stream.began_us, rival.began_us)
+        if is_alike and other.is_other_instance(connection) and not has_former_owner:
+            cursor.is_shared = not self.is_built_in(cursor)
+
+    def _may_have_moved(self, stream: _Stream, client: str) -> bool:
+        """Whether a fetch that continues its stream may also be the first after an assignment."""
+        cursor = stream.cursor
+        if not cursor.group:
+            return any(client in one.clients for one in self.cursors[cursor.key].values())
+        offer = self._offers[client, cursor.key].get(cursor)
+        is_former_owner = offer is not None and not offer.leads_to(stream.position)
+        return cursor.is_resuming and not is_former_owner
+
+    def _restore_offer(self, stream: _Stream, client: str, offset: int) -> None:
+        """If a consumer follows a lookup one fetch late, it discarded that fetch and did not seek."""
+        cursor, offer = stream.cursor, stream.bypassed
+        if offer is not None and cursor.has_used_last_fetch:  # so the lookups after it only measured the lag
+            own, fetched_us = cursor.connection, stream.fetched_us
+            offer.resets = [one for one in offer.resets if one.connection is not own or one.time_us <= fetched_us]
+        if offer is not None and offer.leads_to(offset):
+            self._offers[client, cursor.key].setdefault(cursor, offer)
+            if cursor.moves and (cursor.moves[-1].time_us, cursor.moves[-1].cause) == (stream.fetched_us, "seek"):
+                cursor.moves[-1] = replace(cursor.moves[-1], cause="refetch")
+
+    def _restore_reset(self, connection: ObservedConnection, key: TopicPartition, offset: int) -> None:
+        """If a connection follows its own reset, the fetch that bypassed it on another one was a former owner's."""
+        for cursor in self.cursors[key].values():
+            offer = self._bypassed(cursor)
+            if offer and any(one.connection is connection and one.offset == offset for one in offer.resets):
+                self._offers[connection.client, key].setdefault(cursor, offer)
+
+    def _reposition(
+        self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
+    ) -> tuple[ReadCursor, Offer | None]:
+        """Record the move of a fetch that does not simply continue a group's previous one.
+
+        Returns its cursor, and the lookup that preceded it.
+        """
+        key, client = log.key, connection.client
+        listing = next((one for one in reversed(self._listings[connection, key]) if one.offset == offset), None)
+        stream = self._streams.get((connection, key))
+        was_rejected = self._rejected_us(client, key) >= (stream.fetched_us if stream else 0)
+        cursor = self._attribute(connection, log, offset, is_seek=listing is not None and not was_rejected)
+        offer = self._offers[client, key].get(cursor)
+        is_resumed = offer is not None and offer.leads_to(offset)
+        if is_resumed and cursor.owner is None and cursor.connection not in (None, connection):
+            cursor.replaced_us = time_us
+        is_continued = offset == (stream.position if stream and stream.cursor is cursor else cursor.position)
+        is_former_owner = cursor.owner is not None and cursor.owner.connection.client != client
+        own = cursor.client_fetches.get(client)
+        # A member that was cut off continues its latest fetch, or repeats it if the response did not arrive.
+        expected = (() if own is None else (own.start, own.stop)) if is_former_owner else (cursor.position,)
+        is_known = offset in expected and not is_resumed
+        if not (is_continued or is_known) or (
+            is_resumed and (cursor.is_resuming or cursor.connection is not connection)
+        ):
+            cursor.clients[client] = None
+            if not is_resumed:  # it may have resumed, and moved on before its first record
+                self._settle(cursor, log)
+            move = Move("seek", time_us, client, cursor.position, offset, is_new_owner=cursor.has_new_owner)
+            move = replace(move, is_by_other=cursor.is_read_by_other(connection))
+            lookup = offer or self._followed_by_other(cursor, connection, offset)
+            move = explain_move(move, cursor, log, lookup, listing, was_rejected=was_rejected)
+            if move.cause == "seek" and move.lookup is None and has_dropped_buffer(cursor, connection, offset):
+                move = replace(move, cause="refetch")
+            cursor.move(_without_false_reset(cursor, move), log)
+        cursor.clients[client] = None
+        if cursor.hosts:
+            cursor.hosts.add(connection.machine)
+        if not is_resumed and cursor.is_owned_elsewhere(connection):
+            return cursor, None  # the owner has yet to follow its lookup
+        if offer is not None:
+            self._followed[client, cursor] = offer
+        self._offers[client, key].pop(cursor, None)
+        cursor.is_resuming = cursor.has_new_owner = False
+        return cursor, offer
+
+    def _followed_by_other(self, cursor: ReadCursor, connection: ObservedConnection, offset: int) -> Offer | None:
+        """Return a new owner's lookup, if a former owner with the same client ID happened to fetch first."""
+        offer = self._followed.get((connection.client, cursor))
+        if offer is None or cursor.owner is None or offer.time_us < cursor.owner.since_us:
+            return None
+        return offer if offer.leads_to(offset) and cursor.is_read_by_other(connection) else None
+
+    def _attribute(
+        self, connection: ObservedConnection, log: PartitionLog, offset: int, *, is_seek: bool
+    ) -> ReadCursor:
+        key, client = log.key, connection.client
+        if self._timeline.setting.client(client).group:
+            return self.cursor_of_client(client, key)
+        stream = self._streams.get((connection, key))
+        if stream is not None and stream.cursor.group:
+            return stream.cursor
+        offers = self._offers[client, key]
+        for cursor, offer in offers.items():
+            if self._is_outsider(cursor, connection):
+                continue
+            is_expected = client in cursor.clients or cursor.owner is None
+            if any(one.connection is connection for one in offer.resets) or (is_expected and offer.offset == offset):
+                return cursor
+        for cursor in sorted(self.cursors[key].values(), key=lambda one: one.is_read_by_other(connection)):
+            is_candidate = client in cursor.clients and cursor.may_be_member(connection)
+            if is_candidate and _continues(cursor, log, offers.get(cursor), offset, is_seek=is_seek):
+                return cursor
+        return self.cursor_of_client(client, key)
+
+    def _settle(self, cursor: ReadCursor, log: PartitionLog) -> None:
+        """Record a resumption that no fetch has confirmed, before a later one replaces it."""
+        if move := self._unfetched_move(cursor):
+            cursor.move(move, log)
+
+    def _on_offset_fetched(self, traced: Traced, event: OffsetFetched) -> None:
+        if event.client in OWN_CLIENTS:
+            return
+        cursor = self.cursor(event.group, event.topic, event.partition)
+        reason = self._offer(cursor, event.offset, traced.time_us)
+        log, earlier = self._log(cursor.key), self._offers[event.client, cursor.key].get(cursor)
+        if earlier and cursor.owner and earlier.offset == event.offset and earlier.time_us >= cursor.owner.since_us:
+            return  # the member only inspects its offset
+        if log is not None:
+            self._settle(cursor, log)
+        self._offers[event.client, cursor.key][cursor] = Offer(traced.time_us, event.offset, *reason)
+        if event.offset >= 0 and log is not None and (cursor.commit is None or event.offset > cursor.commit.offset):
+            self._commit(
+                cursor, LedgerCommit(event.offset, traced.time_us, "")
+            )  # its response was lost, or is not traced
+        has_ended = cursor.connection is not None and cursor.connection.is_closed_by_client
+        if cursor.owner is None and has_ended and event.client in cursor.clients:
+            cursor.replaced_us = traced.time_us
+
+    def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
+        key = partition_key(event.topic, event.partition)
+        connection = self._connections.get(traced.node, event.connection, event.client)
+        listing = Listing(traced.time_us, connection, event.timestamp, event.offset)
+        others = [one for one in self._listings[connection, key] if one.timestamp != event.timestamp]
+        self._listings[connection, key] = [*others[-1:], listing]
+        self.listed[event.client, key].add(event.offset)
+        if stream := self._streams.get((connection, key)):
+            self._compare_readers(stream, connection)
+        if event.timestamp not in (EARLIEST, LATEST):
+            return
+        self._reset_invalid_position(key, listing)
+        offers = self._offers[event.client, key].items()
+        waiting = [offer for cursor, offer in offers if offer.offset < 0 and self._may_reset(cursor, connection)]
+        waiting += filter(None, (self._awaited_reset(cursor, connection) for cursor in self.cursors[key].values()))
+        own = [offer for offer in waiting if offer.resets and offer.resets[0].connection is connection]
+        for offer in (own or [offer for offer in waiting if not offer.resets])[:1]:
+            if all(one.timestamp != event.timestamp for one in offer.resets):  # a later one only measures the lag
+                offer.resets.append(listing)
+
+    def _may_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
+        """Whether a lookup can come from the consumer that has to reset a group's position."""
+        is_former_owner = self.members.has_owner(cursor) and cursor.is_owned_elsewhere(connection)
+        return not is_former_owner and not self._is_outsider(cursor, connection)
+
+    def _bypassed(self, cursor: ReadCursor) -> Offer | None:
+        """Return the lookup that a cursor's latest fetch did not follow."""
+        stream = None if cursor.connection is None else self._streams.get((cursor.connection, cursor.key))
+        return stream.bypassed if stream is not None and stream.cursor is cursor else None
+
+    def _awaited_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> Offer | None:
+        """Return a response without an offset, if a connection may still reset its position after the latest fetch.
+
+        That fetch may have been in flight, or a former owner's. A consumer that used it has chosen its own position.
+        """
+        offer, fetcher = self._bypassed(cursor), cursor.connection
+        if offer is None or offer.offset >= 0 or fetcher is None or fetcher.client != connection.client:
+            return None
+        has_chosen = cursor.has_used_last_fetch and not cursor.is_read_by_other(connection)
+        return offer if self._may_reset(cursor, connection) and not has_chosen else None
+
+    def _is_outsider(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
+        """Whether a connection is from another host than the members of a group that owns the partition."""
+        return self.members.has_owner(cursor) and not cursor.may_be_member(connection)
+
+    def _reset_invalid_position(self, key: TopicPartition, listing: Listing) -> None:
+        """Record the reset of a position that is outside the log. No fetch follows it in an idle partition."""
+        client, log = listing.connection.client, self._log(key, listing.connection.node)
+        if log is None or not log.leaders or (rejected_us := self._rejected_us(client, key)) < 0:
+            return
+        leader = log.leaders[-1]
+        for cursor in self.cursors[key].values():
+            is_candidate = client in cursor.clients and cursor.may_be_member(listing.connection)
+            if not is_candidate or cursor.fetched_us > rejected_us:
+                continue
+            offer = self._offers[client, key].get(cursor) if cursor.is_resuming else None
+            position = cursor.position if offer is None else offer.offset
+            # The log may have grown since the rejection, which concerns only a position that is older than it.
+            moved_us = max((one.time_us for one in cursor.moves[-1:]), default=0) if offer is None else offer.time_us
+            end = leader.end_before(rejected_us + 1) if max(moved_us, leader.began_us) <= rejected_us else leader.end
+            if position >= 0 and not log.start_offset <= position <= end:
+                self._settle(cursor, log)
+                self._offers[client, key].pop(cursor, None)
+                move = Move("out-of-range", listing.time_us, client, position, listing.offset, listing.timestamp)
+                cursor.move(move, log)
+                return
+
+    def _on_request_failed(self, traced: Traced, event: RequestFailed) -> None:
+        if event.error == "OFFSET_OUT_OF_RANGE":
+            for partition in event.partitions or ("",):
+                self._out_of_range_us[event.client, partition] = traced.time_us
+
+    def _rejected_us(self, client: str, key: TopicPartition) -> int:
+        """Return when a client last got OFFSET_OUT_OF_RANGE for a partition, or -1."""
+        return max(self._out_of_range_us.get((client, name), -1) for name in (str(key), ""))
+
+    # --- processing --------------------------------------------------------------------------------
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        if not event.final and (group := self._timeline.setting.client(traced.node).group):
+            self._process(self.cursor(group, event.topic, event.partition), event.offset, traced.time_us, traced.node)
+
+    def _on_processed(self, traced: Traced, event: RecordProcessed) -> None:
+        share_groups = self._shares.groups_reading(event)
+        if event.group and share_groups:
+            cursors = []
+        elif event.group:
+            cursors = [self.cursor(event.group, event.topic, event.partition)]
+        else:
+            known = self.cursors[partition_key(event.topic, event.partition)].values()
+            cursors = [one for one in known if one.is_active] or [one for one in known if one.clients]
+        if len(cursors) == 1:
+            self._adopt_only_reader(cursors[0], event.offset)
+            self._process(cursors[0], event.offset, traced.time_us, "")
+        elif not cursors and len(share_groups) == 1:
+            self._shares.process(share_groups[0], event, traced.time_us)
+        else:
+            self.unattributed.append(event)
+
+    def _adopt_only_reader(self, cursor: ReadCursor, offset: int) -> None:
+        """Identify a consumer that neither joins nor commits as the only one that fetched a reported record."""
+        if cursor.connection is not None or cursor.owner is not None:
+            return
+        readers = (*self.cursors[cursor.key].values(), *self.ungrouped[cursor.key].values())
+        fetchers = [one for one in readers if one.latest_delivery(offset) is not None]
+        if len(fetchers) == 1 and not fetchers[0].group:
+            self._adopt(cursor, next(iter(fetchers[0].clients)))
+
+    def _process(self, cursor: ReadCursor, offset: int, time_us: int, client: str) -> None:
+        self.reporting.add(cursor.group)
+        cursor.is_active = True
+        run = cursor.latest_delivery(offset, client)
+        if run is None and not client and not self._was_written(cursor.key, offset):
+            cursor.unwritten_report = offset
+            return
+        if run is not None and offset in cursor.processed[run.origin]:
+            run = self._attribute_second_report(cursor, run, offset)
+        elif run is not None and not client:  # a built-in consumer has no queue
+            self._update_possible_skips(cursor, run, offset, time_us)
+        cursor.last_processed = offset
+        if run is not None:
+            origin, member = run.origin, run.client
+        elif (log := self._log(cursor.key)) is not None and log.leaders:  # fetched before the mark, or not traced yet
+            origin, member = (log.appenders(offset) or log.leaders)[-1], client
+        else:
+            return
+        if self._keeps_history and not client and offset not in cursor.processed[origin]:
+            cursor.first_reports.append(Report(origin, offset, time_us))
+        cursor.process(origin, offset, time_us, member, cursor.moves[-1] if cursor.moves else None)
+
+    def _was_written(self, key: TopicPartition, offset: int) -> bool:
+        return any(offset < leader.end for log in self._timeline.logs.get(key, ()) for leader in log.leaders)
+
+    def _attribute_second_report(self, cursor: ReadCursor, run: RecordRange, offset: int) -> RecordRange:
+        """Return the fetch that a report is for, if the latest one at its offset has been reported already."""
+        if other := self._replacement(cursor, run, offset) or cursor.unprocessed_predecessor(run, offset):
+            cursor.possible_repeats.add(offset, offset + 1)
+        cursor.possible_skips.pop(offset, None)
+        return other or run
+
+    def _update_possible_skips(self, cursor: ReadCursor, run: RecordRange, offset: int, time_us: int) -> None:
+        """A report names only an offset, so it may be for a lost record that the same instance still had in a queue."""
+        lost = cursor.unprocessed_predecessor(run, offset)
+        if lost is not None and not self.members.was_interrupted(cursor, lost.time_us):
+            cursor.possible_skips[offset] = time_us
+        elif cursor.possible_skips and (log := self._log(cursor.key)) is not None:
+            first, reported_us = next(iter(cursor.possible_skips.items()))
+            has_moved_on = offset > first and run.origin in log.leaders and log.survives(run.origin, offset)
+            if has_moved_on and not self.members.was_interrupted(cursor, reported_us):
+                cursor.possible_skips.clear()
+
+    def _replacement(self, cursor: ReadCursor, run: RecordRange, offset: int) -> RecordRange | None:
+        """Return another same-ID reader's fetch of a record that has reused an offset.
+
+        The group may have made that fetch.
+        """
+        namesake = self.ungrouped[cursor.key].get(run.client)
+        other = None if namesake is None else namesake.latest_delivery(offset)
+        return other if other is not None and other.origin.began_us > run.origin.began_us else None
+
+    # --- commits -----------------------------------------------------------------------------------
+
+    def _on_commit_requested(self, traced: Traced, event: OffsetCommitAsked | OffsetCommitted) -> None:
+        cursor = self.cursor(event.group, event.topic, event.partition)
+        key, client = cursor.key, event.client
+        offer = self._offers[client, key].get(cursor)
+        has_resumed = offer is not None and (offer.offset >= 0 or bool(offer.resets))
+        if cursor.connection is None and not has_resumed and client in self.ungrouped[key]:
+            self._adopt(cursor, client)  # it chose its partitions and offsets itself
+        elif client not in cursor.clients and not self.members.has_owner(cursor):
+            self._add_consumer(cursor, client, event.offset)
+        if cursor.is_resuming and (log := self._log(key)) is not None:
+            self._settle(cursor, log)
+        if cursor.first_commit_us is None and cursor.deliveries:
+            cursor.first_commit_us = traced.time_us
+
+    def _adopt(self, cursor: ReadCursor, client: str) -> None:
+        """Attribute the fetches of a client ID that had no group to one."""
+        cursor.adopt(self.ungrouped[cursor.key][client])
+        self._reassign_streams(cursor, client)
+
+    def _add_consumer(self, cursor: ReadCursor, client: str, committed: int) -> None:
+        """Attribute the fetches of another client ID to a group, if it commits an offset up to which it has read."""
+        other, log = self.ungrouped[cursor.key].get(client), self._log(cursor.key)
+        if other is None or log is None or other.latest_delivery(committed - 1) is None:
+            return
+        offer = self._offers[client, cursor.key].get(cursor)
+        for move in other.moves[:1]:
+            first = replace(move, previous=cursor.position)
+            other.moves[0] = explain_move(first, cursor, log, offer, None, was_rejected=False)
+        cursor.continue_with(other)
+        self._reassign_streams(cursor, client)
+
+    def _reassign_streams(self, cursor: ReadCursor, client: str) -> None:
+        ungrouped = self.ungrouped[cursor.key].pop(client)
+        self._offers[client, cursor.key].pop(cursor, None)
+        for stream in self._streams.values():
+            if stream.cursor is ungrouped:
+                stream.cursor = cursor
+
+    def _on_committed(self, traced: Traced, event: OffsetCommitted) -> None:
+        self._on_commit_requested(traced, event)
+        cursor = self.cursor(event.group, event.topic, event.partition)
+        is_consumer = event.generation >= 0 or any(
+            event.client in cursors[event.group].clients for cursors in self.cursors.values() if event.group in cursors
+        )
+        if is_consumer:
+            cursor.clients[event.client] = None
+            cursor.has_plain_commit = cursor.is_active = True
+            cursor.vanished_us = None
+        self._commit(cursor, LedgerCommit(event.offset, traced.time_us, event.client, is_by_operator=not is_consumer))
+
+    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        if event.phase == "heal":
+            self.members.end_us = traced.time_us
+        elif event.phase in ("faults", "test"):
+            self._mark()
+
+    def _mark(self) -> None:
+        self.reporting.clear()
+        self.unattributed.clear()
+        for key, cursors in self.cursors.items():
+            for cursor in cursors.values():
+                # A trace snapshot has only a consumer's last fetch, without the lookup that preceded it.
+                for client in list(self.ungrouped[key]):
+                    is_its_client = client in cursor.clients or cursor in self._offers[client, key]
+                    if is_its_client and cursor.connection is None:
+                        self._adopt(cursor, client)
+                if (log := self._log(key)) is not None:
+                    self._settle(cursor, log)
+        for cursors in (*self.cursors.values(), *self.ungrouped.values()):
+            for cursor in cursors.values():
+                cursor.mark()
+
+
+def _without_false_reset(cursor: ReadCursor, move: Move) -> Move:
+    """Let a fetch correct the reset that a lookup had suggested. That lookup only measured the lag."""
+    last = cursor.moves[-1] if cursor.moves else None
+    if last is None or not last.cause == move.cause == "out-of-range":
+        return move
+    is_refuted = last.time_us > cursor.fetched_us and last.lookup != move.lookup
+    return replace(move, previous=cursor.moves.pop().previous) if is_refuted else move
+
+
+def _continues(cursor: ReadCursor, log: PartitionLog, offer: Offer | None, offset: int, *, is_seek: bool) -> bool:
+    """Whether the first fetch on a connection is from a group's consumer, although no lookup preceded it."""
+    if cursor.is_resuming and (offer is None or (offer.offset < 0 and not offer.resets)):
+        return True  # it chose its own offset when the partition was assigned
+    if offer is not None and cursor.is_resuming and offer.leads_to(offset):
+        return True  # the leader changed after the reset
+    if is_seek:
+        return False
+    if offer is not None and cursor.is_resuming and diverges_at(log, offset, offer.offset):
+        return True  # it found that its committed offset is older than a truncation
+    committed = 0 if cursor.commit is None else cursor.commit.offset
+    is_retry = offset in cursor.last_fetch and offset >= committed
+    is_rewind = cursor.commit is not None and offset == committed  # as after an aborted transaction
+    is_out_of_range = max(cursor.position, committed) < log.start_offset <= offset
+    return offset == cursor.position or is_retry or is_rewind or is_out_of_range or is_truncated(cursor, log)

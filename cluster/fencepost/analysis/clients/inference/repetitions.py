@@ -1,0 +1,125 @@
+"""Decides who sent a stored record again: the client library, as a retry, or the application.
+
+`attempts` links batches as they arrive. This completes the decision for single records, with two kinds of evidence that
+a running cluster does not keep: the records on disk, and the steps that may have cost a client its response.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from fencepost.analysis.cluster.retries import Match, compare
+from fencepost.analysis.cluster.steps import Firing, Steps
+from fencepost.analysis.logs.attempts import Repetition, StoredRecords, is_final_error, may_be_retry
+from fencepost.analysis.logs.batch import LedgerBatch, Rejection
+from fencepost.analysis.logs.connections import Connections
+from fencepost.base.fault_catalogue import kind_of
+
+_NO_FAULTS = ("", "note", "when")
+
+
+class Repetitions:
+    """Causes and the verdicts on services read these decisions, and add no conditions of their own."""
+
+    def __init__(self, connections: Connections) -> None:
+        self._connections = connections
+        self._steps = Steps()
+        self.handlers = self._steps.handlers
+
+    def of_copy(
+        self, original: LedgerBatch, offset: int, copy: LedgerBatch, again_at: int, records: StoredRecords
+    ) -> Repetition:
+        """Return who sent a record of a user's client again that is stored in two places."""
+        if original.log is not copy.log or not may_be_retry(original, copy):
+            return Repetition("resend", original)
+        if not self._may_lack_response(original, copy):
+            return Repetition("resend", original)
+        if original in copy.attempts:
+            return Repetition("retry", original)
+        first, second = _timestamp(original, offset, records), _timestamp(copy, again_at, records)
+        if first is None or second is None:
+            return Repetition("unknown", original)
+        if first == second:
+            return Repetition("retry", original)
+        # Without idempotence, some libraries build a retry from scratch. Sarama gives it a new timestamp.
+        return Repetition("unknown" if copy.event.producer_id < 0 else "resend", original)
+
+    @staticmethod
+    def of_late_record(found: Repetition, late: LedgerBatch) -> Repetition:
+        """Return who sent a record again whose first attempt had failed. `found` is what its timestamp shows.
+
+        A new timestamp proves a resend only with idempotence, or after an error that no library retries.
+        """
+        first = found.earlier
+        is_final = isinstance(first, Rejection) and is_final_error(first)
+        if found.kind == "resend" and late.event.producer_id < 0 and not is_final:
+            return Repetition("unknown", first)
+        return found
+
+    def is_retry_by_workload(
+        self, original: LedgerBatch, offset: int, copy: LedgerBatch, again_at: int, ended_us: int | None
+    ) -> bool:
+        """Whether a workload's library retried a record. `ended_us` is when the workload got the send's outcome.
+
+        A workload never resends, so any other copy is a bug.
+        """
+        if not may_be_retry(original, copy):
+            return False
+        if compare(original.event, copy.event) is Match.CHECKSUM:
+            return offset - original.offsets[0] == again_at - copy.offsets[0]
+        # librdkafka builds a new batch for a retry. It cannot have been sent after the record's outcome was known.
+        are_first = (offset, again_at) == (original.offsets[0], copy.offsets[0])
+        if are_first and original.event.first_record != copy.event.first_record:
+            return False
+        return ended_us is None or copy.appended_us <= ended_us or copy.is_pending
+
+    def is_late_retry_by_workload(
+        self, overtaker: LedgerBatch, late: LedgerBatch, rejections: Sequence[Rejection]
+    ) -> bool:
+        """Whether a batch may be a retry. A connection preserves order, so that takes a reconnection or a failure."""
+        key = late.event.client, late.event.topic, late.event.partition
+        # A request that waited behind another on a connection that broke was never traced.
+        predates_connection = late.created_us < max(late.connection.opened_us, late.leader.began_us)
+        return (
+            may_be_retry(overtaker, late)
+            or bool(late.attempts)
+            or (predates_connection and self.had_fault(late, 0))
+            or any(
+                (one.event.client, one.event.topic, one.event.partition) == key
+                and one.arrived_us <= overtaker.appended_us
+                for one in rejections
+            )
+        )
+
+    def _may_lack_response(self, original: LedgerBatch, copy: LedgerBatch) -> bool:
+        """Whether the process that sent a copy may still have waited for the response to the original.
+
+        A restarted client has nothing to retry, and a response that was sent can only be lost through a fault.
+        """
+        between = range(original.appended_us, copy.connection.opened_us + 1)
+        if any(one.fired_us in between and self._ends(one, copy) for one in self._faults()):
+            return False
+        return original.acknowledged_us is None or self.had_fault(copy, original.appended_us)
+
+    def had_fault(self, batch: LedgerBatch, since_us: int) -> bool:
+        """Whether a fault that a batch's client survived was active between a time and the batch's append."""
+        return any(
+            one.fired_us <= batch.appended_us and (one.ended_us is None or one.ended_us >= since_us)
+            for one in self._faults()
+            if not self._ends(one, batch)
+        )
+
+    def _faults(self) -> list[Firing]:
+        return [one for one in self._steps.firings.values() if one.event.action not in _NO_FAULTS]
+
+    def _ends(self, firing: Firing, batch: LedgerBatch) -> bool:
+        """Whether a step terminated a batch's client."""
+        step, names = firing.event, self._connections.names(batch.connection)
+        return kind_of(step.action).ends_process != "no" and not set(step.targets).isdisjoint(names)
+
+
+def _timestamp(batch: LedgerBatch, offset: int, records: StoredRecords) -> int | None:
+    """Return the timestamp that the client gave a record. With LogAppendTime, only the trace has it."""
+    if offset == batch.event.base_offset and batch.event.first_timestamp >= 0:
+        return batch.event.first_timestamp
+    return next((one.timestamp for one in records.get(batch, ()) if one.offset == offset), None)

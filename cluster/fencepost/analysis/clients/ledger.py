@@ -1,0 +1,60 @@
+"""The record ledger: what clients wrote and read, indexed as trace events arrive.
+
+Every record has exactly one outcome in its log, and one for each group that consumes it. The outcomes add up, and a
+record without evidence is `unknown`. This package collects the evidence. `progress` derives the outcomes for groups,
+`acknowledgements` the running counts of producers, and `outcomes.accounts` the final outcomes in logs. Checks,
+conditions, counts and reports are queries on them.
+
+A record is identified by its offset and the leader that appended it, because an offset is reused after a truncation.
+Sets of records are ranges of offsets per leader. An example, in one partition:
+
+    b1 leads, and acknowledges 0-9 with acks=1      written   b1: 0-9
+    group billing fetches 0-3 and commits 4         delivered b1: 0-3
+    b2 takes over with 0-7, and appends 8-11        written   b2: 8-11
+    retention deletes the offsets below 6
+    billing is out of range, and resumes at 6       a move from 4 to 6, whose cause is out-of-range
+    billing fetches 6-9                             delivered b1: 6-7, b2: 8-9
+
+    orders: 6 stored, 6 removed, 2 lost             the lost ones are 8-9 of b1
+    billing: 8 delivered, 2 skipped, 2 pending      4-5 were removed before they were read
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.clients.histories import Histories
+from fencepost.analysis.clients.inference.reads import LedgerReads
+from fencepost.analysis.clients.inference.repetitions import Repetitions
+from fencepost.analysis.clients.shares import LedgerShares
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.logs.acknowledgements import Acknowledgements
+from fencepost.analysis.logs.batch import LedgerBatch
+from fencepost.analysis.logs.connections import Connections
+from fencepost.analysis.logs.timeline import Timeline
+from fencepost.analysis.logs.transactions import LedgerTransactions
+from fencepost.analysis.logs.writes import Writes
+
+__all__ = ["Ledger", "LedgerBatch"]
+
+
+class Ledger:
+    """A `TraceModel` passes it every event, after the timeline's model has applied that event.
+
+    Without `keeps_history`, it omits the individual batches and commits. That suffices for `acknowledgements` and the
+    outcomes of groups, but not for those of logs or for causes.
+    """
+
+    def __init__(self, timeline: Timeline, *, keeps_history: bool = True) -> None:
+        self.timeline = timeline
+        self.connections = Connections()
+        self.transactions = LedgerTransactions(timeline)
+        self.writes = Writes(timeline, self.connections, self.transactions, keeps_history=keeps_history)
+        self.acknowledgements = Acknowledgements(timeline, self.writes, self.transactions)
+        self.histories = Histories(timeline.model, self.writes, self.transactions, keeps_history=keeps_history)
+        self.shares = LedgerShares(timeline, keeps_history=keeps_history)
+        self.reads = LedgerReads(timeline, self.connections, self.shares, keeps_history=keeps_history)
+        self.repetitions = Repetitions(self.connections)
+        writers = timeline, self.connections, self.transactions, self.writes, self.acknowledgements, self.histories
+        self.write_handlers: list[Handlers] = [part.handlers for part in writers]
+        self.read_handlers: list[Handlers] = [self.shares.handlers, self.reads.handlers]
+        if keeps_history:
+            self.read_handlers.append(self.repetitions.handlers)

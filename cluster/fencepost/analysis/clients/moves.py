@@ -1,0 +1,47 @@
+"""Relates the moves of a group's position to its commits and to truncations of the log."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from fencepost.analysis.clients.cursor import LedgerCommit, Move, MoveCause, ReadCursor
+from fencepost.analysis.logs.timeline import PartitionLog
+
+
+def explain_offset(cursor: ReadCursor, offset: int, time_us: int) -> tuple[MoveCause, int]:
+    """Return why a coordinator responded with an offset, and the time of the commit or removal behind that."""
+    commit = cursor.commit
+    if offset < 0 and cursor.removal is not None:
+        reason, removed_us = cursor.removal
+        return "offset-expired" if reason == "expired" else "offset-deleted", removed_us
+    if commit is None:
+        return "no-offset" if offset < 0 else "committed-offset", time_us
+    if offset < commit.offset:
+        return "offset-lost", commit.time_us
+    is_reset = commit.is_by_operator and offset == commit.offset
+    return "operator-reset" if is_reset else "committed-offset", commit.time_us
+
+
+def passing_event(
+    cursor: ReadCursor, moves: Sequence[Move], offset: int, appended_us: int
+) -> Move | LedgerCommit | None:
+    """Return the move or commit that first took a group permanently past a record."""
+    # A former owner may still fetch from its old position, and nothing passes the record again after that.
+    returns_us = [one.time_us for one in moves if one.offset <= offset and one.time_us > appended_us]
+    for seek in [one for one in moves if one.time_us < appended_us][-1:]:
+        if seek.cause == "seek" and seek.previous <= offset < seek.offset and not returns_us:
+            return seek  # it went beyond the log end, and the log grew before its next fetch
+    for since_us in (*reversed(returns_us), appended_us):
+        jumps = (one for one in moves if one.offset > offset and one.time_us >= since_us and one.cause != "refetch")
+        commits = (one for one in cursor.commits if one.offset > offset and one.time_us >= since_us)
+        events: list[Move | LedgerCommit] = [one for one in (next(jumps, None), next(commits, None)) if one is not None]
+        if events:
+            return min(events, key=lambda one: one.time_us)
+    is_ahead = cursor.commit is not None and cursor.commit.offset > offset
+    return cursor.commit if is_ahead else None  # it was committed before the record existed
+
+
+def diverges_at(log: PartitionLog, offset: int, committed: int) -> bool:
+    """Whether a log was truncated to an offset below a committed one, so that a consumer resumes there (KIP-320)."""
+    is_divergence = offset < committed and any(one.inherited.end == offset for one in log.leaders)
+    return is_divergence and log.was_truncated(committed - 1)

@@ -1,0 +1,58 @@
+"""Decides whether the histories of a group on real brokers have all of its polls, by what brokers sent to it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from fencepost.analysis.clients.cursor import ReadCursor
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.ledger import Ledger
+from fencepost.analysis.clients.recorded.polls import Work
+from fencepost.analysis.clients.recorded.run import RecordedRun
+from fencepost.analysis.clients.remedies import how_to_report
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.logs.timeline import Leadership
+from fencepost.base.plain_text import shown
+
+
+def has_every_poll(run: RecordedRun, recorded: ReadCursor, observed: ReadCursor, reports: Sequence[Work]) -> bool:
+    """Whether the `recorded` cursor accounts for the `observed` fetches. Adds a doubt if a skip looks the same."""
+    offset = _first_unpolled(run.ledger, recorded, observed)
+    if offset is not None and not reports:
+        reason = (
+            f"group {shown(observed.group)} committed past {observed.key}@{offset}, which no watched consumer "
+            f"polled. It was skipped, unless another member had it. To decide it, {how_to_report(observed.group)}"
+        )
+        doubt = Doubt(reason, topic=observed.key.topic, clients=tuple(observed.clients), group=observed.group)
+        run.add_doubt("group-skip", doubt)
+    return offset is None and not _lacks_second_poll(observed, reports)
+
+
+def _first_unpolled(ledger: Ledger, recorded: ReadCursor, observed: ReadCursor) -> int | None:
+    """Return a record that a group fetched and committed, and that its histories neither polled nor jumped over."""
+    jumps = (one for one in recorded.moves if one.cause not in ("committed-offset", "unknown"))
+    known = Ranges(*(range(max(0, one.previous), one.offset) for one in jumps)) | observed.fetched_compacted
+    for polled in recorded.delivered.values():
+        known |= polled
+    committed = max((one.offset for one in observed.commits), default=0)
+    for log in ledger.timeline.logs[observed.key]:
+        for origin in log.leaders:
+            fetched = observed.delivered.get(origin, Ranges()).below(committed) - known - _once_aborted(ledger, origin)
+            for offsets in fetched:
+                if records := ledger.writes.consumable(log, origin, offsets):
+                    return records.first
+    return None
+
+
+def _once_aborted(ledger: Ledger, origin: Leadership) -> Ranges:
+    """Return the records whose first marker was an abort. If that is lost, the next marker can commit them."""
+    markers = ((one, ledger.transactions.marker(one)) for one in ledger.writes.transactional(origin))
+    return Ranges(*(batch.offsets for batch, marker in markers if marker and not marker.event.is_commit))
+
+
+def _lacks_second_poll(observed: ReadCursor, reports: Sequence[Work]) -> bool:
+    """Whether a record that was fetched twice has more reports than polls."""
+    fetched_again = Ranges(*(run.offsets for run in observed.redeliveries))
+    counts = Counter(work.delivery for work in reports)
+    return any(count > 1 and delivery.offset in fetched_again for delivery, count in counts.items())

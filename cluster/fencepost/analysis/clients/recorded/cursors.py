@@ -1,0 +1,278 @@
+"""Builds a group's progress in a partition from the histories of its members and its committed offsets."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import Counter, defaultdict
+from collections.abc import Mapping, Sequence
+from heapq import merge
+
+from msgspec import field
+
+from fencepost.analysis.clients import remedies
+from fencepost.analysis.clients.cursor import Move, ReadCursor, Report, TimedOffset
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.histories import Instance
+from fencepost.analysis.clients.recorded.completeness import has_every_poll
+from fencepost.analysis.clients.recorded.polls import (
+    Delivery,
+    PolledRecords,
+    Step,
+    Steps,
+    Work,
+    reported_delivery,
+    work_on,
+)
+from fencepost.analysis.clients.recorded.positions import Positions
+from fencepost.analysis.clients.recorded.run import RecordedRun
+from fencepost.analysis.clients.recorded.transactions import Rollback, Transaction, Transactions
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.logs.timeline import Leadership
+from fencepost.analysis.logs.transactions import is_carried_over
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.clients import RecordProcessed
+from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned
+from fencepost.base.trace.histories import RecordsPolled, SeekCalled
+
+_FROM_BROKERS = (
+    "group", "key", "owner", "hosts", "first_assigned_us", "connection", "fetched_us", "commit", "commits", "committed",
+    "loaded", "removal", "is_active", "first_commit_us", "has_plain_commit", "has_transactional_commit", "replaced_us",
+    "vanished_us", "aborts",
+)  # fmt: skip
+"""The fields of a cursor that describe the group's membership and commits."""
+
+RecordId = tuple[Leadership, int]
+
+
+class RecordedCursor(ReadCursor, eq=False):
+    """A cursor whose deliveries are polls instead of fetches."""
+
+    polls: Mapping[int, Sequence[Delivery]] = field(default_factory=dict)
+    """By offset."""
+    work: dict[RecordId, list[Work]] = field(default_factory=dict)
+    """The reports that count."""
+    undone: dict[RecordId, tuple[Work, Transaction]] = field(default_factory=dict)
+
+
+def repeating_move(earlier: Work, later: Work) -> Move | None:
+    """Return the move that made a group receive a record twice."""
+    if earlier.delivery is later.delivery:
+        return None
+    moves = filter(None, (later.delivery.move, earlier.delivery.move))
+    return max(moves, key=lambda one: one.time_us, default=None)
+
+
+class RecordedCursors:
+    """Replaces the cursors of the groups whose histories are complete."""
+
+    def __init__(self, run: RecordedRun) -> None:
+        self._run = run
+        self._ledger = run.ledger
+        self._steps = Steps(run.trace, run.since_us)
+        self._transactions = Transactions(run, self._steps)
+
+    def of(self, observed: ReadCursor) -> RecordedCursor | None:
+        """Return the cursor according to the histories, or None if they lack something that the group did."""
+        members, steps = self._members(observed), self._steps.by_partition[observed.key]
+        if not self._are_all_recorded(observed, members, steps):
+            return None
+        members = self._without_monitors(observed, members, steps)
+        members = {name: one for name, one in members.items() if not self._only_peeks(one, observed, steps)}
+        records, positions = (
+            PolledRecords(self._run, observed.key, steps),
+            Positions(self._ledger, observed, members),
+        )
+        deliveries: defaultdict[int, list[Delivery]] = defaultdict(list)
+        latest: dict[Instance, Delivery] = {}
+        work: list[Work] = []
+        for step in merge(steps, self._steps.errors["OffsetFetch"], key=lambda one: one.number):
+            if isinstance(step.event, RecordsPolled) and step.node in members:
+                for polled in records.deliveries(members[step.node], step):
+                    positions.polled(polled)
+                    deliveries[polled.offset].append(polled)
+                    latest[polled.consumer] = polled
+            elif _is_report_of(observed, step):
+                if (delivery := reported_delivery(deliveries[step.event.offset], step)) is None:
+                    return None
+                delivery.is_reported = True
+                work.append(work_on(delivery, deliveries[delivery.offset], latest.values(), step))
+            else:
+                positions.follow(step)
+        cursor = self._new_cursor(observed)
+        self._add_polls(cursor, positions.moves(), [one for same in deliveries.values() for one in same])
+        if not all(one.is_simulated for one in members.values()):  # a member may be unwatched, or watched late
+            if not deliveries or not has_every_poll(self._run, cursor, observed, work):
+                return None
+            if not work:  # nothing shows whether an unwatched member had these records, and did not commit them
+                cursor.redeliveries += observed.redeliveries
+        self._add_work(cursor, work)
+        cursor.polls, cursor.abandoned = deliveries, self._abandoned(deliveries)
+        return cursor
+
+    def _abandoned(self, deliveries: Mapping[int, Sequence[Delivery]]) -> Ranges:
+        """Return the offsets below the seek from which the group read last, if their consumers had ended by then."""
+        last = max((same[-1] for same in deliveries.values()), key=lambda one: one.poll.number, default=None)
+        seek = None if last is None else last.move
+        if seek is None or seek.cause != "seek":
+            return Ranges()
+        passed = (offset for offset in sorted(deliveries) if offset < seek.offset)
+        return Ranges.of(at for at in passed if all(one.consumer.has_ended(seek.time_us) for one in deliveries[at]))
+
+    def _members(self, observed: ReadCursor) -> dict[str, Instance]:
+        """Return a group's consumers. One that cannot name its group is a member if no other client reads."""
+        is_only_reader = self._ledger.reads.readers(observed.key) == [observed]
+        return {
+            name: one
+            for name, one in self._ledger.histories.instances.items()
+            if one.opened.role == "consumer"
+            if one.opened.group == observed.group or (is_only_reader and not (one.opened.group or one.is_simulated))
+        }
+
+    def _without_monitors(
+        self, observed: ReadCursor, members: Mapping[str, Instance], steps: Sequence[Step]
+    ) -> dict[str, Instance]:
+        """Leave out the consumers that only sought, as one does to measure the lag. They moved no one else.
+
+        Such a consumer has received no record, has called no commit, and is not known to have joined the group.
+        """
+        polls, commits = self._steps.polls, self._steps.by_instance
+        has_reader = any(polls[name] for name in members)
+        seekers = {one.node for one in steps if has_reader and isinstance(one.event, SeekCalled)}
+        monitors = {name for name in seekers if not polls[name] and not commits[name]}
+        for step in _assignments(observed, steps) if monitors else ():
+            running = (
+                one for one in members.values() if one.opened_us <= step.time_us and not one.has_ended(step.time_us)
+            )
+            owners = {one.name for one in running if one.may_own(step.connection)}
+            if owners <= monitors:
+                monitors -= owners
+        return {name: one for name, one in members.items() if name not in monitors}
+
+    def _only_peeks(self, consumer: Instance, observed: ReadCursor, steps: Sequence[Step]) -> bool:
+        """Whether a consumer read ahead of its group without joining it, and without committing or reporting that."""
+        assignments = _assignments(observed, steps)
+        later = (one for one in assignments if consumer.opened_us <= one.time_us)
+        may_have_joined = any(consumer.may_own(one.connection) for one in later)
+        if not consumer.is_simulated or not assignments or may_have_joined or self._steps.by_instance[consumer.name]:
+            return False
+        polls = (one.event for one in steps if one.node == consumer.name and isinstance(one.event, RecordsPolled))
+        first = min((offset for poll in polls for offset in poll.offsets), default=None)
+        reported = [one.event.offset + 1 for one in steps if _is_report_of(observed, one)]
+        committed = [one.offset for one in observed.commits]
+        return first is not None and bool(committed) and max(reported + committed) <= first
+
+    def _are_all_recorded(self, observed: ReadCursor, members: Mapping[str, Instance], steps: Sequence[Step]) -> bool:
+        owners = (one.connection for one in _assignments(observed, steps))
+        is_known = bool(members) and observed.key in self._ledger.timeline.logs
+        return is_known and all(any(one.may_own(owner) for one in members.values()) for owner in owners)
+
+    def _new_cursor(self, observed: ReadCursor) -> RecordedCursor:
+        shared = {name: getattr(observed, name) for name in _FROM_BROKERS}
+        cursor = RecordedCursor(**shared, clients=dict(observed.clients), is_recorded=True)
+        if (start := observed.marked_position) is not None:
+            cursor.start, cursor.first_move = start, observed.first_move
+        return cursor
+
+    def _add_polls(self, cursor: RecordedCursor, moves: Sequence[tuple[int, Move]], polled: Sequence[Delivery]) -> None:
+        resets = (one for one in cursor.commits if one.is_by_operator)
+        events: list[tuple[tuple[int, ...], Move | Delivery]] = [
+            *(
+                ((one.time_us,), Move("operator-reset", one.time_us, "", -1, one.offset, None, one.time_us))
+                for one in resets
+            ),
+            *(((move.time_us, number), move) for number, move in moves),
+            *(((one.poll.time_us, one.poll.number, one.offset), one) for one in polled),
+        ]
+        logs = self._ledger.timeline.logs[cursor.key]
+        for (time_us, *_), one in sorted(events, key=lambda pair: pair[0]):
+            if isinstance(one, Move):
+                cursor.move(one, next((log for log in logs if log.removal and log.removal.time_us > time_us), logs[-1]))
+                continue
+            cursor.deliver(
+                one.origin, one.offset, one.offset + 1, time_us, one.client, committed_only=one.committed_only
+            )
+            cursor.position, cursor.positions[one.log] = one.offset + 1, TimedOffset(one.offset + 1, time_us)
+            cursor.clients[one.client], cursor.is_active = None, True
+            cursor.connection = cursor.connection or one.poll.connection
+
+    def _add_work(self, cursor: RecordedCursor, reports: Sequence[Work]) -> None:
+        by_record: defaultdict[RecordId, list[Work]] = defaultdict(list)
+        for work in reports:
+            by_record[work.delivery.origin, work.delivery.offset].append(work)
+        kept = [
+            work for record, same in by_record.items() for work in _in_order(self._not_undone(cursor, record, same))
+        ]
+        for work in sorted(kept, key=lambda one: one.report.number):
+            delivery, time_us = work.delivery, work.report.time_us
+            earlier = cursor.work.setdefault((delivery.origin, delivery.offset), [])
+            if not earlier:
+                cursor.first_reports.append(Report(delivery.origin, delivery.offset, time_us))
+            move = repeating_move(earlier[-1], work) if earlier else None
+            cursor.process(delivery.origin, delivery.offset, time_us, delivery.client, move)
+            earlier.append(work)
+
+    def _not_undone(self, cursor: RecordedCursor, record: RecordId, reports: Sequence[Work]) -> Sequence[Work]:
+        """Return the reports of one record that count, and add a doubt if its outcome depends on an uncertain one."""
+        rollbacks = [(work, self._transactions.rollback(work, cursor)) for work in reports]
+        kept = [work for work, found in rollbacks if found is None or found.kind == "later"]
+        failed = [(work, found) for work, found in rollbacks if found is not None]
+        possible = [(work, found) for work, found in failed if found.kind == "possible"]
+        if possible and len(kept) + len(possible) > 1:
+            self._doubt(cursor, "group-repeat", *possible[0])
+        if len(failed) < len(reports):
+            return kept
+        work, last = failed[-1]
+        rewritten = self._transactions.rewritten_by(last.transaction)
+        if rewritten and self._is_same_work(work, last.transaction, rewritten):
+            return kept or [work]
+        if not kept and not possible and not rewritten:
+            cursor.undone[record] = work, last.transaction
+            cursor.rolled_back.add(work.delivery.offset, work.delivery.offset + 1)
+            return []
+        if cursor.commit is not None and cursor.commit.offset > work.delivery.offset:
+            self._doubt(cursor, "group-skip", work, last)
+        elif not kept:
+            cursor.uncertain.add(work.delivery.offset, work.delivery.offset + 1)
+        return kept or [work]
+
+    def _is_same_work(self, work: Work, aborted: Transaction, rewritten: Sequence[Transaction]) -> bool:
+        """Whether output that equals an aborted transaction's is its repetition. Other input can have equal output."""
+        end, steps = max(one.end for one in rewritten), self._steps
+        new_input = steps.polls[work.delivery.consumer.name], steps.first_reports[work.report.event.group]
+        has_new_input = any(bisect_left(one, aborted.end) < bisect_left(one, end) for one in new_input)
+        is_replaced = any(work.delivery.consumer.has_ended(one.began.time_us) for one in rewritten)
+        committed = Counter(content for one in dict.fromkeys(rewritten) for content in one.output)
+        return not (has_new_input or is_replaced) or is_carried_over(Counter(aborted.output), committed)
+
+    def _doubt(self, cursor: RecordedCursor, anomaly: str, work: Work, rollback: Rollback) -> None:
+        reason = (
+            f"group {shown(cursor.group)} reported {cursor.key}@{work.delivery.offset}, but that work may belong to a "
+            f"transaction that did not commit. {remedies.REPORT_AFTER_COMMIT}"
+        )
+        cursor.uncertain.add(work.delivery.offset, work.delivery.offset + 1)
+        is_pending = rollback.transaction.outcome == "unknown"
+        doubt = Doubt(reason, is_pending, cursor.key.topic, tuple(cursor.clients), cursor.group)
+        self._run.add_doubt(anomaly, doubt)
+
+
+def _in_order(reports: Sequence[Work]) -> list[Work]:
+    """Pair a consumer's reports of one record with its polls in order. A queue may have held several at once."""
+    by_consumer: defaultdict[Instance, list[Delivery]] = defaultdict(list)
+    for work in sorted(reports, key=lambda one: one.delivery.poll.number, reverse=True):
+        by_consumer[work.delivery.consumer].append(work.delivery)
+    return [work._replace(delivery=by_consumer[work.delivery.consumer].pop()) for work in reports]
+
+
+def _assignments(cursor: ReadCursor, steps: Sequence[Step]) -> list[Step]:
+    found = (one for one in steps if isinstance(one.event, GroupAssigned | ConsumerAssigned))
+    return [one for one in found if one.event.group == cursor.group]
+
+
+def _is_report_of(cursor: ReadCursor, step: Step) -> bool:
+    """Whether a step reports a group's processing. The ledger has attributed those that name no group."""
+    event = step.event
+    if not isinstance(event, RecordProcessed):
+        return False
+    if event.group:
+        return event.group == cursor.group
+    return event.offset == cursor.unwritten_report or any(event.offset in one for one in cursor.processed.values())

@@ -1,0 +1,216 @@
+"""Finds the record behind each poll, and the poll behind each report of processing.
+
+An offset names two records if the log was truncated. A checksum tells them apart, or else the fetch that served it.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+from msgspec import Struct
+
+from fencepost.analysis.clients.cursor import Move
+from fencepost.analysis.clients.histories import Instance
+from fencepost.analysis.clients.recorded.run import RecordedRun
+from fencepost.analysis.cluster.entities import parse_partitions
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.logs.batch import record_at
+from fencepost.analysis.logs.connections import ObservedConnection
+from fencepost.analysis.logs.timeline import Leadership, PartitionLog
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.trace import clients, groups, histories
+from fencepost.base.trace.event import Traced
+from fencepost.base.trace.recorder import checksum_of
+from fencepost.base.trace.selection import select
+
+_OF_ONE_PARTITION = (
+    histories.RecordsPolled,
+    histories.SeekCalled,
+    clients.RecordProcessed,
+    clients.RecordsFetched,
+    clients.OffsetListed,
+    groups.OffsetFetched,
+)
+_OF_SEVERAL_PARTITIONS = clients.RequestFailed, groups.GroupAssigned, groups.ConsumerAssigned
+_OF_AN_INSTANCE = (
+    histories.TransactionBegan,
+    histories.SendCalled,
+    histories.OffsetsSent,
+    histories.TransactionFinished,
+    histories.CommitEnded,
+)
+
+
+class Step(NamedTuple):
+    """An event and its position in the trace, because many share a time. `connection` is that of a broker's event."""
+
+    number: int
+    time_us: int
+    node: str
+    event: Any
+    connection: ObservedConnection
+
+
+class Steps:
+    """The events about consumers and transactions since the last mark."""
+
+    def __init__(self, trace: Sequence[Traced], since_us: int) -> None:
+        self.by_partition: defaultdict[TopicPartition, list[Step]] = defaultdict(list)
+        self.by_instance: defaultdict[str, list[Step]] = defaultdict(list)
+        self.errors: defaultdict[str, list[Step]] = defaultdict(list)
+        """The failed requests, by API."""
+        self.polls: defaultdict[str, list[int]] = defaultdict(list)
+        """The numbers of the polls that took a consumer further than it had been, by instance."""
+        self.first_reports: defaultdict[str, list[int]] = defaultdict(list)
+        """The numbers of each group's first report of each record."""
+        self._reported: set[tuple[str, str, int, int]] = set()
+        self._furthest: dict[tuple[str, str, int], int] = {}
+        hosts: dict[tuple[str, int], str] = {}
+        kinds = *_OF_ONE_PARTITION, *_OF_SEVERAL_PARTITIONS, *_OF_AN_INSTANCE, clients.ClientConnected
+        for number, traced in enumerate(select(trace, *kinds)):
+            event, node = traced.event, traced.node
+            client, host = getattr(event, "client", ""), hosts.get((node, getattr(event, "connection", -1)), "")
+            if isinstance(event, clients.ClientConnected):
+                hosts[node, event.connection] = event.host
+            elif traced.time_us >= since_us and client not in OWN_CLIENTS:
+                self._add(Step(number, traced.time_us, node, event, ObservedConnection(node, client, host)))
+
+    def _add(self, step: Step) -> None:
+        event = step.event
+        if isinstance(event, _OF_ONE_PARTITION):
+            self.by_partition[partition_key(event.topic, event.partition)].append(step)
+        elif isinstance(event, _OF_SEVERAL_PARTITIONS):
+            for key in parse_partitions(event.partitions):
+                self.by_partition[key].append(step)
+        else:
+            self.by_instance[step.node].append(step)
+        if isinstance(event, clients.RequestFailed):
+            self.errors[event.api].append(step)
+        elif isinstance(event, histories.RecordsPolled):
+            stream, offset = (step.node, event.topic, event.partition), max(event.offsets, default=-1)
+            if offset > self._furthest.get(stream, -1):
+                self._furthest[stream] = offset
+                self.polls[step.node].append(step.number)
+        elif isinstance(event, clients.RecordProcessed):
+            record = event.group, event.topic, event.partition, event.offset
+            if record not in self._reported:
+                self._reported.add(record)
+                self.first_reports[event.group].append(step.number)
+
+
+class Delivery(Struct, eq=False):
+    """A poll returned a record. `move` is the jump from which its consumer had been reading."""
+
+    consumer: Instance
+    poll: Step
+    offset: int
+    timestamp: int
+    checksum: int
+    client: str
+    log: PartitionLog
+    origin: Leadership
+    committed_only: bool
+    move: Move | None = None
+    is_reported: bool = False
+
+
+class Work(NamedTuple):
+    """A report of processing, and the delivery that it is for."""
+
+    delivery: Delivery
+    report: Step
+    has_rival: bool = False
+    """Whether another consumer on the same host has taken the partition over, or may have made the report."""
+    is_shared: bool = False
+    """Whether a transaction with the record's offset may be that of such a consumer, even if it has reported."""
+
+
+class PolledRecords:
+    """Identifies the records that consumers polled from one partition."""
+
+    def __init__(self, run: RecordedRun, key: TopicPartition, steps: Sequence[Step]) -> None:
+        self._run = run
+        self._key = key
+        self._logs = [log for log in run.ledger.timeline.logs.get(key, ()) if log.leaders]
+        self._fetches = [one for one in steps if isinstance(one.event, clients.RecordsFetched)]
+        self._unfiltered: dict[Instance, Ranges] = {}
+
+    def deliveries(self, consumer: Instance, poll: Step) -> Iterator[Delivery]:
+        """Yield the records of a poll. One that no log of this cluster ever had is left out."""
+        event: histories.RecordsPolled = poll.event
+        for offset, timestamp, checksum in zip(event.offsets, event.timestamps, event.checksums, strict=True):
+            logs = [log for log in self._logs if any(offset < one.end for one in log.leaders)]
+            held = [(log, one) for log in logs for one in log.appenders(offset) or log.leaders[:1]]
+            fetch = self._fetch(consumer, poll, offset)
+            if len(held) > 1:
+                held.sort(key=lambda one: self._match(one, offset, timestamp, checksum, fetch))
+            for log, origin in held[-1:]:
+                client = consumer.client or (fetch.event.client if fetch else consumer.name)
+                is_filtered = fetch is not None and offset not in self._unfiltered_offsets(consumer)
+                yield Delivery(consumer, poll, offset, timestamp, checksum, client, log, origin, is_filtered)
+
+    def _unfiltered_offsets(self, consumer: Instance) -> Ranges:
+        """Return what a consumer may have fetched with read_uncommitted. Another can have the same client ID."""
+        if consumer not in self._unfiltered:
+            own = (one.event for one in self._fetches if consumer.may_own(one.connection))
+            offsets = (range(one.first_offset, one.last_offset + 1) for one in own if not one.committed_only)
+            self._unfiltered[consumer] = Ranges(*offsets)
+        return self._unfiltered[consumer]
+
+    def _fetch(self, consumer: Instance, poll: Step, offset: int) -> Step | None:
+        """Return the last response before a poll that gave its client an offset."""
+        for index in reversed(range(bisect_right(self._fetches, poll.number, key=lambda one: one.number))):
+            fetch = self._fetches[index]
+            if fetch.event.first_offset <= offset <= fetch.event.last_offset and consumer.may_own(fetch.connection):
+                return fetch
+        return None
+
+    def _match(
+        self, holder: tuple[PartitionLog, Leadership], offset: int, timestamp: int, checksum: int, fetch: Step | None
+    ) -> tuple[bool, ...]:
+        """Return the evidence that a leader's record is the polled one, strongest first.
+
+        If a retry has put a lost record back at the same offset, the consumer has received the one in the log.
+        """
+        log, origin = holder
+        batch = self._run.ledger.writes.appended_by(origin, offset)
+        record = None if batch is None else record_at(self._run.records.get(batch, ()), offset)
+        is_equal = record is not None and checksum_of(record.key, record.value) == checksum
+        is_other = record is not None and timestamp not in (-1, record.timestamp)
+        was_served = False
+        if fetch is not None and origin.began_us <= fetch.time_us:
+            was_served = log.origins(fetch.event.leader_epoch, offset, fetch.event.last_offset + 1)[0][0] is origin
+        is_retry = is_equal and (not is_other or len(self._logs) == 1)
+        return is_retry, not is_other, was_served
+
+
+def work_on(delivery: Delivery, deliveries: Sequence[Delivery], latest: Iterable[Delivery], report: Step) -> Work:
+    """Return the work of a report, given all `deliveries` of its offset, and each consumer's `latest` of any."""
+    own = delivery.consumer
+
+    def is_neighbor(one: Delivery) -> bool:
+        return one.consumer is not own and one.consumer.opened.host == own.opened.host
+
+    others = list(filter(is_neighbor, deliveries))
+    is_taken_over = any(is_neighbor(one) and one.poll.number > delivery.poll.number for one in latest)
+    is_waiting = any(not one.is_reported and not one.consumer.has_ended(report.time_us) for one in others)
+    had_record = any(not one.consumer.has_ended(delivery.poll.time_us) for one in others)
+    return Work(delivery, report, has_rival=is_taken_over or is_waiting, is_shared=is_taken_over or had_record)
+
+
+def reported_delivery(deliveries: Sequence[Delivery], report: Step) -> Delivery | None:
+    """Return which of the earlier deliveries of an offset a report is for, or None if the record is not certain."""
+    event: clients.RecordProcessed = report.event
+    found = [one for one in deliveries if one.checksum == event.checksum] or deliveries
+    found = [one for one in found if one.timestamp == event.timestamp] or found
+    found = [one for one in found if one.consumer.opened.host == event.host] or found
+    found = [one for one in found if report.time_us <= (one.consumer.exited_us or report.time_us)] or found
+    found = [one for one in found if not one.is_reported] or found[-1:]
+    is_one_record = len({one.origin for one in found}) == 1 or {one.checksum for one in found} == {event.checksum} != {
+        -1
+    }
+    return found[-1] if is_one_record else None

@@ -1,0 +1,240 @@
+"""Explains each jump of a recorded consumer's position.
+
+A history has every seek and every poll. So any other jump is the library's: it resumed at a committed offset, or reset
+its position. Libraries do not announce that, but brokers trace the lookups that it takes. Applications make the same
+lookups to measure their lag, so one counts only in these cases:
+
+- A poll continues at its offset.
+- It belongs to a seek, and the group commits its offset without having polled the records before that.
+- The library needed it, after an assignment or an invalid position, and no poll contradicts it.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Mapping, Sequence
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from fencepost.analysis.clients.cursor import Move, MoveCause, ReadCursor
+from fencepost.analysis.clients.histories import Instance
+from fencepost.analysis.clients.ledger import Ledger
+from fencepost.analysis.clients.moves import diverges_at
+from fencepost.analysis.clients.recorded.polls import Delivery, Step
+from fencepost.analysis.logs.connections import ObservedConnection
+from fencepost.base.trace.clients import OffsetListed, RequestFailed
+from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, OffsetFetched
+from fencepost.base.trace.histories import EARLIEST, LATEST, SeekCalled
+
+_POLICIES = {"earliest": (EARLIEST,), "latest": (LATEST,), "none": ()}
+
+
+class _Jump(Struct, eq=False):
+    """A move that one of some consumers may have made, at a step of the trace."""
+
+    number: int
+    move: Move
+    consumers: Sequence[Instance]
+    is_expected: bool
+    is_followed: bool = False
+    other_end: _Jump | None = None
+    """An earlier lookup of the log's other end for the same reset. Only one of the two can be the consumer's move."""
+
+
+class _Need(Struct):
+    """Why a consumer has to look up one of the `ends` of the log. `jump` is its first such lookup."""
+
+    cause: MoveCause
+    cause_us: int
+    ends: tuple[int, ...]
+    is_certain: bool
+    jump: _Jump | None = None
+
+
+class Positions:
+    """Follows the `members` of a group through the steps of one partition. `observed` has its committed offsets."""
+
+    def __init__(self, ledger: Ledger, observed: ReadCursor, members: Mapping[str, Instance]) -> None:
+        self._ledger = ledger
+        self._observed = observed
+        self._members = members
+        self._jumps: list[_Jump] = []
+        self._latest: dict[Instance, Delivery] = {}
+        self._polled_us: dict[int, int] = {}
+        """When each offset was last polled."""
+        self._needs: dict[Instance, _Need] = {}
+        self._unplaced = set(members.values() if observed.owner is None else ())
+        """The consumers that have been given the partition, and have no position yet."""
+        self._listed: dict[int, Step] = {}
+        self._owner = ""
+        self._is_new_owner = False
+        self._position = -1
+
+    def moves(self) -> list[tuple[int, Move]]:
+        """Return the moves that happened, each with the number of its step."""
+        happened = (one for one in self._jumps if one.is_expected or one.is_followed or self._is_committed(one.move))
+        return [(one.number, one.move) for one in happened]
+
+    def _is_committed(self, move: Move) -> bool:
+        """Whether only a commit shows where a seek to the end of the log has led."""
+        if move.cause != "seek" or not 0 <= move.previous < move.offset:
+            return False
+        commits = [one for one in self._observed.commits if one.offset == move.offset and not one.is_by_operator]
+        if not commits:
+            return False
+        # Earlier polls cannot explain a commit that follows the seek.
+        since_us = move.time_us if commits[0].time_us >= move.time_us else 0
+        return all(self._polled_us.get(offset, -1) < since_us for offset in range(move.previous, move.offset))
+
+    def follow(self, step: Step) -> None:
+        """Apply a step other than a poll."""
+        group = self._observed.group
+        match event := step.event:
+            case SeekCalled() if step.node in self._members:
+                self._on_seek(step, self._members[step.node], event.offset)
+            case GroupAssigned() | ConsumerAssigned() if event.group == group:
+                self._is_new_owner |= self._owner not in ("", event.member)
+                self._owner, self._unplaced = event.member, set(self._senders(step))
+            case OffsetFetched() if event.group == group:
+                self._on_offset_fetched(step, event)
+            case RequestFailed(api="OffsetFetch"):
+                for consumer in self._unplaced.intersection(self._senders(step)):
+                    self._require_reset(consumer, "lookup-failed", step.time_us, is_certain=consumer.is_simulated)
+            case RequestFailed(error="OFFSET_OUT_OF_RANGE"):
+                is_own = self._is_outside_log(step) or self._is_of_a_member(step.connection)
+                for consumer in self._senders(step):
+                    self._require_reset(consumer, "out-of-range", step.time_us, is_certain=is_own)
+            case OffsetListed():
+                self._on_listed(step, event)
+
+    def polled(self, delivery: Delivery) -> None:
+        """Set the move that led to a delivery."""
+        consumer = delivery.consumer
+        self._polled_us[delivery.offset] = delivery.poll.time_us
+        previous = self._latest.get(consumer)
+        since = bisect_left(self._jumps, previous.poll.number if previous else 0, key=lambda one: one.number)
+        recent = [one for one in self._jumps[since:] if consumer in one.consumers]
+        jump = self._leading_to(delivery, [one for one in recent if one.is_expected])
+        if jump is None and previous is not None and self._reaches(previous.offset + 1, delivery):
+            delivery.move = previous.move
+        else:
+            possible = recent if consumer.is_simulated else [one for one in self._jumps if not one.is_followed]
+            jump = jump or self._leading_to(delivery, possible) or self._without_lookup(delivery, previous, recent)
+            delivery.move, jump.is_followed = jump.move, True
+            if jump.other_end is not None:
+                jump.other_end.is_expected = False
+        for one in recent:
+            is_bypassed = jump is None or one.number > jump.number
+            if is_bypassed and one.move.cause != "seek":
+                one.consumers = [other for other in one.consumers if other is not consumer]
+                one.is_expected &= bool(one.consumers)
+        if consumer.is_simulated:
+            self._needs.pop(consumer, None)
+        if jump is not None:
+            self._unplaced.discard(consumer)
+            self._is_new_owner = False
+        self._latest[consumer], self._position = delivery, delivery.offset + 1
+
+    def _leading_to(self, delivery: Delivery, jumps: Sequence[_Jump]) -> _Jump | None:
+        return next((one for one in reversed(jumps) if self._reaches(one.move.offset, delivery)), None)
+
+    def _reaches(self, position: int, delivery: Delivery) -> bool:
+        """Whether a delivery is the next from a position: only markers, aborted and compacted records are between."""
+        if position >= delivery.offset:
+            return position == delivery.offset
+        log, writes = delivery.log, self._ledger.writes
+        between = log.origins(delivery.origin.epoch, max(position, log.compacted_below), delivery.offset)
+        return not any(writes.consumable(log, origin, offsets) for origin, offsets in between)
+
+    def _without_lookup(self, delivery: Delivery, previous: Delivery | None, recent: Sequence[_Jump]) -> _Jump:
+        """Add a jump that needs no lookup: back to where the log was truncated (KIP-320), or else an unknown one."""
+        expected = [one.move.offset for one in recent if one.is_expected]
+        position = expected[-1] if expected else -1 if previous is None else previous.offset + 1
+        log, poll = delivery.log, delivery.poll
+        starts = (one.inherited.end for one in log.leaders if diverges_at(log, one.inherited.end, position))
+        start = next((one for one in starts if self._reaches(one, delivery)), None)
+        move = Move("unknown", poll.time_us, delivery.client, position, delivery.offset)
+        if start is not None:
+            move = replace(move, cause="truncation", offset=start)
+        self._jumps.append(_Jump(poll.number, move, (), is_expected=True))
+        return self._jumps[-1]
+
+    def _senders(self, step: Step) -> list[Instance]:
+        """Return the members that a request can have come from."""
+        found = (one for one in self._members.values() if one.may_own(step.connection))
+        running = [one for one in found if not one.has_ended(step.time_us)]
+        traced_late = [one for one in running if not one.is_simulated][:1]
+        return [one for one in running if one.opened_us <= step.time_us] or traced_late
+
+    def _is_of_a_member(self, connection: ObservedConnection) -> bool:
+        """Whether no consumer outside the group can have a connection."""
+        consumers = (one for one in self._ledger.histories.instances.values() if one.opened.role == "consumer")
+        return all(one.is_simulated and one.name in self._members for one in consumers if one.may_own(connection))
+
+    def _is_outside_log(self, step: Step) -> bool:
+        log = self._ledger.timeline.logs[self._observed.key][-1]
+        start = max((one.below for one in log.deletions if one.time_us <= step.time_us), default=0)
+        ends = [one.end_before(step.time_us) for one in log.leaders if one.began_us <= step.time_us]
+        return self._position >= 0 and bool(ends) and not start <= self._position <= ends[-1]
+
+    def _add(self, step: Step, move: Move, consumers: Sequence[Instance], *, is_expected: bool) -> _Jump:
+        move = replace(move, is_new_owner=self._is_new_owner)
+        self._jumps.append(_Jump(step.number, move, consumers, is_expected))
+        if is_expected:
+            self._position = move.offset
+        if is_expected and move.cause != "out-of-range":  # that reset may have begun before the assignment
+            self._unplaced.difference_update(consumers)
+        return self._jumps[-1]
+
+    def _on_seek(self, step: Step, consumer: Instance, offset: int) -> None:
+        self._unplaced.discard(consumer)
+        self._needs.pop(consumer, None)
+        client = consumer.client or next(iter(self._observed.clients), consumer.name)
+        move = Move("seek", step.time_us, client, self._position, offset, cause_us=step.time_us)
+        if offset >= 0:
+            self._add(step, move, [consumer], is_expected=True)
+            return
+        self._needs[consumer] = _Need("seek", step.time_us, (offset,), is_certain=consumer.is_simulated)
+        if not consumer.is_simulated and offset in self._listed:  # its lookup may have been traced first
+            move = replace(move, offset=self._listed[offset].event.offset, lookup=offset)
+            self._add(step, move, [consumer], is_expected=False)
+
+    def _on_offset_fetched(self, step: Step, event: OffsetFetched) -> None:
+        cause, cause_us = self._observed.offers.get((step.time_us, event.offset), ("committed-offset", step.time_us))
+        senders = self._senders(step)
+        unplaced = [one for one in senders if one in self._unplaced]
+        if event.offset >= 0:
+            move = Move(cause, step.time_us, event.client, self._position, event.offset, None, cause_us)
+            self._add(step, move, unplaced or senders, is_expected=bool(unplaced))
+        for consumer in unplaced:
+            self._needs.pop(consumer, None)
+        for consumer in senders if event.offset < 0 else ():
+            if consumer not in self._needs:
+                self._require_reset(consumer, cause, cause_us, is_certain=consumer in unplaced)
+
+    def _require_reset(self, consumer: Instance, cause: MoveCause, cause_us: int, *, is_certain: bool) -> None:
+        need = self._needs.get(consumer)
+        if need is None or need.cause != "seek" or need.jump is not None:  # a seek replaces the invalid position
+            ends = _POLICIES.get(consumer.opened.reset_policy, (EARLIEST, LATEST))
+            self._needs[consumer] = _Need(cause, cause_us, ends, is_certain)
+
+    def _on_listed(self, step: Step, event: OffsetListed) -> None:
+        self._listed[event.timestamp] = step
+        waiting = [
+            one for one in self._senders(step) if one in self._needs and event.timestamp in self._needs[one].ends
+        ]
+        if not waiting:
+            return
+        need = max(
+            (self._needs[one] for one in waiting), key=lambda one: (one.jump is None, one.is_certain, one.cause_us)
+        )
+        previous = self._position if need.jump is None else need.jump.move.previous
+        if need.jump is not None and (need.jump.move.lookup, event.timestamp) == (LATEST, EARLIEST):
+            need.jump.is_expected = False  # its policy is not known, so only a poll can show which end it went to
+        move = Move(need.cause, step.time_us, event.client, previous, event.offset, event.timestamp, need.cause_us)
+        jump = self._add(step, move, waiting, is_expected=need.is_certain and need.jump is None)
+        if need.jump is not None and need.jump.move.lookup != event.timestamp:
+            jump.other_end = need.jump
+        for consumer in waiting:
+            self._needs[consumer].jump = self._needs[consumer].jump or jump

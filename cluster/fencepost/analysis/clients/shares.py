@@ -1,0 +1,293 @@
+"""What share groups (KIP-932) acquired and acknowledged, and the outcome of each record for them.
+
+A share group has no position. Its members lock single records, and accept, release or reject each. An example, with a
+limit of two deliveries:
+
+    a member acquires 0-3                       locked 0-3
+    it accepts 0, rejects 1, releases 2-3       accepted 0, rejected 1, released 2-3
+    a member acquires 2 again, and releases it  archived 2, which is also redelivered
+    the start offset moves to 3                 nothing is skipped, because 0-2 are finished
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
+
+from msgspec import Struct, field
+
+from fencepost.analysis.clients.cursor import Report, TimedOffset
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
+from fencepost.base.ids import partition_key
+from fencepost.base.trace.clients import RecordProcessed, ShareRecordsFetched
+from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.base.trace.shares import (
+    ShareEvent,
+    ShareMemberAssigned,
+    SharePartitionLoaded,
+    ShareRecordProcessed,
+    ShareRecordsAcknowledged,
+    ShareRecordsAcquired,
+    ShareSessionClosed,
+    ShareStartOffsetStored,
+)
+
+
+class _Lock(NamedTuple):
+    member: str
+    origin: Leadership
+    until_us: int
+
+
+class SharedRecords(Struct):
+    """What has happened to one leader's records in a share group since the last mark. The sets overlap."""
+
+    acquired: Ranges = field(default_factory=Ranges)
+    last_attempt: Ranges = field(default_factory=Ranges)
+    """Their latest delivery was the last that the limit allows."""
+    delivered: Ranges = field(default_factory=Ranges)
+    """The part of `acquired` that was sent to a member."""
+    unfiltered: Ranges = field(default_factory=Ranges)
+    """The part of `acquired` that was not read with share.isolation.level=read_committed."""
+    redelivered: Ranges = field(default_factory=Ranges)
+    accepted: Ranges = field(default_factory=Ranges)
+    rejected: Ranges = field(default_factory=Ranges)
+    processed: Ranges = field(default_factory=Ranges)
+    unanswered: dict[int, int] = field(default_factory=dict)
+    """By offset: when the latest lock expires, unless its member has acknowledged the record or closed its session."""
+    accepted_again: dict[int, int] = field(default_factory=dict)
+    """By offset: when it was accepted for the second time."""
+    processed_again: dict[int, int] = field(default_factory=dict)
+    """By offset: when it was reported for the second time."""
+
+
+class ShareCursor(Struct, eq=False):
+    """One share group in one log."""
+
+    group: str
+    log: PartitionLog
+    records: defaultdict[Leadership, SharedRecords] = field(default_factory=lambda: defaultdict(SharedRecords))
+    locks: dict[int, _Lock] = field(default_factory=dict)
+    leader_epoch: int = -1
+    first_start: int | None = None
+    """The lowest start offset. It is 0 if the group had begun before the trace did."""
+    starts: list[TimedOffset] = field(default_factory=list)
+    """The start offsets since the mark, and the last one before it."""
+    has_begun_before_mark: bool = False
+    deliveries_us: list[tuple[int, int]] = field(default_factory=list)
+    """The time and size of each first delivery."""
+    first_reports: list[Report] = field(default_factory=list)
+    """The first report of each record, in the order of processing."""
+    undelivered_report: int | None = None
+    """An offset that was reported as processed before any member had received it."""
+    possible_repeat: int | None = None
+    """A reused offset whose second report was attributed to the earlier record, and may be for the same one."""
+
+    def lock(self, offsets: range, lock: _Lock) -> None:
+        """Record that a member has acquired some records, or renewed their locks."""
+        self.locks |= dict.fromkeys(offsets, lock)
+        self.records[lock.origin].unanswered |= dict.fromkeys(offsets, lock.until_us)
+
+    def locked(self, origin: Leadership, time_us: int) -> Ranges:
+        """Return the records of a leader that a member holds at a time."""
+        return Ranges.of(at for at, lock in self.locks.items() if lock.origin is origin and lock.until_us > time_us)
+
+    def passed_us(self, offset: int, appended_us: int) -> int | None:
+        """Return when the start offset was first beyond a record. It may have passed an earlier one at that offset."""
+        first = max(bisect_left(self.starts, appended_us, key=lambda one: one.time_us) - 1, 0)
+        return next((max(one.time_us, appended_us) for one in self.starts[first:] if one.offset > offset), None)
+
+
+class LedgerShares:
+    """The cursors of all share groups."""
+
+    def __init__(self, timeline: Timeline, *, keeps_history: bool) -> None:
+        self._timeline = timeline
+        self._keeps_history = keeps_history
+        self.cursors: dict[tuple[str, PartitionLog], ShareCursor] = {}
+        self.clients: dict[str, dict[str, None]] = {}
+        """The client IDs of each share group."""
+        self.subscribed_us: dict[tuple[str, str], int] = {}
+        """When each group was first assigned a partition of each topic."""
+        self.active: set[str] = set()
+        """The groups that were assigned or acquired something since the mark."""
+        self.reporting: set[str] = set()
+        """The groups that have reported processing since the mark."""
+        self._acquired_at: dict[tuple[str, str, int], ShareCursor] = {}
+        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
+            ShareMemberAssigned.kind: self._on_assigned,
+            SharePartitionLoaded.kind: self._on_loaded,
+            ShareStartOffsetStored.kind: self._on_start_offset,
+            ShareRecordsAcquired.kind: self._on_acquired,
+            ShareRecordsFetched.kind: self._on_fetched,
+            ShareRecordsAcknowledged.kind: self._on_acknowledged,
+            ShareSessionClosed.kind: self._on_session_closed,
+            ShareRecordProcessed.kind: self._on_workload_processed,
+            PhaseBegan.kind: self._on_phase,
+        }
+
+    def cursor(self, group: str, log: PartitionLog) -> ShareCursor:
+        """Return a group's cursor in a log."""
+        if (group, log) not in self.cursors:
+            self.cursors[group, log] = ShareCursor(group, log)
+        return self.cursors[group, log]
+
+    def names(self, group: str) -> tuple[str, ...]:
+        """Return the client IDs of a group's members, and the machines and programs that use them."""
+        observed, ids = self._timeline.model.observed, self.clients[group]
+        return *ids, *(owner for one in ids if one in observed for owner in observed[one].owners)
+
+    def groups_reading(self, event: RecordProcessed) -> list[str]:
+        """Return the share groups that a report of processing may be from."""
+        if event.group:
+            return [event.group] if event.group in self.clients else []
+        return [group for group in self.clients if (group, event.topic, event.partition) in self._acquired_at]
+
+    def process(self, group: str, event: RecordProcessed | ShareRecordProcessed, time_us: int) -> None:
+        """Record that a member has finished its latest delivery of an offset."""
+        self.reporting.add(group)
+        self.active.add(group)
+        cursor = self._acquired_at.get((group, event.topic, event.partition))
+        if cursor is None:
+            log = self._timeline.current(partition_key(event.topic, event.partition))
+            if log is None:
+                return
+            cursor = self.cursor(group, log)
+        appenders = cursor.log.appenders(event.offset)
+        origins = [one for one in appenders if event.offset in cursor.records[one].acquired]
+        if not origins:
+            if not cursor.has_begun_before_mark:
+                cursor.undelivered_report = event.offset
+            return
+        *earlier, origin = origins
+        delivered = (one for one in earlier if event.offset in cursor.records[one].delivered)
+        unreported = [one for one in delivered if event.offset not in cursor.records[one].processed]
+        if unreported and event.offset in cursor.records[origin].processed:  # a member may have worked on a lost record
+            origin, cursor.possible_repeat = unreported[-1], event.offset
+        records = cursor.records[origin]
+        if event.offset in records.processed:
+            records.processed_again.setdefault(event.offset, time_us)
+        elif self._keeps_history:
+            cursor.first_reports.append(Report(origin, event.offset, time_us))
+        records.processed.add(event.offset, event.offset + 1)
+
+    def _at(self, traced: Traced, event: ShareEvent | ShareRecordsFetched) -> ShareCursor | None:
+        leading = self._timeline.leading(traced.node, event.topic, event.partition)
+        if leading is None:
+            return None
+        self.clients.setdefault(event.group, {})
+        self.subscribed_us.setdefault((event.group, event.topic), traced.time_us)
+        self.active.add(event.group)
+        return self.cursor(event.group, leading[0])
+
+    def _origins(
+        self, traced: Traced, event: ShareRecordsAcquired | ShareRecordsAcknowledged | ShareRecordsFetched
+    ) -> Iterator[tuple[ShareCursor, Leadership, range]]:
+        """Split an event's offsets by the leaders that appended them."""
+        cursor = self._at(traced, event)
+        leading = self._timeline.leading(traced.node, event.topic, event.partition)
+        if cursor is None or leading is None:
+            return
+        log, leader = leading
+        inherited = leader.inherited.epoch_at(event.last_offset) if event.last_offset < leader.inherited.end else -1
+        last_epoch = inherited if inherited >= 0 else leader.epoch
+        for origin, offsets in log.origins(last_epoch, event.first_offset, event.last_offset + 1):
+            yield cursor, origin, offsets
+
+    def _on_assigned(self, traced: Traced, event: ShareMemberAssigned) -> None:
+        self.clients.setdefault(event.group, {})[event.client] = None
+        self.active.add(event.group)
+        for partition in event.partitions:
+            self.subscribed_us.setdefault((event.group, partition.rpartition("-")[0]), traced.time_us)
+
+    def _on_loaded(self, traced: Traced, event: SharePartitionLoaded) -> None:
+        cursor = self._at(traced, event)
+        if cursor is None or event.leader_epoch < cursor.leader_epoch:
+            return
+        for offset, lock in cursor.locks.items():  # locks are not stored, and neither is the attempt that they are for
+            if lock.until_us > traced.time_us:
+                cursor.records[lock.origin].last_attempt.remove(offset, offset + 1)
+        cursor.locks.clear()
+        if cursor.first_start is None:
+            cursor.first_start = event.start_offset
+        self._on_start_offset(traced, event)
+
+    def _on_start_offset(self, traced: Traced, event: SharePartitionLoaded | ShareStartOffsetStored) -> None:
+        cursor = self._at(traced, event)
+        if cursor is None or event.leader_epoch < cursor.leader_epoch:
+            return
+        cursor.leader_epoch = event.leader_epoch
+        cursor.first_start = min(cursor.first_start or 0, event.start_offset)
+        if not self._keeps_history:
+            cursor.starts.clear()
+        cursor.starts.append(TimedOffset(event.start_offset, traced.time_us))
+        cursor.locks = {offset: lock for offset, lock in cursor.locks.items() if offset >= event.start_offset}
+
+    def _on_acquired(self, traced: Traced, event: ShareRecordsAcquired) -> None:
+        for cursor, origin, offsets in self._origins(traced, event):
+            self._acquired_at[event.group, event.topic, event.partition] = cursor
+            if cursor.first_start is None:
+                cursor.first_start, cursor.has_begun_before_mark = 0, True
+            records = cursor.records[origin]
+            records.acquired.add(offsets.start, offsets.stop)
+            if event.isolation != "read_committed":
+                records.unfiltered.add(offsets.start, offsets.stop)
+            if event.delivery_count >= event.delivery_limit:
+                records.last_attempt.add(offsets.start, offsets.stop)
+            else:
+                records.last_attempt.remove(offsets.start, offsets.stop)
+            cursor.lock(offsets, _Lock(event.member, origin, traced.time_us + event.lock_ms * 1000))
+
+    def _on_fetched(self, traced: Traced, event: ShareRecordsFetched) -> None:
+        for cursor, origin, offsets in self._origins(traced, event):
+            self.clients[event.group][event.client] = None
+            records = cursor.records[origin]
+            again = records.delivered.within(offsets.start, offsets.stop)
+            for span in again:
+                records.redelivered.add(span.start, span.stop)
+            records.delivered.add(offsets.start, offsets.stop)
+            if self._keeps_history:
+                cursor.deliveries_us.append((traced.time_us, len(offsets) - len(again)))
+
+    def _on_acknowledged(self, traced: Traced, event: ShareRecordsAcknowledged) -> None:
+        if event.is_confirmed:
+            return
+        for cursor, origin, offsets in self._origins(traced, event):
+            records = cursor.records[origin]
+            if event.acknowledgement == "renew":
+                cursor.lock(offsets, _Lock(event.member, origin, traced.time_us + event.lock_ms * 1000))
+                continue
+            for offset in offsets:
+                cursor.locks.pop(offset, None)
+                records.unanswered.pop(offset, None)
+            if event.acknowledgement == "reject":
+                records.rejected.add(offsets.start, offsets.stop)
+            elif event.acknowledgement == "accept":
+                for span in records.accepted.within(offsets.start, offsets.stop):
+                    for offset in span:
+                        records.accepted_again.setdefault(offset, traced.time_us)
+                records.accepted.add(offsets.start, offsets.stop)
+
+    def _on_session_closed(self, traced: Traced, event: ShareSessionClosed) -> None:
+        if cursor := self._at(traced, event):
+            for offset in [at for at, lock in cursor.locks.items() if lock.member == event.member]:
+                cursor.records[cursor.locks.pop(offset).origin].unanswered.pop(offset, None)
+
+    def _on_workload_processed(self, traced: Traced, event: ShareRecordProcessed) -> None:
+        self.reporting.add(event.group)
+        if event.acknowledgement == "accept":
+            self.process(event.group, event, traced.time_us)
+
+    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        if event.phase not in ("faults", "test"):
+            return
+        self.reporting.clear()
+        self.active.clear()
+        for cursor in self.cursors.values():
+            cursor.has_begun_before_mark = cursor.first_start is not None
+            cursor.records.clear()
+            cursor.starts, cursor.deliveries_us, cursor.undelivered_report = cursor.starts[-1:], [], None
+            cursor.possible_repeat, cursor.first_reports = None, []

@@ -1,0 +1,84 @@
+"""Follows a trace: applies each event to the cluster's state and the record ledger, and then notifies subscribers.
+
+    model = TraceModel(ClusterState())
+    model.subscribe({LogTruncated.kind: on_truncated})
+    model.apply(traced)
+
+A run has hundreds of thousands of events, so each reaches only the handlers for its kind.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from typing import Any
+
+from fencepost.analysis.clients.ledger import Ledger
+from fencepost.analysis.cluster.handlers import Handler, Handlers, LeaderOnly
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.logs.timeline import Timeline
+from fencepost.base.trace.event import Traced, event_class
+from fencepost.base.trace.events import BatchAppended, HighWatermarkAdvanced
+
+_REPLICATED_KINDS = frozenset((BatchAppended.kind, HighWatermarkAdvanced.kind))
+"""Every replica reports these for every batch, and most handlers need only the leader's."""
+
+
+class TraceModel:
+    """Owns a cluster's state and its ledger. Subscribers read both, and must not change either.
+
+    See `Ledger` for `keeps_history`. Without `follows_reads`, the ledger's `reads` and `shares` stay empty.
+    """
+
+    def __init__(self, state: ClusterState, *, keeps_history: bool = True, follows_reads: bool = True) -> None:
+        self.state = state
+        self.ledger = Ledger(Timeline(state.setting, state), keeps_history=keeps_history)
+        self._handlers: defaultdict[str, tuple[Handler, ...]] = defaultdict(tuple)
+        self._follower_handlers: defaultdict[str, tuple[Handler, ...]] = defaultdict(tuple)
+        """The part of `_handlers` that is not `LeaderOnly`."""
+        self._ahead: list[Callable[[Traced], None]] = []
+        read_handlers = self.ledger.read_handlers if follows_reads else []
+        for handlers in (state.handlers, *self.ledger.write_handlers, *read_handlers):
+            self.subscribe(handlers)
+
+    def subscribe(self, handlers: Handlers) -> None:
+        """Call these handlers from the next event on, after all earlier ones. Raises KeyError for an unknown kind."""
+        for kind, handler in handlers.items():
+            self._handlers[event_class(kind).kind] += (_unwrapped(kind, handler),)
+            if kind in _REPLICATED_KINDS and not isinstance(handler, LeaderOnly):
+                self._follower_handlers[kind] += (handler,)
+
+    def subscribe_first(self, handlers: Handlers) -> None:
+        """Like `subscribe`, but call these handlers before the state and the ledger have applied the event."""
+        for kind, handler in handlers.items():
+            self._handlers[event_class(kind).kind] = (_unwrapped(kind, handler), *self._handlers[kind])
+            if kind in _REPLICATED_KINDS and not isinstance(handler, LeaderOnly):
+                self._follower_handlers[kind] = (handler, *self._follower_handlers[kind])
+
+    def unsubscribe(self, handlers: Handlers) -> None:
+        """Stop calling these handlers."""
+        for kind, handler in handlers.items():
+            removed = _unwrapped(kind, handler)
+            for by_kind in (self._handlers, self._follower_handlers):
+                by_kind[kind] = tuple(one for one in by_kind[kind] if one != removed)
+
+    def subscribe_ahead(self, listener: Callable[[Traced], None]) -> None:
+        """Pass each event to a listener while the state is still the one before that event."""
+        self._ahead.append(listener)
+
+    def apply(self, *events: Traced) -> None:
+        """Apply the next events."""
+        for traced in events:
+            for listener in self._ahead:
+                listener(traced)
+            self.state.now_us = traced.time_us
+            event: Any = traced.event
+            kind = event.kind
+            is_follower = kind in _REPLICATED_KINDS and event.role != "leader"
+            for handler in (self._follower_handlers if is_follower else self._handlers)[kind]:
+                handler(traced, event)
+
+
+def _unwrapped(kind: str, handler: Handler) -> Handler:
+    """Return a handler without its own test of the role, if `apply` makes that test."""
+    return handler.handler if kind in _REPLICATED_KINDS and isinstance(handler, LeaderOnly) else handler

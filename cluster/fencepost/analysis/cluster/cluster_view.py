@@ -1,0 +1,427 @@
+"""The state of a cluster at one point of its trace, and queries on it."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+from itertools import count, takewhile
+from typing import Any
+
+from fencepost.analysis.cluster.entities import (
+    ObservedGroup,
+    ObservedNode,
+    ObservedPartition,
+    ObservedReplica,
+    WorkloadReport,
+    parse_partitions,
+)
+from fencepost.analysis.cluster.leader_gaps import LeaderGaps
+from fencepost.analysis.cluster.log_directories import ObservedDirectories
+from fencepost.analysis.cluster.meters import Meter, Timer
+from fencepost.analysis.cluster.observed_clients import ObservedClient
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.base.ids import NO_EPOCH, NO_NODE, TopicPartition
+from fencepost.base.trace.events import (
+    BrokerStateChanged,
+    PartitionMetadataApplied,
+    RaftVotersChanged,
+    StepFired,
+    Traced,
+)
+from fencepost.base.trace.transactions import TransactionStateChanged
+
+
+class ClusterView:
+    """Cluster state and its queries. Nodes and clients may be declared, or are added when the trace names them."""
+
+    def __init__(
+        self,
+        node_ids: Mapping[str, int] | None = None,
+        brokers: Sequence[str] = (),
+        controllers: Sequence[str] = (),
+        clients: Sequence[str] = (),
+        racks: Mapping[str, str] | None = None,
+        *,
+        passing: Sequence[str] = (),
+        setting: Setting | None = None,
+    ) -> None:
+        self.setting = setting or Setting()
+        self.brokers = tuple(brokers)
+        self.controllers = tuple(controllers)
+        self.clients = tuple(clients)
+        self.racks: Mapping[str, str] = racks or {}
+        self.names: dict[int, str] = {number: name for name, number in (node_ids or {}).items()}
+        self.names |= self.setting.names
+        self.nodes: dict[str, ObservedNode] = {name: ObservedNode(name) for name in self.names.values()}
+        self.workloads: dict[str, WorkloadReport] = {name: WorkloadReport(name) for name in (*clients, *passing)}
+        """The declared clients. `passing` clients do one task: they are counted, but conditions cannot name them."""
+
+        self.visitors: dict[str, WorkloadReport] = {}
+        """All other clients, such as the consumers of the final read-back."""
+
+        self.declared = frozenset(self.workloads)
+        self.observed: dict[str, ObservedClient] = {}
+        """Every client by its client ID, as brokers saw it. This includes the built-in workloads."""
+
+        self.meters: dict[str, dict[tuple[str, ...], Meter]] = defaultdict(partial(defaultdict, Meter))
+        self.timers: dict[str, dict[tuple[str, ...], Timer]] = defaultdict(partial(defaultdict, Timer))
+        """Counters and latencies by metric name and label values. The first label is the node."""
+
+        self.partitions: dict[TopicPartition, ObservedPartition] = {}
+        self.groups: dict[str, ObservedGroup] = {}
+        self.transactions: dict[str, TransactionStateChanged] = {}
+        self.broker_states: dict[int, BrokerStateChanged] = {}
+        self.active_steps: dict[str, StepFired] = {}
+        """The scenario's active faults, by step ID."""
+
+        self.hosted: dict[str, list[Any]] | None = None
+        """Each broker's replicas, shared by the gauges while a sample is taken."""
+
+        self.leader_gaps = LeaderGaps()
+        self.now_us = 0
+        self.is_verifying = False
+        self.controller: str | None = None
+        self.highest_controller_epoch = NO_EPOCH
+        self.voter_set: RaftVotersChanged | None = None
+        """That of the latest active controller, committed or not. None in a static quorum."""
+        self.deleted_at: dict[str, list[int]] = {}
+        self.topic_offsets: dict[
+            tuple[str, str], int
+        ] = {}  # by node and topic: the metadata offset of its last version
+        self.stale: dict[tuple[str, str], None] = {}
+        self.lost_unsynced: dict[str, None] = {}
+        self.damaged: dict[tuple[str, str], int] = {}
+        """When a node's disk was first damaged, by node and log directory. An empty directory stands for all."""
+
+        self.directories = ObservedDirectories()
+
+    # --- entities, created on first use -------------------------------------------------------------
+
+    def node(self, name: str) -> ObservedNode:
+        known = self.nodes.get(name)
+        if known is None:
+            known = self.nodes[name] = ObservedNode(name)
+        return known
+
+    def partition(self, topic: str, number: int) -> ObservedPartition:
+        # A plain tuple is an equal key, and much cheaper to build for every event.
+        try:
+            return self.partitions[topic, number]  # type: ignore[index]
+        except KeyError:
+            key = TopicPartition(topic, number)
+            return self.partitions.setdefault(key, ObservedPartition(key))
+
+    def reported_partition(self, node: str, topic: str, number: int) -> ObservedPartition | None:
+        """Return the partition that a node's event is about, or None if the event `is_ignored`."""
+        return None if (node, topic) in self.stale else self.partition(topic, number)
+
+    def replica_of(self, topic: str, number: int, node: str) -> ObservedReplica:
+        try:
+            return self.partitions[topic, number].replicas[node]  # type: ignore[index]
+        except KeyError:
+            return self.partition(topic, number).replicas.setdefault(node, ObservedReplica(node))
+
+    def client(self, name: str) -> WorkloadReport:
+        """Return a client, creating it in `visitors` if it was not declared."""
+        if name in self.workloads:
+            return self.workloads[name]
+        if name not in self.visitors:
+            self.visitors[name] = WorkloadReport(name)
+        return self.visitors[name]
+
+    def observed_client(self, client_id: str) -> ObservedClient:
+        """Return the brokers' view of a client, and mark the client as active."""
+        if client_id not in self.observed:
+            self.observed[client_id] = ObservedClient(client_id, is_verifier=self.is_verifying)
+        known = self.observed[client_id]
+        known.is_current = True
+        return known
+
+    def group(self, name: str) -> ObservedGroup:
+        known = self.groups.get(name)
+        if known is None:
+            known = self.groups[name] = ObservedGroup(name)
+        return known
+
+    def mark(self, metric: str, *labels: str, amount: int = 1) -> None:
+        """Count an occurrence in a meter."""
+        self.meters[metric][labels].mark(self.now_us, amount)
+
+    def name(self, number: int) -> str:
+        """Return the name of the node with this ID."""
+        return self.names.get(number) or str(number)
+
+    def named(self, numbers: Iterable[int]) -> tuple[str, ...]:
+        """Return the names of the nodes with these IDs."""
+        return tuple([self.names.get(number) or str(number) for number in numbers])
+
+    # --- cluster queries ----------------------------------------------------------------------------
+
+    def active_controller(self) -> str | None:
+        """The controller with the highest epoch, unless it has resigned or its process has ended."""
+        return self.controller
+
+    def voters(self) -> tuple[str, ...]:
+        """The controllers whose node IDs are in the voter set, even if they have lost the disk that it names."""
+        return self.controllers if self.voter_set is None else tuple(self.named(self.voter_set.voters))
+
+    def replica_key(self, controller: str) -> tuple[str, str]:
+        """A controller's name and directory ID, which identify a voter. The ID is empty in a static quorum."""
+        known = self.nodes[controller].voter.voter_set if controller in self.nodes else None
+        return controller, "" if known is None else known.directory
+
+    def voter_keys(self, controller: str) -> list[tuple[str, str]] | None:
+        """The voters according to one controller's log, as in `replica_key`. None in a static quorum."""
+        known = self.nodes[controller].voter.voter_set if controller in self.nodes else None
+        return None if known is None else list(zip(self.named(known.voters), known.directories, strict=True))
+
+    def observers(self) -> tuple[str, ...]:
+        """The controllers that cannot vote with their current disk."""
+        if self.voter_set is None:
+            return ()
+        own = {name: node.voter.voter_set for name, node in self.nodes.items()}
+        return tuple(
+            sorted(name for name, one in own.items() if one and one.directory not in self.voter_set.directories)
+        )
+
+    def controller_epoch(self) -> int | None:
+        """The highest epoch in which a controller was active; None before the first."""
+        return None if self.highest_controller_epoch == NO_EPOCH else self.highest_controller_epoch
+
+    def behind(self) -> tuple[str, ...]:
+        """The running nodes that have not applied the newest metadata of every partition."""
+        return tuple(name for name in self.nodes if any(self.is_behind(name, key) for key in self.partitions))
+
+    def is_behind(self, name: str, key: TopicPartition) -> bool:
+        """Whether a node is running, and has not applied the newest metadata of a partition."""
+        node, newest = self.nodes[name], self.metadata(key)
+        if newest is None or not (node.has_started and node.is_running):
+            return False
+        return key not in node.beliefs or node.beliefs[key].metadata_offset < newest.metadata_offset
+
+    def all_partitions_led(self) -> bool:
+        """Whether every known partition has a running leader that has completed its transition to leader."""
+        existing = (key for key, known in self.partitions.items() if known.metadata)
+        return all(self.acting_leader(key) is not None or self._is_being_created(key) for key in existing)
+
+    def _is_being_created(self, key: TopicPartition) -> bool:
+        """Whether a partition's first leader is running and about to take over, which is not an outage."""
+        is_new = self.leader_epoch(key) == 0 and self.partitions[key].acting_epoch < 0
+        return is_new and self.leader(key) is not None
+
+    def isr_full(self) -> bool:
+        """Whether every replica of every known partition is in sync."""
+        known = [partition.metadata for partition in self.partitions.values() if partition.metadata]
+        return all(len(metadata.isr) == len(metadata.replicas) for metadata in known)
+
+    def partition_count(self, topic: str) -> int:
+        """How many partitions of a topic are known."""
+        return sum(key.topic == topic and known.metadata is not None for key, known in self.partitions.items())
+
+    # --- partition queries --------------------------------------------------------------------------
+
+    def metadata(self, partition: TopicPartition) -> PartitionMetadataApplied | None:
+        """The newest committed metadata of a partition, or None if no node has applied any."""
+        known = self.partitions.get(partition)
+        return None if known is None else known.metadata
+
+    def leader(self, partition: TopicPartition) -> str | None:
+        """The leader in the newest committed metadata, if it is running.
+
+        A restarted broker stays the elected leader until its old session expires, but serves no requests meanwhile.
+        """
+        known = self.metadata(partition)
+        if known is None or known.leader == NO_NODE:
+            return None
+        name = self.name(known.leader)
+        node = self.node(name)
+        if node.is_restarting and known.leader not in self.partitions[partition].members:
+            return None
+        return name if node.is_running else None
+
+    def is_led(self, partition: TopicPartition) -> bool:
+        """Whether the partition has a running leader whose log has not failed."""
+        leader = self.leader(partition)
+        replica = None if leader is None else self.partitions[partition].replicas.get(leader)
+        has_failed = replica is not None and replica.role == "offline" and replica.leader_epoch != NO_EPOCH
+        return leader is not None and not has_failed
+
+    def acting_leader(self, partition: TopicPartition) -> ObservedReplica | None:
+        """The leader's replica, once it has completed its transition to leader."""
+        leader = self.leader(partition)
+        replica = None if leader is None else self.partitions[partition].replicas.get(leader)
+        return replica if replica is not None and replica.role == "leader" else None
+
+    def leader_epoch(self, partition: TopicPartition) -> int | None:
+        """The newest committed leader epoch."""
+        known = self.metadata(partition)
+        return None if known is None else known.leader_epoch
+
+    def replicas(self, partition: TopicPartition) -> tuple[str, ...]:
+        """The assigned replicas, preferred leader first."""
+        known = self.metadata(partition)
+        return () if known is None else self.named(known.replicas)
+
+    def isr(self, partition: TopicPartition) -> tuple[str, ...]:
+        """The in-sync replicas in the newest committed metadata."""
+        known = self.metadata(partition)
+        return () if known is None else self.named(known.isr)
+
+    def elr(self, partition: TopicPartition) -> tuple[str, ...]:
+        """The eligible leader replicas (KIP-966) in the newest committed metadata."""
+        known = self.metadata(partition)
+        return () if known is None else self.named(known.elr)
+
+    def replica(self, node: str, partition: TopicPartition) -> ObservedReplica | None:
+        """A replica as its own node reports it, or None if that node has reported nothing about it."""
+        known = self.partitions.get(partition)
+        return None if known is None else known.replicas.get(node)
+
+    def _replicas_of(self, partition: TopicPartition) -> Iterable[ObservedReplica]:
+        known = self.partitions.get(partition)
+        return () if known is None else known.replicas.values()
+
+    def compacting(self, partition: TopicPartition) -> tuple[str, ...]:
+        """The running nodes that are currently compacting their replica."""
+        compacting = [one.node for one in self._replicas_of(partition) if one.is_compacting]
+        return tuple(name for name, node in self.nodes.items() if name in compacting and node.is_running)
+
+    def moving(self, partition: TopicPartition) -> tuple[str, ...]:
+        """The brokers that are moving their replica to another log directory."""
+        placements = ((name, self.directories.placement(name, partition)) for name in self.nodes)
+        return tuple(name for name, placed in placements if placed is not None and placed.moving_to)
+
+    def compactions(self, partition: TopicPartition) -> int:
+        """The total number of compactions over all replicas."""
+        return sum(replica.compactions for replica in self._replicas_of(partition))
+
+    def last_stable_offset(self, partition: TopicPartition) -> int | None:
+        """The offset at which read_committed consumers stop, or None without a leader."""
+        leader = self.acting_leader(partition)
+        return None if leader is None else self.partitions[partition].stable_offset(leader)
+
+    def believed_leader(self, node: str, partition: TopicPartition) -> str | None:
+        """The leader according to the metadata that one node has applied."""
+        known = self.nodes[node].beliefs.get(partition)
+        return None if known is None or known.leader == NO_NODE else self.name(known.leader)
+
+    def zombie_leader(self, partition: TopicPartition) -> str | None:
+        """The first running node that still acts as leader in a stale leader epoch, or None."""
+        known = self.metadata(partition)
+        if known is None:
+            return None
+        replicas = self._replicas_of(partition)
+        zombies = [one.node for one in replicas if one.role == "leader" and one.leader_epoch < known.leader_epoch]
+        if not zombies:
+            return None
+        return next((name for name, node in self.nodes.items() if name in zombies and node.is_running), None)
+
+    def replica_lag(self, partition: TopicPartition) -> int | None:
+        """How many offsets the slowest replica is behind the leader, or None without a leader."""
+        leader = self.leader(partition)
+        own = None if leader is None else self.replica(leader, partition)
+        if own is None:
+            return None
+        others = [self.replica(name, partition) for name in self.replicas(partition)]
+        return own.log.end - min(one.log.end if one else 0 for one in others)
+
+    def set_open(self, partition: ObservedPartition, replica: ObservedReplica, *, is_open: bool) -> None:
+        """Record whether a replica's broker is running and has loaded the log."""
+        if replica.is_open != is_open:
+            replica.is_open = is_open
+            known = partition.replicas
+            partition.members = {
+                number: known[name] for number, name in self.names.items() if name in known and known[name].is_open
+            }
+
+    def min_isr(self, node: str, topic: str, replica_count: int) -> int:
+        """The effective min.insync.replicas as one node sees it, capped at the number of replicas."""
+        known = self.nodes.get(node)
+        configured = None if known is None else known.min_isr.get(topic)
+        if configured is None and known is not None and known.static_configs is not None:
+            configured = int(known.config("min.insync.replicas") or 1)
+        if configured is None:
+            configured = self.setting.topic(topic).min_insync_replicas
+        return min(configured, replica_count)
+
+    def is_ignored(self, node: str, topic: str) -> bool:
+        """Whether a node's events about a topic are stale, because it has not yet applied the topic's deletion."""
+        return bool(self.stale) and (node, topic) in self.stale
+
+    def life(self, topic: str, metadata_offset: int) -> int:
+        """The topic's incarnation at a metadata offset: the number of earlier deletions of this topic name."""
+        return sum(offset < metadata_offset for offset in self.deleted_at.get(topic, ()))
+
+    def last_life(self, topic: str) -> int:
+        """The topic's current incarnation: the number of deletions of this topic name."""
+        return len(self.deleted_at.get(topic, ()))
+
+    # --- client queries -----------------------------------------------------------------------------
+
+    def reports_itself(self, client_id: str) -> bool:
+        """Whether this is a built-in workload, whose records appear in its own events as well as in the brokers'."""
+        own = self.workloads.get(client_id) or self.visitors.get(client_id)
+        return own is not None and bool(own.sent or own.acked or own.failed or own.consumed or own.owned is not None)
+
+    def consumer_lag(self, client: str) -> int | None:
+        """The number of committed records that a consumer has not yet received, or None before its first record."""
+        consumer = self.client(client)
+        if not consumer.consumed:
+            return None
+        topics = {partition.topic for partition in consumer.positions}
+        owned = consumer.owned
+        if owned is None:  # the consumer never reported its assignment
+            owned = tuple(partition for partition in self.partitions if partition.topic in topics)
+        return sum(self._left(partition, consumer.positions.get(partition, 0)) for partition in owned)
+
+    def fetch_lag(self, client: ObservedClient) -> int:
+        """Committed records beyond what a client has fetched, in its assigned partitions or else in those it read."""
+        positions: dict[TopicPartition, int] = {}
+        for group in map(self.group, client.groups):
+            for member, partitions in group.owned.items():
+                if group.clients.get(member) == client.name:
+                    for key in parse_partitions(partitions):
+                        positions[key] = max(client.positions.get(key, 0), group.committed.get(key, 0))
+        return sum(self._left(*position) for position in (positions or client.positions).items())
+
+    def group_lags(self, group: str) -> dict[TopicPartition, int]:
+        """The committed records beyond a group's offset in each partition; empty before its first commit."""
+        known = self.groups.get(group)
+        if known is None or not known.committed:
+            return {}
+        keys = known.ever_assigned | known.committed
+        for topic, last in dict(sorted(known.ever_assigned)).items():  # a subscription includes added partitions
+            added = (TopicPartition(topic, number) for number in count(last + 1))
+            keys |= dict.fromkeys(takewhile(self.partitions.__contains__, added))
+        return {key: self._left(key, known.committed.get(key, 0)) for key in keys}
+
+    def group_lag(self, group: str) -> int | None:
+        """A group's lag over all partitions; None before its first commit."""
+        lags = self.group_lags(group)
+        return sum(lags.values()) if lags else None
+
+    def _left(self, key: TopicPartition, position: int) -> int:
+        """The number of committed records from a position on. It does not drop when the partition loses its leader."""
+        partition = self.partitions.get(key)
+        if partition is None:
+            return 0
+        if (leader := self.acting_leader(key)) is not None:  # a new leader's high watermark lags at first
+            end = max(leader.high_watermark, partition.inherited_end)
+            position = max(position, leader.log_start_offset)
+        else:
+            end = max([replica.high_watermark for replica in partition.replicas.values()], default=0)
+        if end <= position:
+            return 0
+        markers = partition.markers
+        return max(0, end - position - (bisect_left(markers, end) - bisect_left(markers, position)))
+
+    def transaction_state(self, transactional_id: str) -> str | None:
+        """The state of a transactional ID, as last reported by its coordinator."""
+        known = self.transactions.get(transactional_id)
+        return None if known is None else known.state
+
+
+Updates = dict[str, Callable[[ClusterView, Traced, Any], None]]
+"""The function that applies each kind of event."""

@@ -1,0 +1,193 @@
+"""What brokers saw of each client ID: connections, produced and fetched records, and errors."""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+
+from msgspec import Struct, field
+
+from fencepost.analysis.cluster.meters import Meter, Timer
+from fencepost.analysis.cluster.retries import RETRYABLE_BATCHES_MAX, compare
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
+
+
+class _Unacknowledged(Struct):
+    """Records that are counted as failed (if `batch` was rejected) or unknown until the client sends them again."""
+
+    batch: ProduceAppended | ProduceCompleted
+    count: int
+    is_partly_retried: bool = False
+
+
+def _end(batch: ProduceAppended | ProduceCompleted) -> int:
+    return batch.base_offset + batch.count
+
+
+class ProduceOutcomes:
+    """Counts the records whose latest attempt has no acknowledgement, so that a retry is not a new record."""
+
+    def __init__(self) -> None:
+        self.rejected: Counter[str] = Counter()
+        """Records by topic that were rejected and have not been sent again."""
+        self.unknown = 0
+        self._pending: dict[tuple[str, int, int], tuple[str, ProduceAppended]] = {}
+        self._unacknowledged: dict[tuple[str, int], deque[_Unacknowledged]] = {}
+        self._first_of_epoch: dict[tuple[str, int], tuple[str, list[ProduceAppended]]] = {}
+
+    @property
+    def pending(self) -> int:
+        """Records that were appended and await their response."""
+        return sum(batch.count for _, batch in self._pending.values())
+
+    def _is_superseded(self, broker: str, batch: ProduceAppended | ProduceCompleted) -> bool:
+        """Whether a former leader, perhaps after a pause, handles a request that was already retried on the new one."""
+        leader, first = self._first_of_epoch.get((batch.topic, batch.partition), (broker, []))
+        if leader == broker or batch.leader_epoch >= first[0].leader_epoch:
+            return False
+        return any(compare(retry, batch) for retry in first)
+
+    def appended(self, broker: str, batch: ProduceAppended) -> None:
+        """Record that a broker appended a batch."""
+        _, first = self._first_of_epoch.get((batch.topic, batch.partition), (broker, []))
+        if not first or batch.leader_epoch > first[0].leader_epoch:
+            self._first_of_epoch[batch.topic, batch.partition] = broker, [batch]
+        elif batch.leader_epoch < first[0].leader_epoch:
+            if self._is_superseded(broker, batch):
+                return
+        elif len(first) < RETRYABLE_BATCHES_MAX:
+            first.append(batch)
+        self._withdraw_earlier_attempt(batch)
+        if batch.acks == 0:
+            self.unknown += batch.count
+        else:
+            self._pending[batch.topic, batch.partition, batch.checksum] = broker, batch
+
+    def completed(self, broker: str, batch: ProduceCompleted) -> None:
+        """Record the end of an attempt."""
+        key = batch.topic, batch.partition, batch.checksum
+        pending = self._pending.get(key)
+        if batch.duplicate or batch.base_offset < 0:
+            if pending is None and not batch.is_acknowledged and self._is_superseded(broker, batch):
+                return
+            self._pending.pop(key, None)
+            self._withdraw_earlier_attempt(batch)
+            if not batch.is_acknowledged:
+                self._remember(batch)
+        elif pending is not None and (pending[0], _end(pending[1])) == (broker, _end(batch)):
+            del self._pending[key]
+            if not (batch.is_acknowledged or self._is_superseded(broker, pending[1])):
+                self._remember(pending[1])
+        elif batch.is_acknowledged and not self._is_superseded(broker, batch):
+            self._withdraw_earlier_attempt(batch)  # another broker rejected it while this attempt was pending
+            self._complete_merged(broker, batch)
+
+    def _complete_merged(self, broker: str, response: ProduceCompleted) -> None:
+        """A cluster that is traced only for the web UI merges appends and responses, at different boundaries."""
+        for key, (leader, batch) in list(self._pending.items()):
+            is_same_stream = (leader, batch.connection) == (broker, response.connection)
+            is_merged = 0 in (batch.checksum, response.checksum)
+            is_covered = key[:2] == (response.topic, response.partition) and _end(batch) <= _end(response)
+            if is_same_stream and is_merged and is_covered:
+                del self._pending[key]
+
+    def broker_stopped(self, broker: str) -> None:
+        """Mark the batches that were pending on a stopped broker as unacknowledged."""
+        for key in [key for key, pending in self._pending.items() if pending[0] == broker]:
+            self._remember(self._pending.pop(key)[1])
+
+    def _remember(self, batch: ProduceAppended | ProduceCompleted) -> None:
+        queue = self._unacknowledged.setdefault((batch.topic, batch.partition), deque(maxlen=RETRYABLE_BATCHES_MAX))
+        queue.append(_Unacknowledged(batch, batch.count))
+        self._count(batch, batch.count)
+
+    def _withdraw_earlier_attempt(self, batch: ProduceAppended | ProduceCompleted) -> None:
+        queue = self._unacknowledged.get((batch.topic, batch.partition))
+        if not queue:
+            return
+        matches = (index for index, one in enumerate(queue) if one.is_partly_retried or compare(one.batch, batch))
+        index = next(matches, len(queue))
+        remaining = batch.count
+        while remaining and index < len(queue):  # the retry may merge several batches, or split one
+            earlier = queue[index]
+            taken = min(remaining, earlier.count)
+            self._count(earlier.batch, -taken)
+            remaining -= taken
+            earlier.count -= taken
+            earlier.is_partly_retried = True
+            if not earlier.count:
+                del queue[index]
+
+    def _count(self, batch: ProduceAppended | ProduceCompleted, records: int) -> None:
+        if batch.base_offset < 0:
+            self.rejected[batch.topic] += records
+        else:
+            self.unknown += records
+
+
+class ObservedClient(Struct):
+    """The combined activity of all connections with one client ID. The ledger counts `acks`, `aborted` and `resent`."""
+
+    name: str
+    is_verifier: bool = False
+    """Whether it is an internal client, which fills topics before the faults, or probes and reads them afterwards."""
+    software: str = ""
+    principal: str = ""
+    owners: dict[str, None] = field(default_factory=dict)
+    """The hosts that it connected from, and the programs that use it. A simulated client's host is its name."""
+    connections: dict[tuple[str, int], None] = field(default_factory=dict)
+    """Open connections, as broker and connection number."""
+    groups: dict[str, None] = field(default_factory=dict)
+    positions: dict[TopicPartition, int] = field(default_factory=dict)
+    """The offset after the last one that it fetched."""
+    errors: Counter[tuple[str, str]] = field(default_factory=Counter)
+    """Responses by API and error."""
+    send_errors: Counter[str] = field(default_factory=Counter)
+    """The failed and the unknown sends in its histories. They include those that reached no broker."""
+    batches: int = 0
+    aborted: int = 0
+    resent: int = 0
+    """Acknowledged records that a new leader lacked, and that the client sent again."""
+    size_bytes: int = 0
+    outcomes: ProduceOutcomes = field(default_factory=ProduceOutcomes)
+    acks: Meter = field(default_factory=Meter)
+    fetches: Meter = field(default_factory=Meter)
+    latency: Timer = field(default_factory=Timer)
+    is_current: bool = True
+    """Whether the client has been active since its counts were reset."""
+
+    def reset_counts(self) -> None:
+        """Start counting again, for the next test on a shared cluster."""
+        self.errors, self.batches, self.size_bytes, self.is_current = Counter(), 0, 0, False
+        self.aborted = self.resent = 0
+        self.send_errors = Counter()
+        self.outcomes, self.acks, self.fetches, self.latency = ProduceOutcomes(), Meter(), Meter(), Timer()
+
+    @property
+    def acked(self) -> int:
+        """Records for which a broker sent an acknowledgement, unless their transaction was aborted."""
+        return self.acks.count - self.aborted - self.resent
+
+    @property
+    def failed(self) -> int:
+        """Records that were aborted, or were rejected and have not been sent again."""
+        return self._rejected + self.aborted
+
+    @property
+    def _rejected(self) -> int:
+        return max(self.outcomes.rejected.total(), self.send_errors["failed"])
+
+    @property
+    def unknown(self) -> int:
+        """Records that were appended without an acknowledgement and have not been sent again."""
+        return max(self.outcomes.unknown, self.send_errors.total() - self._rejected)
+
+    @property
+    def sent(self) -> int:
+        """Records that reached a broker, or that failed according to a history."""
+        return self.acked + self.failed + self.unknown + self.outcomes.pending
+
+    @property
+    def consumed(self) -> int:
+        """Records in Fetch responses, counted each time."""
+        return self.fetches.count

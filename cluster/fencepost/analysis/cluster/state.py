@@ -1,0 +1,39 @@
+"""The state of a cluster, built by applying every event of its trace in order.
+
+The model has a global view: a partition's leader comes from the newest committed metadata that any node has applied.
+Each node's own view is in its `beliefs`. A restarted node's log end offset is the one that it reports when it becomes
+leader or follower. A deleted topic is removed immediately, and events about it from lagging nodes are ignored until
+those nodes have applied the deletion.
+"""
+
+from __future__ import annotations
+
+from types import MethodType
+
+from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.cluster.updates import clients, groups, metadata, nodes, replicas, steps
+from fencepost.base.trace.event import Traced
+
+_UPDATES = clients.UPDATES | groups.UPDATES | metadata.UPDATES | nodes.UPDATES | replicas.UPDATES | steps.UPDATES
+
+
+class ClusterState(ClusterView):
+    """A view of a cluster that events update."""
+
+    def restore(self, other: ClusterState) -> None:
+        """Take over the state of `other`, which must not be used afterwards. `setting` is kept."""
+        vars(self).update(vars(other), setting=self.setting)
+
+    @property
+    def handlers(self) -> Handlers:
+        """The updates of this state, for the `TraceModel` that owns it."""
+        return {kind: MethodType(update, self) for kind, update in _UPDATES.items()}
+
+    def apply(self, traced: Traced) -> None:
+        """Apply an event to a state that has no ledger."""
+        self.now_us = traced.time_us
+        event = traced.event
+        update = _UPDATES.get(event.kind)
+        if update is not None:
+            update(self, traced, event)

@@ -1,0 +1,224 @@
+"""Applies events about clients, as workloads and brokers report them, to the cluster's state."""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.cluster_view import ClusterView, Updates
+from fencepost.analysis.cluster.entities import (
+    WorkloadReport,
+    request_label,
+)
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.trace.clients import (
+    ClientConnected,
+    ClientDisconnected,
+    ClientIdentified,
+    HandshakeFailed,
+    LoginFailed,
+    ProduceAppended,
+    ProduceCompleted,
+    RecordsFetched,
+    RequestFailed,
+    RequestsServed,
+    ShareRecordsFetched,
+)
+from fencepost.base.trace.events import (
+    ConsumerPlaced,
+    RecordAcknowledged,
+    RecordConsumed,
+    RecordFailed,
+    RecordSent,
+    RecordUnknown,
+    Traced,
+)
+from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.shares import ShareRecordProcessed
+from fencepost.base.trace.waits import COMMIT, WorkloadBlocked, WorkloadEnded
+
+_NEXT_RECORD = ""
+"""Stands for the value of a record whose send waits for metadata."""
+
+
+def _on_sent(cluster: ClusterView, traced: Traced, event: RecordSent) -> None:
+    client = cluster.client(traced.node)
+    client.sent += 1
+    client.topics.add(event.topic)
+    client.size_bytes += event.size
+    client.sent_at_us[event.value] = client.sent_at_us.pop(_NEXT_RECORD, traced.time_us)
+
+
+def _on_blocked(cluster: ClusterView, traced: Traced, event: WorkloadBlocked) -> None:
+    if event.what != COMMIT:
+        cluster.client(traced.node).sent_at_us.setdefault(_NEXT_RECORD, traced.time_us - event.waited_us)
+
+
+def _on_workload_ended(cluster: ClusterView, traced: Traced, event: WorkloadEnded) -> None:
+    _record_finished(cluster, traced, _NEXT_RECORD)
+
+
+def _on_client_faulted(cluster: ClusterView, traced: Traced, event: ClientFaulted) -> None:
+    if event.state in ("killed", "stopped") and event.client in cluster.workloads:
+        client = cluster.workloads[event.client]
+        for sent_us in client.sent_at_us.values():
+            client.latency.at(traced.time_us).add(traced.time_us - sent_us)
+        client.sent_at_us.clear()
+
+
+def _record_finished(cluster: ClusterView, traced: Traced, value: str) -> WorkloadReport:
+    client = cluster.client(traced.node)
+    sent_us = client.sent_at_us.pop(value, None)
+    if sent_us is not None:
+        client.latency.at(traced.time_us).add(traced.time_us - sent_us)
+    return client
+
+
+def _on_acknowledged(cluster: ClusterView, traced: Traced, event: RecordAcknowledged) -> None:
+    client = _record_finished(cluster, traced, event.value)
+    client.acked += 1
+    client.topics.add(event.topic)
+    client.ack_times_us.append(traced.time_us)
+
+
+def _on_failed(cluster: ClusterView, traced: Traced, event: RecordFailed) -> None:
+    _record_finished(cluster, traced, event.value).failed += 1
+
+
+def _on_unknown(cluster: ClusterView, traced: Traced, event: RecordUnknown) -> None:
+    _record_finished(cluster, traced, event.value).unknown += 1
+
+
+def _on_consumed(cluster: ClusterView, traced: Traced, event: RecordConsumed) -> None:
+    client = cluster.client(traced.node)
+    client.consumed += 1
+    client.positions[partition_key(event.topic, event.partition)] = event.offset + 1
+    client.consume_times_us.append(traced.time_us)
+
+
+def _on_share_processed(cluster: ClusterView, traced: Traced, event: ShareRecordProcessed) -> None:
+    client = cluster.client(traced.node)
+    partition = partition_key(event.topic, event.partition)
+    client.positions[partition] = max(client.positions.get(partition, 0), event.offset + 1)
+    if event.acknowledgement == "accept":
+        client.consumed += 1
+        client.consume_times_us.append(traced.time_us)
+
+
+def _on_placed(cluster: ClusterView, traced: Traced, event: ConsumerPlaced) -> None:
+    client = cluster.client(traced.node)
+    client.owned = tuple(TopicPartition.parse(name) for name in event.partitions)
+    group = cluster.groups.get(cluster.setting.client(traced.node).group)
+    if event.by_group:  # the consumer resumes from the group's committed offsets, not its old position
+        committed = {} if group is None else group.committed
+        client.positions = {partition: committed.get(partition, 0) for partition in client.owned}
+
+
+def _on_connected(cluster: ClusterView, traced: Traced, event: ClientConnected) -> None:
+    client = cluster.observed_client(event.client)
+    client.software, client.principal = event.software or client.software, event.principal
+    client.owners[event.host] = client.connections[traced.node, event.connection] = None
+
+
+def _on_identified(cluster: ClusterView, traced: Traced, event: ClientIdentified) -> None:
+    client = cluster.observed_client(event.client)
+    client.owners[event.name], client.is_verifier = None, False
+
+
+def _on_disconnected(cluster: ClusterView, traced: Traced, event: ClientDisconnected) -> None:
+    if event.client in cluster.observed:
+        cluster.observed[event.client].connections.pop((traced.node, event.connection), None)
+
+
+def _on_login_failed(cluster: ClusterView, traced: Traced, event: LoginFailed | HandshakeFailed) -> None:
+    cluster.mark("failed-authentication-total", traced.node)
+
+
+def _on_produce_appended(cluster: ClusterView, traced: Traced, event: ProduceAppended) -> None:
+    client = cluster.observed_client(event.client)
+    client.batches += 1
+    client.size_bytes += event.size_bytes
+    client.outcomes.appended(traced.node, event)
+    cluster.mark("MessagesInPerSec", traced.node, event.topic, amount=event.count)
+    cluster.mark("BytesInPerSec", traced.node, event.topic, amount=event.size_bytes)
+    if event.transactional_id and not cluster.is_ignored(traced.node, event.topic):
+        partition = cluster.partition(event.topic, event.partition)
+        if event.leader_epoch >= partition.acting_epoch:
+            partition.transactions.appended(event.producer_id, event.base_offset, traced.time_us)
+
+
+_REJECTED_BEFORE_APPEND = frozenset(
+    (
+        "UNKNOWN_TOPIC_OR_PARTITION",
+        "UNKNOWN_TOPIC_ID",
+        "TOPIC_AUTHORIZATION_FAILED",
+        "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+        "INVALID_REQUIRED_ACKS",
+    )
+)
+_EXPECTED_APPEND_RESULTS = frozenset(
+    (
+        "NONE",
+        "NOT_LEADER_OR_FOLLOWER",
+        "MESSAGE_TOO_LARGE",
+        "RECORD_LIST_TOO_LARGE",
+        "CORRUPT_MESSAGE",
+        "KAFKA_STORAGE_ERROR",
+    )
+)
+"""Kafka does not count these as failed requests."""
+
+
+def _on_produce_completed(cluster: ClusterView, traced: Traced, event: ProduceCompleted) -> None:
+    if event.error not in _REJECTED_BEFORE_APPEND:
+        cluster.mark("TotalProduceRequestsPerSec", traced.node, event.topic)
+        if event.base_offset < 0 and event.error not in _EXPECTED_APPEND_RESULTS:
+            cluster.mark("FailedProduceRequestsPerSec", traced.node, event.topic)
+    client = cluster.observed_client(event.client)
+    client.latency.at(traced.time_us).add(event.latency_us, event.count)
+    client.outcomes.completed(traced.node, event)
+
+
+def _on_fetched(cluster: ClusterView, traced: Traced, event: RecordsFetched) -> None:
+    client = cluster.observed_client(event.client)
+    client.fetches.mark(traced.time_us, event.count)
+    client.positions[partition_key(event.topic, event.partition)] = event.last_offset + 1
+    cluster.mark("BytesOutPerSec", traced.node, event.topic, amount=event.size_bytes)
+
+
+def _on_share_fetched(cluster: ClusterView, traced: Traced, event: ShareRecordsFetched) -> None:
+    cluster.observed_client(event.client).fetches.mark(traced.time_us, event.count)
+
+
+def _on_request_failed(cluster: ClusterView, traced: Traced, event: RequestFailed) -> None:
+    cluster.observed_client(event.client).errors[event.api, event.error] += 1
+    cluster.mark("ErrorsPerSec", traced.node, event.api, event.error, amount=event.count)
+
+
+def _on_requests_served(cluster: ClusterView, traced: Traced, event: RequestsServed) -> None:
+    labels = traced.node, request_label("RequestsPerSec", event.api)
+    cluster.mark("RequestsPerSec", *labels, amount=event.count)
+    cluster.timers["TotalTimeMs"][labels].at(traced.time_us).merge(event.total_us)
+    cluster.timers["RemoteTimeMs"][labels].at(traced.time_us).merge(event.remote_us)
+
+
+UPDATES: Updates = {
+    RecordSent.kind: _on_sent,
+    WorkloadBlocked.kind: _on_blocked,
+    WorkloadEnded.kind: _on_workload_ended,
+    RecordAcknowledged.kind: _on_acknowledged,
+    RecordFailed.kind: _on_failed,
+    RecordUnknown.kind: _on_unknown,
+    RecordConsumed.kind: _on_consumed,
+    ConsumerPlaced.kind: _on_placed,
+    ClientFaulted.kind: _on_client_faulted,
+    ClientConnected.kind: _on_connected,
+    ClientIdentified.kind: _on_identified,
+    ClientDisconnected.kind: _on_disconnected,
+    HandshakeFailed.kind: _on_login_failed,
+    ShareRecordProcessed.kind: _on_share_processed,
+    ShareRecordsFetched.kind: _on_share_fetched,
+    LoginFailed.kind: _on_login_failed,
+    ProduceAppended.kind: _on_produce_appended,
+    ProduceCompleted.kind: _on_produce_completed,
+    RecordsFetched.kind: _on_fetched,
+    RequestFailed.kind: _on_request_failed,
+    RequestsServed.kind: _on_requests_served,
+}

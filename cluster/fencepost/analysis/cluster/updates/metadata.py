@@ -1,0 +1,106 @@
+"""Applies events about partition metadata, topic configs and deletions to the cluster's state."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from fencepost.analysis.cluster.cluster_view import ClusterView, Updates
+from fencepost.analysis.cluster.entities import (
+    ObservedReplica,
+    configs_by_name,
+)
+from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.trace.events import (
+    PartitionMetadataApplied,
+    TopicConfigApplied,
+    TopicDeleted,
+    Traced,
+)
+
+
+def _on_metadata(cluster: ClusterView, traced: Traced, event: PartitionMetadataApplied) -> None:
+    node, topic = traced.node, event.topic
+    key = TopicPartition(topic, event.partition)
+    cluster.node(node).beliefs[key] = event
+    cluster.topic_offsets[(node, topic)] = event.metadata_offset
+    deletions = cluster.deleted_at.get(topic)
+    if deletions is not None:
+        if event.metadata_offset <= deletions[-1]:
+            return  # this node has not yet applied the topic's deletion
+        cluster.stale.pop((node, topic), None)  # the node may have loaded a snapshot, which has no deletion records
+    partition = cluster.partition(topic, event.partition)
+    known = partition.metadata
+    if known is None or (event.metadata_offset > known.metadata_offset and not _restates(event, known)):
+        if known is not None:
+            _count_election(cluster, traced, known, event)
+        partition.metadata = event
+        cluster.leader_gaps.look(key, traced.time_us, is_led=cluster.is_led(key))
+    replica = partition.replicas.get(node)
+    if replica is None and cluster.names.get(event.leader) == node:
+        replica = cluster.replica_of(topic, event.partition, node)
+    if replica is not None and event.partition_epoch > replica.partition_epoch:
+        if replica.pending_isr is not None and set(replica.pending_isr) == set(event.isr):
+            count_isr_change(cluster, replica, event.isr)  # the metadata arrived before the controller's response
+        replica.isr, replica.pending_isr, replica.partition_epoch = event.isr, None, event.partition_epoch
+    elif replica is not None and event.partition_epoch == replica.partition_epoch:
+        replica.isr = event.isr  # it differs from the proposal if that completed a reassignment
+
+
+def _restates(event: PartitionMetadataApplied, known: PartitionMetadataApplied) -> bool:
+    """Whether an event is no change. A node that loads a snapshot reports every partition at the snapshot's offset."""
+    if event.partition_epoch != known.partition_epoch:
+        return False
+    return replace(event, metadata_offset=known.metadata_offset) == known
+
+
+def _count_election(
+    cluster: ClusterView, traced: Traced, before: PartitionMetadataApplied, after: PartitionMetadataApplied
+) -> None:
+    # A reassignment can end by adding its new leader to the ISR in the same record.
+    has_caught_up = before.leader != NO_NODE and before.leader in before.removing_replicas and not after.is_reassigning
+    if after.leader not in (NO_NODE, *before.isr) and not has_caught_up:
+        is_eligible = after.leader in before.elr
+        name = "ElectionFromEligibleLeaderReplicasPerSec" if is_eligible else "UncleanLeaderElectionsPerSec"
+        cluster.mark(name, traced.node)
+
+
+def count_isr_change(cluster: ClusterView, replica: ObservedReplica, isr: tuple[int, ...]) -> None:
+    """Count a shrink or an expansion of a leader's ISR."""
+    cluster.mark("IsrShrinksPerSec" if len(isr) < len(replica.isr) else "IsrExpandsPerSec", replica.node)
+
+
+def _on_config(cluster: ClusterView, traced: Traced, event: TopicConfigApplied) -> None:
+    known = cluster.node(traced.node).min_isr
+    values = configs_by_name(event.configs)
+    if "min.insync.replicas" in values:
+        known[event.topic] = int(values["min.insync.replicas"])
+    else:
+        known.pop(event.topic, None)
+
+
+def _on_topic_deleted(cluster: ClusterView, traced: Traced, event: TopicDeleted) -> None:
+    beliefs = cluster.node(traced.node).beliefs
+    for key in [known for known in beliefs if known.topic == event.topic]:
+        del beliefs[key]
+    cluster.node(traced.node).min_isr.pop(event.topic, None)
+    cluster.stale.pop((traced.node, event.topic), None)
+    applied_offset = cluster.topic_offsets.pop((traced.node, event.topic), -1)
+    deletions = cluster.deleted_at.setdefault(event.topic, [])
+    if any(applied_offset < offset <= event.metadata_offset for offset in deletions):
+        return  # already recorded; a node that sees the deletion in a snapshot reports the snapshot's offset
+    deletions.append(event.metadata_offset)
+    for key in [key for key in cluster.partitions if key.topic == event.topic]:
+        for node in cluster.partitions[key].replicas:
+            if node != traced.node:
+                cluster.stale[(node, event.topic)] = None
+        cluster.leader_gaps.look(key, traced.time_us, is_led=True)
+        del cluster.partitions[key]
+        for group in cluster.groups.values():
+            group.ever_assigned.pop(key, None)
+
+
+UPDATES: Updates = {
+    PartitionMetadataApplied.kind: _on_metadata,
+    TopicConfigApplied.kind: _on_config,
+    TopicDeleted.kind: _on_topic_deleted,
+}

@@ -1,0 +1,106 @@
+"""aborted-never-read: a read_committed consumer never receives an aborted record, and no application processes one.
+
+A built-in workload is exempt if its scenario gives it read_uncommitted. The user's application is not, because that is
+the default of most clients, and forgetting to change it is the usual mistake.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.remedies import how_to_report
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.invariants.client_invariant import ClientInvariant
+from fencepost.analysis.invariants.coverage import consumption_in_scope
+from fencepost.analysis.invariants.subjects import Observations, Subject
+from fencepost.analysis.outcomes.accounts.processing import uncommitted
+from fencepost.analysis.outcomes.counts import ShareGroupRecords
+from fencepost.analysis.outcomes.evidence import Consumption, Evidence
+from fencepost.analysis.outcomes.history import Finding
+from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import probe_value
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.events import RecordConsumed
+from fencepost.base.trace.selection import select
+from fencepost.base.trace.transactions import TransactionResolved
+
+
+def _reported_reads(evidence: Evidence) -> Observations:
+    """Yield what consumers reported. A fetch is no evidence, because clients filter aborted records themselves."""
+    if any(select(evidence.trace, TransactionResolved)):
+        seen: set[tuple[str, int, str]] = set()
+        for one in select(evidence.trace, RecordConsumed):
+            client, event = evidence.setting.client(one.node), one.event
+            assert isinstance(event, RecordConsumed)
+            is_in_scope = evidence.scope.includes(event.topic, (one.node,)) and evidence.scope.group in (
+                "",
+                client.group,
+            )
+            record = event.topic, event.partition, event.value
+            is_counted = event.final and record in seen  # the read-back returns each record again
+            # A probe counts only if every record before it was aborted: it shows that the reader has passed them.
+            is_counted |= bool(seen) and event.value == probe_value(str(TopicPartition(event.topic, event.partition)))
+            if client.isolation == "read_committed" and is_in_scope and not is_counted:
+                seen.add(record)
+                yield one.time_us, 1
+    for part in _user_groups(evidence):
+        if _is_known(part):
+            yield part.times_us[-1][0], part.done + part.records.aborted
+
+
+def _user_groups(evidence: Evidence) -> list[Consumption]:
+    """Return the outcomes of the user's groups and of read_committed share groups, in topics with transactions."""
+    topics = {one.event.topic for one in evidence.ledger.writes.batches if one.event.transactional_id}
+    parts = (one for one in consumption_in_scope(evidence) if one.topic in topics)
+    return [one for one in parts if not one.is_built_in or one.is_filtered_by_broker]
+
+
+def _is_known(part: Consumption) -> bool:
+    return part.records.is_reported or isinstance(part.records, ShareGroupRecords)
+
+
+def _unchecked(evidence: Evidence) -> str:
+    for one in consumption_in_scope(evidence):
+        if one.is_built_in and one.records.aborted and not one.is_filtered_by_broker:
+            fact = f"Group {shown(one.records.group)} processed aborted records, but was not checked"
+            return f"{fact}: a built-in client is checked only with read_committed"
+    group = next((one.records.group for one in _user_groups(evidence) if not _is_known(one)), None)
+    return "" if group is None else f"Group {shown(group)} was not checked. To check it, {how_to_report(group)}"
+
+
+def _unfiltered_fetches(evidence: Evidence) -> Iterator[Doubt]:
+    """Yield a doubt for each group without reports whose client library did not filter an aborted record."""
+    unknown = {(one.records.group, one.topic): one for one in _user_groups(evidence) if not _is_known(one)}
+    for cursor in evidence.cursors:
+        if (part := unknown.get((cursor.group, cursor.key.topic))) is None:
+            continue
+        aborted = (
+            offsets.start
+            for run in cursor.deliveries
+            if not run.committed_only
+            for _, offsets, is_aborted in uncommitted(evidence, run.origin, Ranges(run.offsets))
+            if is_aborted
+        )
+        if (offset := next(aborted, None)) is not None:
+            fact = f"group {shown(cursor.group)} fetched the aborted {cursor.key}@{offset} with read_uncommitted"
+            reason = f"{fact}. Brokers cannot see processing: {how_to_report(cursor.group)}"
+            yield Doubt(reason, topic=part.topic, clients=part.clients, group=cursor.group)
+
+
+class AbortedNeverRead(ClientInvariant):
+    """No read_committed consumer receives an aborted record, even if the abort came later."""
+
+    name = "aborted-never-read"
+    subject = Subject("read_committed record", _reported_reads, caveat=_unchecked)
+    scopes = ("topic", "client", "group")
+    anomalies = ("aborted-read", "share-aborted-read")
+
+    def at_end(self, evidence: Evidence) -> None:
+        """Also doubt the groups that received an aborted record, and do not report what they process."""
+        super().at_end(evidence)
+        self.doubts += _unfiltered_fetches(evidence)
+
+    def concerns(self, finding: Finding) -> bool:
+        """Count what an application reported, and what a read_committed workload received."""
+        return bool(finding.consumer_group) or self.setting.client(finding.process).isolation == "read_committed"

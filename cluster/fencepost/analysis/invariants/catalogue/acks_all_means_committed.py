@@ -1,0 +1,59 @@
+"""acks-all-means-committed: with acks=all, a record is acknowledged only after it is committed.
+
+The leader responds once its high watermark has passed the record, that is, once every in-sync replica has it. A record
+that is acknowledged earlier can be lost in an election.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import ACKNOWLEDGED_BY_ALL
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.clients import ProduceCompleted
+from fencepost.base.trace.events import HighWatermarkAdvanced, RecordAcknowledged, Traced
+
+
+class AcksAllMeansCommitted(Invariant):
+    """Compare each acknowledgement with the true high watermark."""
+
+    name = "acks-all-means-committed"
+    subject = ACKNOWLEDGED_BY_ALL
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._highest: defaultdict[tuple[str, int], int] = defaultdict(int)
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_high_watermark),
+            ProduceCompleted.kind: self._on_completed,
+            RecordAcknowledged.kind: self._on_acknowledged,
+        }
+
+    def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
+        """Keep the highest so far, because a response may be in flight when an unclean election lowers it."""
+        key = event.topic, event.partition
+        self._highest[key] = max(self._highest[key], event.high_watermark)
+
+    def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
+        # A workload reports its own acknowledgements, but they do not say which `acks` it had at the time.
+        is_reported = event.client in self.setting.clients and self.setting.clients[event.client].acks == "all"
+        if not is_reported and event.is_acknowledged and event.acks == -1:
+            self._check(traced, event, event.client, event.base_offset + event.count - 1, "")
+
+    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        if self.setting.client(traced.node).acks == "all":
+            self._check(traced, event, traced.node, event.offset, event.value)
+
+    def _check(
+        self, traced: Traced, event: ProduceCompleted | RecordAcknowledged, client: str, offset: int, value: str
+    ) -> None:
+        end = self._highest[event.topic, event.partition]
+        if offset >= end:
+            where = TopicPartition(event.topic, event.partition)
+            message = f"{value or 'a batch'} was acknowledged to {client} at {where}@{offset}, committed to @{end}"
+            self.violated(Violation(traced.time_us, message, where, offset, value))

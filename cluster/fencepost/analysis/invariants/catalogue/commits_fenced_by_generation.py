@@ -1,0 +1,70 @@
+"""commits-fenced-by-generation: a member of an earlier group generation cannot commit offsets.
+
+An expired member may return with an offset that others have long passed. The coordinator rejects the commit by its
+generation (ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID). This applies to classic groups. A commit is evaluated as of its
+arrival, because the response waits for replication and the group can change meanwhile.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.event import TraceEvent
+from fencepost.base.trace.events import CoordinatorUnloaded, NodeStarted, Traced
+from fencepost.base.trace.groups import GroupStateChanged, OffsetCommitAsked, OffsetCommitted
+
+_CommitKey = tuple[str, str, int, int]
+
+
+class CommitsFencedByGeneration(Invariant):
+    """Record the group's generation at the arrival of each commit request."""
+
+    name = "commits-fenced-by-generation"
+    subject = each("offset commit", OffsetCommitted)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._generations: dict[str, dict[str, int]] = {}
+        self._requested: dict[str, dict[_CommitKey, dict[int, None]]] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        kinds = (
+            CoordinatorUnloaded.kind,
+            GroupStateChanged.kind,
+            NodeStarted.kind,
+            OffsetCommitAsked.kind,
+            OffsetCommitted.kind,
+        )
+        return dict.fromkeys(kinds, self._on_event)
+
+    def _on_event(self, traced: Traced, event: TraceEvent) -> None:
+        """Track each coordinator's generations, and check the commits that it acknowledges."""
+        if isinstance(event, GroupStateChanged):
+            generations = self._generations.setdefault(traced.node, {})
+            if event.leader:
+                generations[event.group] = event.generation
+            else:  # the group is empty, or uses the KIP-848 protocol, in which each member has its own epoch
+                generations.pop(event.group, None)
+        elif isinstance(event, OffsetCommitAsked):
+            known = self._generations.get(traced.node, {}).get(event.group)
+            if known is not None:
+                commit_key = (event.group, event.topic, event.partition, event.offset)
+                # After a rejection, the same commit may be retried in the next generation.
+                self._requested.setdefault(traced.node, {}).setdefault(commit_key, {})[known] = None
+        elif isinstance(event, OffsetCommitted):
+            self._on_committed(traced, event)
+        else:  # the coordinator reloads its state from the log
+            self._generations.pop(traced.node, None)
+            self._requested.pop(traced.node, None)
+
+    def _on_committed(self, traced: Traced, event: OffsetCommitted) -> None:
+        commit_key = (event.group, event.topic, event.partition, event.offset)
+        known = self._requested.get(traced.node, {}).pop(commit_key, None)
+        if known is not None and event.generation not in known:
+            where = TopicPartition(event.topic, event.partition)
+            present = ", ".join(str(generation) for generation in known)
+            message = f"{event.group} accepts offset {event.offset} from generation {event.generation} in {present}"
+            self.violated(Violation(traced.time_us, message, where, event.offset))

@@ -1,0 +1,139 @@
+"""committed-offsets-kept: a group's committed offset changes only on request or by expiry.
+
+OffsetFetch returns the last acknowledged offset, or one from a later commit request, because a commit without a
+response may still have succeeded. An offset that is committed in a transaction counts as acknowledged once the
+transaction completes.
+
+Responses from a stale coordinator that does not know that it was replaced are not checked. Kafka gives no guarantee
+there either, and the next commit or rebalance corrects it. Commits that such a coordinator acknowledges must still be
+kept.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.ids import NO_EPOCH, TopicPartition
+from fencepost.base.trace.event import TraceEvent
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.groups import (
+    GroupStateChanged,
+    OffsetCommitAsked,
+    OffsetCommitted,
+    OffsetFetched,
+    OffsetRemoved,
+    TxnOffsetResolved,
+)
+from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
+
+_DELETED = "Dead"
+_OFFSETS_TOPIC = "__consumer_offsets"
+
+_Key = tuple[str, TopicPartition]
+
+
+def _is_commit(event: OffsetCommitted | TxnOffsetResolved) -> bool:
+    return isinstance(event, OffsetCommitted) or event.is_commit
+
+
+class _Kept:
+    """One committed offset: its acknowledged value and coordinator epoch, and later unconfirmed commits."""
+
+    def __init__(self) -> None:
+        self.acknowledged: int | None = None
+        self.epoch = NO_EPOCH
+        self.requested: list[int] = []
+
+    def settle(self, offset: int, epoch: int) -> None:
+        """Set the acknowledged offset, and discard the commit requests up to the one that it confirms."""
+        if offset in self.requested:
+            del self.requested[: self.requested.index(offset) + 1]
+            self.acknowledged, self.epoch = offset, epoch
+
+
+class CommittedOffsetsKept(Invariant):
+    """Compare what is fetched with what was acknowledged."""
+
+    name = "committed-offsets-kept"
+    subject = each("offset commit", OffsetCommitted, TxnOffsetResolved, where=_is_commit, persists=True)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._kept: dict[_Key, _Kept] = {}
+        self._completing: dict[int, list[TxnOffsetResolved]] = {}  # by producer ID
+        self._marker_epochs: dict[int, int] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        kinds = (
+            OffsetCommitAsked.kind,
+            OffsetCommitted.kind,
+            OffsetFetched.kind,
+            GroupStateChanged.kind,
+            OffsetRemoved.kind,
+            TxnOffsetResolved.kind,
+            TransactionEnded.kind,
+            TransactionStateChanged.kind,
+        )
+        return dict.fromkeys(kinds, self._on_event)
+
+    def _on_event(self, traced: Traced, event: TraceEvent) -> None:
+        """Track commit requests and acknowledgements, and check each offset fetch."""
+        if isinstance(event, GroupStateChanged):
+            if event.state == _DELETED:
+                self._kept = {key: kept for key, kept in self._kept.items() if key[0] != event.group}
+        elif isinstance(event, OffsetRemoved):
+            self._of(event).requested.append(-1)
+        elif isinstance(event, OffsetCommitAsked):
+            self._of(event).requested.append(event.offset)
+        elif isinstance(event, TxnOffsetResolved | TransactionEnded | TransactionStateChanged):
+            self._on_transaction(event)
+        elif isinstance(event, OffsetCommitted):
+            self._of(event).settle(event.offset, event.epoch)
+        elif isinstance(event, OffsetFetched):
+            self._on_fetched(traced, event, self._of(event))
+
+    def _on_transaction(self, event: TxnOffsetResolved | TransactionEnded | TransactionStateChanged) -> None:
+        producer = event.producer_id
+        if isinstance(event, TxnOffsetResolved):
+            if event.is_commit:
+                self._of(event).requested.append(event.offset)
+                self._completing.setdefault(producer, []).append(event)
+        elif isinstance(event, TransactionEnded):
+            if event.topic == _OFFSETS_TOPIC:
+                epoch = self.model.leader_epoch(TopicPartition(event.topic, event.partition)) or 0
+                self._marker_epochs[producer] = max(epoch, self._marker_epochs.get(producer, NO_EPOCH))
+        elif event.state == "CompleteCommit":
+            epoch = self._marker_epochs.pop(producer, NO_EPOCH)
+            for resolved in self._completing.pop(producer, ()):
+                self._of(resolved).settle(resolved.offset, epoch)
+
+    def at_end(self, evidence: Evidence) -> None:
+        """Add a doubt if the offsets topic lost records, because a lost offset only shows when a client fetches it."""
+        logs = (logs[-1] for key, logs in evidence.ledger.timeline.logs.items() if key.topic == _OFFSETS_TOPIC)
+        for log in logs:
+            if any(origin.appended_us(offset) >= evidence.since_us for origin, offset in log.dropped_commits()):
+                self.doubts.append(
+                    Doubt(
+                        f"{log.key} lost committed records, and no client fetched a lost offset. "
+                        "To decide it, restart a member after the fault"
+                    )
+                )
+
+    def _of(
+        self, event: OffsetCommitAsked | OffsetCommitted | OffsetFetched | OffsetRemoved | TxnOffsetResolved
+    ) -> _Kept:
+        return self._kept.setdefault((event.group, TopicPartition(event.topic, event.partition)), _Kept())
+
+    def _on_fetched(self, traced: Traced, event: OffsetFetched, kept: _Kept) -> None:
+        if kept.acknowledged is None or event.epoch < kept.epoch or event.offset == kept.acknowledged:
+            return
+        if event.offset in kept.requested:
+            kept.settle(event.offset, event.epoch)
+            return
+        partition = TopicPartition(event.topic, event.partition)
+        message = f"{event.group} had committed {kept.acknowledged}, but fetched {event.offset}"
+        self.violated(Violation(traced.time_us, message, partition, event.offset))

@@ -1,0 +1,254 @@
+"""compaction-keeps-the-latest: compaction keeps the latest value of every key on every replica.
+
+Kafka guarantees that a consumer that reads a compacted topic from the start sees at least the last record of every key,
+in write order and at its original offset. A tombstone stays for `delete.retention.ms`, so only a slower consumer may
+miss it ("What guarantees does log compaction provide?" in Kafka's documentation).
+
+For consumers, during the run and in the read-back:
+
+- Offsets increase, and every record was sent with the key that it has.
+- An idempotent producer's values for a key arrive in the order of sending.
+- An acknowledged record is skipped only if a later record with its key had been sent, or it is an expired tombstone.
+- If a tombstone is gone, the earlier values of its key are gone too, so a deleted key does not reappear.
+
+For replicas:
+
+- At the end, all have and agree on the last value of every key below the high watermark.
+- None compacts above its own high watermark, because those records may still be truncated.
+- None compacts its active segment, because appends during the rewrite would be lost.
+
+Records without keys, and keys that no workload sent, are not checked. Duplicates are left to `no-duplicates`. Topics
+with time-based or size-based retention are not exempt, although retention also deletes a key's last value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from msgspec import Struct, field
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
+from fencepost.analysis.outcomes.keyed_records import KeyedRecord, KeyedRecords
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import ConsumerPlaced, LogCompacted, RecordConsumed, RecordSent, Traced
+
+Latest = Mapping[str, tuple[int, str | None]]
+"""The offset and value of each key's last record. The value is None for a tombstone."""
+
+
+class _Reading(Struct):
+    """One consumer's progress in one partition: its last offset (None before the first), and each key's last record.
+
+    `numbers` has the send number and value of the last record from each producer for each key.
+    """
+
+    position: int | None = None
+    numbers: dict[tuple[str, str], tuple[int, str]] = field(default_factory=dict)
+    latest: dict[str, tuple[int, str]] = field(default_factory=dict)
+
+
+class _Missing(Struct, frozen=True):
+    """A record that a consumer skipped. Whether that was allowed is decided at the end."""
+
+    record: KeyedRecord
+    reader: str
+    time_us: int
+
+
+class CompactionKeepsTheLatest(Invariant):
+    """Compare each key's records, as consumed and as stored, with those that were sent and acknowledged."""
+
+    name = "compaction-keeps-the-latest"
+    subject = each("keyed record", RecordSent, where=lambda sent: bool(sent.key))
+    needs_read_back = True
+    needs_insight = False
+    needs_disks = True
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._readings: dict[tuple[str, bool, TopicPartition], _Reading] = {}
+        self._missing: list[_Missing] = []
+        self._known: KeyedRecords | None = None
+
+    @property
+    def _records(self) -> KeyedRecords:
+        if self._known is None:
+            self._known = KeyedRecords(self.setting)
+        return self._known
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            **self._records.handlers,
+            RecordConsumed.kind: self._on_consumed,
+            ConsumerPlaced.kind: self._on_placed,
+            LogCompacted.kind: self._on_compacted,
+        }
+
+    def _on_placed(self, traced: Traced, event: ConsumerPlaced) -> None:
+        for reader, final, partition in list(self._readings):
+            if reader == traced.node:
+                del self._readings[(reader, final, partition)]
+
+    def at_end(self, evidence: Evidence) -> None:
+        """Check the skipped records, now that all offsets are known, and the replicas' logs."""
+        for partition in self._records.partitions:
+            readings = [
+                (who, one) for (who, final, where), one in self._readings.items() if final and where == partition
+            ]
+            for reader, reading in readings or [("the final read", _Reading(-1))]:
+                end = max(self._records.acknowledged(partition), default=-1) + 1
+                self._pass_over(partition, reading, end, reader, evidence.time_us)
+                self._check_deleted_keys(partition, reading, reader, evidence.time_us)
+        reported: set[str] = set()
+        for missing in self._missing:
+            record = missing.record
+            if record.value not in reported and not self._records.was_superseded(record, missing.time_us):
+                reported.add(record.value)
+                self._report_missing(missing)
+        for partition, by_node in sorted(evidence.replicas.items()):
+            if partition in self._records.partitions:
+                self._compare(evidence, partition, by_node)
+
+    # --- consumers ---------------------------------------------------------------------------------
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        self._records.on_consumed(traced, event)
+        partition = TopicPartition(event.topic, event.partition)
+        reading = self._readings.get((traced.node, event.final, partition))
+        if reading is None:
+            # Only the read-back is known to start at the beginning of the log.
+            reading = self._readings[(traced.node, event.final, partition)] = _Reading(-1 if event.final else None)
+        if reading.position is not None and event.offset <= reading.position:
+            message = f"{traced.node} received {_at(partition, event.offset)} after @{reading.position}"
+            self._violated(traced.time_us, message, partition, event.offset, event.value)
+            return
+        self._pass_over(partition, reading, event.offset, traced.node, traced.time_us)
+        reading.position = event.offset
+        if event.key:
+            self._on_keyed(traced, event, reading)
+
+    def _on_keyed(self, traced: Traced, event: RecordConsumed, reading: _Reading) -> None:
+        partition = TopicPartition(event.topic, event.partition)
+        record = self._records.record(event.value)
+        if record is None or (record.partition, record.key, record.tombstone) != (
+            partition,
+            event.key,
+            event.tombstone,
+        ):
+            if record is not None or self._records.history(partition, event.key) is not None:
+                what = f"{event.value or 'nothing'} with key {event.key}"
+                message = f"{traced.node} received {what} at {_at(partition, event.offset)}, which no client sent"
+                self._violated(traced.time_us, message, partition, event.offset, event.value)
+            return
+        reading.latest[record.key] = (event.offset, record.value)
+        number, value = reading.numbers.get((record.producer, record.key), (-1, ""))
+        if record.number < number and self.setting.client(record.producer).idempotence:
+            message = f"{record.key} went back from {value} to {record.value} at {_at(partition, event.offset)}"
+            self._violated(traced.time_us, message, partition, event.offset, event.value)
+        else:
+            reading.numbers[(record.producer, record.key)] = (record.number, record.value)
+
+    def _pass_over(self, partition: TopicPartition, reading: _Reading, end: int, reader: str, time_us: int) -> None:
+        """Record the acknowledged records that a consumer skipped between its position and `end`."""
+        if reading.position is None or end == reading.position + 1:
+            return
+        acknowledged = self._records.acknowledged(partition)
+        for offset in range(reading.position + 1, end):
+            record = acknowledged.get(offset)
+            if record is not None and not self._records.may_be_removed(record, time_us):
+                self._missing.append(_Missing(record, reader, time_us))
+
+    def _check_deleted_keys(self, partition: TopicPartition, reading: _Reading, reader: str, time_us: int) -> None:
+        """Check that the read-back has no earlier value for a key whose tombstone has been removed."""
+        for record in self._records.last_records(partition):
+            offset, value = reading.latest.get(record.key, (record.last_offset, ""))
+            if record.tombstone and offset < record.last_offset and self._records.is_last(record):
+                message = (
+                    f"{record.key} reappeared: its tombstone at @{record.last_offset} is gone, "
+                    f"and {reader} found {value} at {_at(partition, offset)}"
+                )
+                self._violated(time_us, message, partition, offset, value)
+
+    def _report_missing(self, missing: _Missing) -> None:
+        record = missing.record
+        what = "the tombstone" if record.tombstone else "the last value"
+        where = _at(record.partition, record.offset)
+        message = (
+            f"{record.value}, {what} of {record.key}, was acknowledged to {record.producer} at {where}, "
+            f"and {missing.reader} did not find it"
+        )
+        self._violated(missing.time_us, message, record.partition, record.offset, record.value)
+
+    # --- replicas ----------------------------------------------------------------------------------
+
+    def _on_compacted(self, traced: Traced, event: LogCompacted) -> None:
+        partition = TopicPartition(event.topic, event.partition)
+        high_watermark = self.model.replica_of(*partition, traced.node).high_watermark
+        if event.end_offset > high_watermark:
+            message = (
+                f"{traced.node} compacted {partition} up to @{event.end_offset}, "
+                f"above its high watermark, {high_watermark}"
+            )
+            self._violated(traced.time_us, message, partition, event.end_offset, "")
+        if event.end_offset > event.active_offset:
+            message = (
+                f"{traced.node} compacted {partition} up to @{event.end_offset}, "
+                f"and writes to the segment that begins at @{event.active_offset}"
+            )
+            self._violated(traced.time_us, message, partition, event.end_offset, "")
+
+    def _compare(self, evidence: Evidence, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]) -> None:
+        end = evidence.high_watermarks.get(partition, 0)
+        latest = {node: _latest(evidence, partition, replica, end) for node, replica in sorted(by_node.items())}
+        for record in self._records.last_records(partition):
+            if record.last_offset < end and not self._records.may_be_removed(record, evidence.time_us):
+                for node, found in latest.items():
+                    if found.get(record.key, (-1, None))[0] < record.last_offset:
+                        message = f"{node} has {_found(found, record.key)} of {record.key}, without {record.value}"
+                        message = f"{_at(partition, record.last_offset)}: {message}"
+                        self._violated(evidence.time_us, message, partition, record.last_offset, record.value)
+        (first, reference), *others = latest.items() or [("", {})]
+        for node, found in others:
+            for key in dict.fromkeys((*reference, *found)):
+                # One replica may have removed a tombstone that another still has.
+                if _value(reference, key) != _value(found, key):
+                    message = f"of {key}, {first} has {_found(reference, key)}, {node} has {_found(found, key)}"
+                    self._violated(evidence.time_us, f"{partition}: {message}", partition, -1, "")
+
+    def _violated(self, time_us: int, message: str, partition: TopicPartition, offset: int, value: str) -> None:
+        self.violated(Violation(time_us, message, partition, offset, value))
+
+
+def _latest(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, end: int) -> Latest:
+    """Return each key's last record, ignoring aborted records, which each replica removes at its next compaction."""
+    writes, transactions = evidence.ledger.writes, evidence.ledger.transactions
+    found: dict[str, tuple[int, str | None]] = {}
+    for batch in replica.batches:
+        traced = [one for one in writes.at(partition, batch.base_offset) if one.leader.epoch == batch.leader_epoch]
+        is_aborted = any(not transactions.is_visible(one) for one in traced[-1:])
+        if batch.base_offset < end and batch.is_intact and not is_aborted:
+            for record in batch.records:
+                if record.key is not None and record.offset < end:
+                    value = None if record.value is None else record.value.decode("utf-8", "replace")
+                    found[record.key.decode("utf-8", "replace")] = (record.offset, value)
+    return found
+
+
+def _value(latest: Latest, key: str) -> tuple[int, str] | None:
+    offset, value = latest.get(key, (-1, None))
+    return None if value is None else (offset, value)
+
+
+def _found(latest: Latest, key: str) -> str:
+    if key not in latest:
+        return "nothing"
+    offset, value = latest[key]
+    return f"{'a tombstone' if value is None else value} at @{offset}"
+
+
+def _at(partition: TopicPartition, offset: int) -> str:
+    return f"{partition}@{offset}"

@@ -1,0 +1,67 @@
+"""consistent-read: a consumed record stays at its offset on every later leader.
+
+ConsistentRead of the KIP-966 specification. When a replica becomes leader, its log is compared by leader epoch with the
+committed records, up to the highest offset that any consumer has received. `single-value-per-offset` checks that two
+consumers never receive different values at one offset.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from fencepost.analysis.causes.contract import COMMITTED_LOST
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import FETCHED
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.clients import RecordsFetched
+from fencepost.base.trace.events import PartitionRoleChanged, RecordConsumed, Traced
+
+
+class ConsistentRead(Invariant):
+    """Compare a new leader's log with what was consumed."""
+
+    name = "consistent-read"
+    subject = FETCHED
+    permitted_as = COMMITTED_LOST
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._consumed: defaultdict[tuple[str, int], int] = defaultdict(int)
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            RecordConsumed.kind: self._on_consumed,
+            RecordsFetched.kind: self._on_fetched,
+            PartitionRoleChanged.kind: self._on_role,
+        }
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        if event.offset >= self._consumed[event.topic, event.partition]:
+            self._consumed[event.topic, event.partition] = event.offset + 1
+
+    def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
+        if event.last_offset >= self._consumed[event.topic, event.partition]:
+            self._consumed[event.topic, event.partition] = event.last_offset + 1
+
+    def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
+        """Check a new leader."""
+        if event.role != "leader" or self.model.is_ignored(traced.node, event.topic):
+            return
+        key = (event.topic, event.partition)
+        partition = self.model.partition(*key)
+        if partition.metadata is not None and partition.metadata.leader_epoch > event.leader_epoch:
+            return
+        end = min(self._consumed[key], partition.committed.end)
+        log = partition.replicas[traced.node].log
+        changed = log.first_difference(partition.committed, end)
+        if changed is None and log.end < end:
+            changed = log.end
+        if changed is not None:
+            self._consumed[key] = changed
+            where = TopicPartition(*key)
+            message = (
+                f"{traced.node} leads {where} in epoch {event.leader_epoch} without @{changed}, which was consumed"
+            )
+            self.violated(Violation(traced.time_us, message, where, changed))

@@ -1,0 +1,53 @@
+"""consumers-below-high-watermark: consumers receive only committed records.
+
+A record above the high watermark is not fully replicated and may be truncated, so consumers must not see it. The check
+uses the highest high watermark that any leader had reported at the time.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import FETCHED
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.trace.clients import RecordsFetched
+from fencepost.base.trace.events import HighWatermarkAdvanced, PartitionRoleChanged, RecordConsumed, Traced
+
+
+class ConsumersBelowHighWatermark(Invariant):
+    """Every consumed offset is below a high watermark that a leader had reached."""
+
+    name = "consumers-below-high-watermark"
+    subject = FETCHED
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._high_watermarks: defaultdict[TopicPartition, int] = defaultdict(int)
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_high_watermark),
+            PartitionRoleChanged.kind: LeaderOnly(self._on_high_watermark),
+            RecordConsumed.kind: self._on_consumed,
+            RecordsFetched.kind: self._on_fetched,
+        }
+
+    def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced | PartitionRoleChanged) -> None:
+        """A change of role counts too, because a log may be older than the trace."""
+        partition = partition_key(event.topic, event.partition)
+        self._high_watermarks[partition] = max(self._high_watermarks[partition], event.high_watermark)
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        self._check(traced, partition_key(event.topic, event.partition), traced.node, event.offset, event.value)
+
+    def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
+        self._check(traced, partition_key(event.topic, event.partition), event.client, event.last_offset, "")
+
+    def _check(self, traced: Traced, partition: TopicPartition, client: str, offset: int, value: str) -> None:
+        high_watermark = self._high_watermarks[partition]
+        if offset >= high_watermark:
+            message = f"{client} received {partition}@{offset} under a high watermark of {high_watermark}"
+            self.violated(Violation(traced.time_us, message, partition, offset, value))

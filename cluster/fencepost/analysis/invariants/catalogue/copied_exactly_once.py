@@ -1,0 +1,102 @@
+"""copied-exactly-once: a `transact` workload copies every acknowledged record exactly once.
+
+A copy is named after its original and the attempt that made it (`p1-000123@t1.7`), and may be copied again. Each output
+topic needs one copy of every record of its input topics, or two of a record that its producer stored twice.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import Observations, Subject
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordSent, Traced
+from fencepost.base.trace.selection import select
+
+_COPY = re.compile(r"(.*?)(?:@\d+)?@[^@/]+")
+"""A transactional producer's record also has a suffix, but with a slash."""
+
+
+def original_name(value: str) -> str | None:
+    """Return the name of the record that a value is a copy of."""
+    match = _COPY.fullmatch(value)
+    return None if match is None else match[1]
+
+
+def _copies(evidence: Evidence) -> Observations:
+    events = [one.event for one in select(evidence.trace, RecordAcknowledged, RecordConsumed)]
+    originals = {one.value for one in events if type(one) is RecordAcknowledged}
+    final = (one.value for one in events if type(one) is RecordConsumed and one.final)
+    return [(evidence.time_us, sum(original_name(value) in originals for value in final))]
+
+
+class CopiedExactlyOnce(Invariant):
+    """Every record of a topic that is copied has one copy in each output topic."""
+
+    name = "copied-exactly-once"
+    subject = Subject("copied record", _copies)
+    needs_read_back = True
+    needs_insight = False
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._acknowledged: dict[str, tuple[int, RecordAcknowledged]] = {}
+        self._copies: dict[tuple[str, str], list[tuple[int, RecordConsumed | RecordAcknowledged]]] = {}
+        """By original and output topic."""
+        self._stored: Counter[str] = Counter()
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            RecordSent.kind: self._on_sent,
+            RecordAcknowledged.kind: self._on_acknowledged,
+            RecordConsumed.kind: self._on_consumed,
+        }
+
+    def _on_sent(self, traced: Traced, event: RecordSent) -> None:
+        """Even an attempt to copy shows which topics belong together."""
+        if name := original_name(event.value):
+            self._copies.setdefault((name, event.topic), [])
+
+    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        self._acknowledged[event.value] = (traced.time_us, event)
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        if event.final:
+            self._stored[event.value] += 1
+            self._add_copy(traced.time_us, event)
+
+    def _add_copy(self, time_us: int, event: RecordConsumed | RecordAcknowledged) -> None:
+        if name := original_name(event.value):
+            self._copies.setdefault((name, event.topic), []).append((time_us, event))
+
+    def at_end(self, evidence: Evidence) -> None:
+        """Count the copies of each original, including those that deletion or compaction removed later."""
+        for time_us, event in self._acknowledged.values():
+            if event.value not in self._stored and evidence.ledger.writes.is_cleaned(event, time_us):
+                self._add_copy(time_us, event)
+        outputs: defaultdict[str, dict[str, None]] = defaultdict(dict)
+        for topic, output in evidence.copied_topics:  # a copier that skips every record leaves no attempt
+            outputs[topic][output] = None
+        for name, output in self._copies:
+            if name in self._acknowledged:
+                outputs[self._acknowledged[name][1].topic][output] = None
+        for time_us, event in self._acknowledged.values():
+            for output in outputs[event.topic]:
+                self._check(time_us, event, output)
+
+    def _check(self, time_us: int, original: RecordAcknowledged, output: str) -> None:
+        name = original.value
+        found = self._copies.get((name, output), [])
+        if not found:
+            partition = TopicPartition(original.topic, original.partition)
+            message = f"{name}, which is {partition}@{original.offset}, was not copied to {output}"
+            self.violated(Violation(time_us, message, partition, original.offset, name))
+        for again_us, copy in found[max(1, self._stored[name]) :]:
+            partition = TopicPartition(copy.topic, copy.partition)
+            message = f"{name} was copied twice: as {found[0][1].value} and as {copy.value}"
+            self.violated(Violation(again_us, message, partition, copy.offset, copy.value))

@@ -1,0 +1,71 @@
+"""epochs-never-go-back: leader epochs, partition epochs and metadata offsets never decrease on a node.
+
+The fencing of KIP-101, KIP-320 and KIP-497 depends on this. A restarted node replays the metadata log from the start,
+so metadata is compared only within one process lifetime. So is a replica's leader epoch, because the epoch stored in
+its log, which would allow a comparison across restarts, is not traced.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import METADATA
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.event import TraceEvent
+from fencepost.base.trace.events import (
+    NodeStarted,
+    PartitionMetadataApplied,
+    PartitionRoleChanged,
+    TopicDeleted,
+    Traced,
+)
+
+
+class EpochsNeverGoBack(Invariant):
+    """Compare each node's epochs with its previous ones."""
+
+    name = "epochs-never-go-back"
+    subject = METADATA
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._views: dict[str, dict[tuple[str, int], tuple[int, int, int]]] = {}
+        self._roles: dict[str, dict[tuple[str, int], int]] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        kinds = (NodeStarted.kind, PartitionMetadataApplied.kind, PartitionRoleChanged.kind, TopicDeleted.kind)
+        return dict.fromkeys(kinds, self._on_event)
+
+    def _on_event(self, traced: Traced, event: TraceEvent) -> None:
+        """Check a metadata update or a role change."""
+        if isinstance(event, PartitionMetadataApplied):
+            self._on_view(traced, event)
+        elif isinstance(event, PartitionRoleChanged):
+            roles = self._roles.setdefault(traced.node, {})
+            key = (event.topic, event.partition)
+            if event.leader_epoch < roles.get(key, -1):
+                where = TopicPartition(*key)
+                message = f"{traced.node} is {event.role} of {where} in epoch {event.leader_epoch} after {roles[key]}"
+                self.violated(Violation(traced.time_us, message, where))
+            if event.role != "offline":  # a replica goes offline after its topic is deleted, under the old epoch
+                roles[key] = event.leader_epoch
+        elif isinstance(event, TopicDeleted):
+            for known in (self._views, self._roles):
+                own = known.get(traced.node, {})
+                for key in [key for key in own if key[0] == event.topic]:
+                    del own[key]
+        else:
+            self._views.pop(traced.node, None)
+            self._roles.pop(traced.node, None)
+
+    def _on_view(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+        views = self._views.setdefault(traced.node, {})
+        key = (event.topic, event.partition)
+        now = (event.metadata_offset, event.leader_epoch, event.partition_epoch)
+        before = views.get(key)
+        if before is not None and any(new < old for new, old in zip(now, before, strict=True)):
+            where = TopicPartition(*key)
+            message = f"{traced.node} went from metadata offset, leader epoch, partition epoch {before} to {now}"
+            self.violated(Violation(traced.time_us, f"{where}: {message}", where))
+        views[key] = now

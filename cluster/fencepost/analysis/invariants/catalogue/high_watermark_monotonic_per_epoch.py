@@ -1,0 +1,52 @@
+"""high-watermark-monotonic-per-epoch: a high watermark never decreases within a leader epoch.
+
+A new leader may start below the old leader's high watermark and catch up (Kafka allows this; clients see
+OFFSET_NOT_AVAILABLE), and a restarted process starts from its checkpoint. So a replica is compared only with itself,
+within one epoch and one process lifetime.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import COMMITS
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.trace.events import HighWatermarkAdvanced, NodeStarted, TopicDeleted, Traced
+
+
+class HighWatermarkMonotonic(Invariant):
+    """Each replica's high watermark never decreases within an epoch."""
+
+    name = "high-watermark-monotonic-per-epoch"
+    subject = COMMITS
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._highest: defaultdict[str, dict[TopicPartition, tuple[int, int]]] = defaultdict(dict)
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            HighWatermarkAdvanced.kind: self._on_moved,
+            NodeStarted.kind: self._on_started,
+            TopicDeleted.kind: self._on_deleted,
+        }
+
+    def _on_started(self, traced: Traced, event: NodeStarted) -> None:
+        self._highest.pop(traced.node, None)
+
+    def _on_deleted(self, traced: Traced, event: TopicDeleted) -> None:
+        own = self._highest[traced.node]
+        self._highest[traced.node] = {tp: last for tp, last in own.items() if tp.topic != event.topic}
+
+    def _on_moved(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
+        """Compare a high watermark with the same replica's previous one."""
+        partition = partition_key(event.topic, event.partition)
+        own = self._highest[traced.node]
+        epoch, last = own.get(partition, (-1, -1))
+        if event.leader_epoch == epoch and event.high_watermark < last:
+            message = f"{traced.node} moved {partition} back from {last} to {event.high_watermark} in epoch {epoch}"
+            self.violated(Violation(traced.time_us, message, partition, event.high_watermark))
+        own[partition] = (event.leader_epoch, event.high_watermark)

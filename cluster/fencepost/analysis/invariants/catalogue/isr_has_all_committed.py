@@ -1,0 +1,68 @@
+"""isr-has-all-committed: every in-sync replica has every committed record.
+
+StrongIsr of the 2018 specification of Kafka's replication: below a leader's high watermark, the members of the
+*controller's* ISR have identical records. Running members are checked whenever the high watermark advances or the ISR
+changes.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.causes.contract import COMMITTED_LOST
+from fencepost.analysis.cluster.entities import ObservedPartition
+from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import COMMITS
+from fencepost.base.trace.events import HighWatermarkAdvanced, PartitionMetadataApplied, Traced
+
+
+class IsrHasAllCommitted(Invariant):
+    """Compare the logs of the newest ISR with what was committed."""
+
+    name = "isr-has-all-committed"
+    subject = COMMITS
+    permitted_as = COMMITTED_LOST
+    with_elr = False
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._reported: dict[tuple[str, int, str], int] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_high_watermark),
+            PartitionMetadataApplied.kind: self._on_metadata,
+        }
+
+    def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
+        partition = self.model.reported_partition(traced.node, event.topic, event.partition)
+        if partition is not None:
+            self._check(traced, partition)
+
+    def _on_metadata(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+        partition = self.model.partition(event.topic, event.partition)
+        if partition.metadata is event:
+            self._check(traced, partition)
+
+    def _check(self, traced: Traced, partition: ObservedPartition) -> None:
+        """Check every running member's log."""
+        key, newest = partition.key, partition.metadata
+        if newest is None:
+            return
+        committed = partition.committed
+        end = committed.end
+        if end == 0:
+            return
+        epoch = committed.epoch_at(end - 1)
+        for number in newest.electable if self.with_elr else newest.isr:
+            member = partition.members.get(number)
+            if member is None or (member.log.end >= end and member.log.epoch_at(end - 1) == epoch):
+                continue
+            missing = member.log.first_difference(committed, end)
+            if missing is None:
+                missing = member.log.end
+            if missing < end and self._reported.get((*key, member.node), -1) != missing:
+                self._reported[(*key, member.node)] = missing
+                what = "ISR" if number in newest.isr else "ELR"
+                message = f"{member.node} is in the {what} of {key} without @{missing}, which is committed (to {end})"
+                self.violated(Violation(traced.time_us, message, key, missing))

@@ -1,0 +1,59 @@
+"""log-matching: any two replicas agree below both of their high watermarks.
+
+LogMatching of the TLA+ specifications. Every advance of a high watermark is checked against the true high watermark: a
+leader never commits a different record at a committed offset, and a follower's high watermark never covers a record
+that no leader committed.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.causes.contract import COMMITTED_LOST
+from fencepost.analysis.cluster.epoch_runs import UNKNOWN_EPOCH
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import COMMITS
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import HighWatermarkAdvanced, Traced
+
+
+class LogMatching(Invariant):
+    """Compare the records below a replica's high watermark with the committed records."""
+
+    name = "log-matching"
+    subject = COMMITS
+    permitted_as = COMMITTED_LOST
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._reported: dict[tuple[str, str, int, int], None] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return {HighWatermarkAdvanced.kind: self._on_event}
+
+    def _on_event(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
+        """Check one replica's new high watermark."""
+        partition = self.model.reported_partition(traced.node, event.topic, event.partition)
+        if partition is None:
+            return
+        if event.role == "leader":
+            if partition.diverged_at is not None:
+                self._wrong(traced, event, partition.diverged_at, "commits another record at")
+            return
+        committed, log = partition.committed, partition.replicas[traced.node].log
+        last = event.high_watermark - 1
+        if event.high_watermark > committed.end:
+            self._wrong(traced, event, committed.end, "has a high watermark past what any leader committed,")
+        elif (own := log.epoch_at(last)) != (epoch := committed.epoch_at(last)):
+            # A leader drops the epochs of records that it deleted. The follower deletes its own on this response.
+            is_deleted = any(one.log_start_offset > last for one in partition.replicas.values())
+            if UNKNOWN_EPOCH not in (own, epoch) and not is_deleted:
+                self._wrong(traced, event, last, "has a different committed record at")
+
+    def _wrong(self, traced: Traced, event: HighWatermarkAdvanced, offset: int, what: str) -> None:
+        reported = (traced.node, event.topic, event.partition, event.leader_epoch)
+        if event.role == "leader" or reported not in self._reported:
+            self._reported[reported] = None
+            partition = TopicPartition(event.topic, event.partition)
+            message = f"{traced.node} ({event.role}, epoch {event.leader_epoch}) {what} {partition}@{offset}"
+            self.violated(Violation(traced.time_us, message, partition, offset))

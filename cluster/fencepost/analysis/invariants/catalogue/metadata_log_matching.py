@@ -1,0 +1,41 @@
+"""metadata-log-matching: all nodes agree on a partition's state in each partition epoch.
+
+MetadataLogMatching of the KIP-966 specification: each broker's metadata log is a prefix of the controller's. Every
+change to a partition gets a new partition epoch, so two nodes at the same epoch must have the same state.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import METADATA
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import PartitionMetadataApplied, Traced
+
+_Facts = tuple[int, int, tuple[int, ...], tuple[int, ...], tuple[int, ...]]
+
+
+class MetadataLogMatching(Invariant):
+    """Compare what nodes apply, by partition epoch."""
+
+    name = "metadata-log-matching"
+    subject = METADATA
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._facts: dict[tuple[str, int, int, int], tuple[str, _Facts]] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return {PartitionMetadataApplied.kind: self._on_event}
+
+    def _on_event(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+        """Compare a partition's state with that of the first node that applied this epoch."""
+        life = self.model.life(event.topic, event.metadata_offset)
+        facts = (event.leader, event.leader_epoch, event.replicas, event.isr, event.elr)
+        key = (event.topic, event.partition, life, event.partition_epoch)
+        first, known = self._facts.setdefault(key, (traced.node, facts))
+        if known != facts:
+            where = TopicPartition(event.topic, event.partition)
+            message = f"{first} and {traced.node} disagree about {where} in partition epoch {event.partition_epoch}"
+            self.violated(Violation(traced.time_us, message, where))

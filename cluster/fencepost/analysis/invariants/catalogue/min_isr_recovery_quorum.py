@@ -1,0 +1,51 @@
+"""min-isr-recovery-quorum: a partition with an empty ISR and ELR records its last leader.
+
+MinIsrRecoveryQuorum of the KIP-966 specification requires min.insync.replicas last known eligible replicas. Kafka keeps
+only one, the last known leader, and so does Fencepost. This invariant therefore requires a last known leader whenever
+the ISR and ELR are empty. There are two exceptions. A change of min.insync.replicas clears both the ELR and the last
+known leader. And a partition that went offline before ELR was enabled has never recorded one.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import METADATA
+from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.trace.events import BrokerConfigApplied, PartitionMetadataApplied, TopicConfigApplied, Traced
+
+
+class MinIsrRecoveryQuorum(Invariant):
+    """Check each version of a partition's metadata."""
+
+    name = "min-isr-recovery-quorum"
+    subject = METADATA
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._config_offsets: set[int] = set()
+        self._cleared: set[tuple[str, int, int]] = set()  # topic, partition and leader epoch
+
+    @property
+    def handlers(self) -> Handlers:
+        kinds = (BrokerConfigApplied.kind, PartitionMetadataApplied.kind, TopicConfigApplied.kind)
+        return dict.fromkeys(kinds, self._on_event)
+
+    def _on_event(
+        self, traced: Traced, event: BrokerConfigApplied | PartitionMetadataApplied | TopicConfigApplied
+    ) -> None:
+        if isinstance(event, BrokerConfigApplied | TopicConfigApplied):
+            self._config_offsets.add(event.metadata_offset)
+            return
+        assert isinstance(event, PartitionMetadataApplied)
+        key = (event.topic, event.partition, event.leader_epoch)
+        if event.leader == NO_NODE and event.isr:  # only without ELR does an offline partition have an ISR
+            self._cleared.add(key)
+        if event.isr or event.elr or (event.leader == NO_NODE and event.last_known_elr):
+            return
+        if event.leader == NO_NODE and event.metadata_offset in self._config_offsets:
+            self._cleared.add(key)
+        if key not in self._cleared:
+            where = TopicPartition(event.topic, event.partition)
+            message = f"{where} has neither ISR nor ELR and does not name its last leader"
+            self.violated(Violation(traced.time_us, message, where))

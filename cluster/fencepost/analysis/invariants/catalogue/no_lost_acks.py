@@ -1,0 +1,27 @@
+"""no-lost-acks: every acknowledged record is still in the log at the end.
+
+Kafka guarantees this for acks=all "as long as at least one in sync replica is alive". A scenario may expect a
+violation, for example to demonstrate acks=1. Jepsen calls the anomaly "unseen".
+
+A record that retention, compaction or an operator removed is not lost, nor is one behind an open transaction.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.invariants.client_invariant import ClientInvariant
+from fencepost.analysis.invariants.subjects import ACKNOWLEDGED
+from fencepost.analysis.outcomes.history import Finding
+
+
+class NoLostAcks(ClientInvariant):
+    """Every acknowledged value is in its partition's read-back, or may have been compacted."""
+
+    name = "no-lost-acks"
+    subject = ACKNOWLEDGED
+    scopes = ("topic", "client")
+    anomalies = ("unseen", "vanished")
+    needs_read_back = True
+
+    def concerns(self, finding: Finding) -> bool:
+        """Count only acknowledged values. A vanished value may never have been acknowledged."""
+        return finding.acknowledged

@@ -1,0 +1,36 @@
+"""one-active-controller-per-epoch: each quorum epoch has at most one active controller (Raft §5.2)."""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.base.trace.events import ControllerActivated, RaftRoleChanged, Traced
+
+
+class OneActiveControllerPerEpoch(Invariant):
+    """No two nodes become Raft leader, or active controller, in one term."""
+
+    name = "one-active-controller-per-epoch"
+    subject = each("controller election", ControllerActivated, persists=True)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._leaders: dict[int, str] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return dict.fromkeys((ControllerActivated.kind, RaftRoleChanged.kind), self._on_event)
+
+    def _on_event(self, traced: Traced, event: ControllerActivated | RaftRoleChanged) -> None:
+        """Compare a new leader with the term's first leader."""
+        if isinstance(event, ControllerActivated):
+            epoch = event.epoch
+        elif isinstance(event, RaftRoleChanged) and event.role == "leader":
+            epoch = event.term
+        else:
+            return
+        first = self._leaders.setdefault(epoch, traced.node)
+        if first != traced.node:
+            message = f"{first} and {traced.node} were both active controller in epoch {epoch}"
+            self.violated(Violation(traced.time_us, message))

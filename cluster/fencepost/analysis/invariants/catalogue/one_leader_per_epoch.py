@@ -1,0 +1,60 @@
+"""one-leader-per-epoch: each leader epoch of a partition has at most one leader.
+
+Two brokers may act as leader at the same time in different epochs: the older one is a zombie, which the epoch fences.
+Two leaders in one epoch would be split brain.
+
+A recreated topic starts again at epoch 0. A starting node replays the whole metadata log, including the deleted topic,
+so incarnations are distinguished by the number of earlier deletions in that log. A node that has not yet applied a
+deletion still leads the deleted topic, and is not checked.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import LEADERS
+from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.trace.events import BatchAppended, PartitionMetadataApplied, PartitionRoleChanged, Traced
+
+
+class OneLeaderPerEpoch(Invariant):
+    """No two nodes act as leader in one epoch, and no two versions of the metadata name different leaders for it."""
+
+    name = "one-leader-per-epoch"
+    subject = LEADERS
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._acting: dict[tuple[str, int, int, int], str] = {}  # by topic, partition, incarnation and epoch
+        self._declared: dict[tuple[str, int, int, int], int] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            PartitionMetadataApplied.kind: self._on_declared,
+            PartitionRoleChanged.kind: LeaderOnly(self._on_acting),
+            BatchAppended.kind: LeaderOnly(self._on_acting),
+        }
+
+    def _on_acting(self, traced: Traced, event: PartitionRoleChanged | BatchAppended) -> None:
+        """Compare a leader with the epoch's first leader."""
+        if self.model.is_ignored(traced.node, event.topic):
+            return
+        epoch = (event.topic, event.partition, self.model.last_life(event.topic), event.leader_epoch)
+        first = self._acting.setdefault(epoch, traced.node)
+        if first != traced.node:
+            partition = TopicPartition(event.topic, event.partition)
+            message = f"{first} and {traced.node} both led {partition} in epoch {event.leader_epoch}"
+            self.violated(Violation(traced.time_us, message, partition))
+
+    def _on_declared(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+        if event.leader == NO_NODE:
+            return
+        life = self.model.life(event.topic, event.metadata_offset)
+        first = self._declared.setdefault((event.topic, event.partition, life, event.leader_epoch), event.leader)
+        if first != event.leader:
+            partition = TopicPartition(event.topic, event.partition)
+            message = (
+                f"metadata names {first} and {event.leader} as leaders of {partition} in epoch {event.leader_epoch}"
+            )
+            self.violated(Violation(traced.time_us, message, partition))

@@ -1,0 +1,102 @@
+"""one-owner-at-a-time: no two members of a KIP-848 group own a partition at the same time.
+
+A member owns the partitions that it was assigned until it reports that it has revoked them, or leaves the group. After
+that it is fenced, and its commits are rejected. The check uses the assignments that members received, not the
+coordinator's state. As in Kafka, a deposed coordinator cannot commit a new assignment, but it repeats its last one
+until it learns of its successor. Those repetitions are ignored. A response waits for replication, so it can follow the
+removal of its member. That assignment must not conflict with another, but it does not make the member an owner.
+"""
+
+from __future__ import annotations
+
+from math import inf
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.base.trace.event import TraceEvent
+from fencepost.base.trace.events import CoordinatorUnloaded, NodeStarted, Traced
+from fencepost.base.trace.groups import (
+    ConsumerAssigned,
+    ConsumerGone,
+    ConsumerReported,
+    GroupStateChanged,
+    MemberEpochChanged,
+)
+
+_DELETED = "Dead"
+
+
+class OneOwnerAtATime(Invariant):
+    """Track each partition's owner in each group, and the member epoch of the assignment."""
+
+    name = "one-owner-at-a-time"
+    subject = each("KIP-848 assignment", ConsumerAssigned, persists=True)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._owners: dict[str, dict[str, tuple[str, int]]] = {}
+        self._coordinator_epochs: dict[str, int] = {}
+        self._last: dict[tuple[str, str], tuple[int, int, tuple[str, ...]]] = {}
+        self._released_by: dict[tuple[str, str], str] = {}
+        self._first_valid_epochs: dict[str, dict[tuple[str, str], float]] = {}
+        """By coordinator: for each member that it has removed, the epoch in which it joined again, or infinity."""
+
+    @property
+    def handlers(self) -> Handlers:
+        kinds = (
+            ConsumerAssigned.kind,
+            ConsumerReported.kind,
+            ConsumerGone.kind,
+            CoordinatorUnloaded.kind,
+            GroupStateChanged.kind,
+            MemberEpochChanged.kind,
+            NodeStarted.kind,
+        )
+        return dict.fromkeys(kinds, self._on_event)
+
+    def _on_event(self, traced: Traced, event: TraceEvent) -> None:
+        """Check each assignment against the current owners, and release revoked partitions."""
+        first_valid = self._first_valid_epochs.setdefault(traced.node, {})
+        if isinstance(event, ConsumerAssigned):
+            if self._is_from_deposed_coordinator(traced.node, event):
+                return
+            self._coordinator_epochs[event.group] = event.coordinator_epoch
+            self._last[event.group, event.member] = event.coordinator_epoch, event.epoch, event.partitions
+            owners = self._owners.setdefault(event.group, {})
+            for partition in event.partitions:
+                owner, epoch = owners.get(partition, (event.member, event.epoch))
+                if owner != event.member:
+                    message = (
+                        f"{owner} owns {partition} since epoch {epoch} and {event.member} is also "
+                        f"assigned it in epoch {event.epoch}"
+                    )
+                    self.violated(Violation(traced.time_us, f"{event.group}: {message}"))
+                if event.epoch >= first_valid.get((event.group, event.member), 0):
+                    owners[partition] = (event.member, event.epoch)
+        elif isinstance(event, ConsumerReported):
+            self._release(traced.node, event.group, event.member, event.partitions)
+        elif isinstance(event, ConsumerGone) or (isinstance(event, MemberEpochChanged) and event.epoch < 0):
+            # A static member that leaves stays in the group, with epoch -2, but owns nothing.
+            self._release(traced.node, event.group, event.member, ())
+            first_valid[event.group, event.member] = inf
+        elif isinstance(event, MemberEpochChanged):
+            if first_valid.get((event.group, event.member)) == inf:
+                first_valid[event.group, event.member] = event.epoch
+        elif isinstance(event, CoordinatorUnloaded | NodeStarted):  # its log may lack the removals
+            first_valid.clear()
+        elif isinstance(event, GroupStateChanged) and event.state == _DELETED:
+            self._owners.pop(event.group, None)
+
+    def _is_from_deposed_coordinator(self, node: str, event: ConsumerAssigned) -> bool:
+        key = event.group, event.member
+        is_repeated = self._last.get(key) == (event.coordinator_epoch, event.epoch, event.partitions)
+        has_older_epoch = event.coordinator_epoch < self._coordinator_epochs.get(event.group, -1)
+        return has_older_epoch or (is_repeated and self._released_by.get(key, node) != node)
+
+    def _release(self, node: str, group: str, member: str, kept: tuple[str, ...]) -> None:
+        self._released_by[group, member] = node
+        owners = self._owners.get(group, {})
+        self._owners[group] = {
+            partition: owner for partition, owner in owners.items() if owner[0] != member or partition in kept
+        }

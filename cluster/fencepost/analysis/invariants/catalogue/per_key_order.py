@@ -1,0 +1,141 @@
+"""per-key-order: records with the same key are stored and consumed in the order in which their producer sent them.
+
+Only the first delivery of a record counts; repeats are left to `no-duplicates` and `worked-at-most-once`. A group
+counts as one consumer. Kafka orders records only within a partition, so a key that moved to another partition, for
+example after partitions were added, can be checked only by a built-in consumer that read both.
+
+An application that reports its processing must finish the records of one key in the order of the log. That
+includes a share group, although Kafka promises it no order.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fencepost.analysis.clients import remedies
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.overtaken import Overtaken
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import KEYED_IN_ORDER
+from fencepost.analysis.outcomes.accounts.processing import PROCESSING_ORDER, LateReport, late_reports
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.ids import TopicPartition
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.events import RecordConsumed, RecordSent, Traced
+
+
+class PerKeyOrder(Invariant):
+    """Compare each record with the latest-sent record of its key that came before it."""
+
+    name = "per-key-order"
+    subject = KEYED_IN_ORDER
+    scopes = ("topic", "client", "group")
+    needs_read_back = True
+    needs_insight = False
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._sent: dict[str, tuple[str, int]] = {}  # by value: producer and position
+        self._delivered: set[tuple[object, str]] = set()
+        self._overtaken: set[tuple[object, int]] = set()
+        self._reported: set[str] = set()
+        self._latest: dict[tuple[object, ...], tuple[int, str]] = {}
+        self._stored_in: dict[tuple[str, str], set[int]] = {}
+        self._consumed_from: dict[tuple[str, str], dict[object, set[int]]] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return dict.fromkeys((RecordSent.kind, RecordConsumed.kind), self._on_event)
+
+    def _on_event(self, traced: Traced, event: RecordSent | RecordConsumed) -> None:
+        """Check the records of built-in workloads as they are consumed."""
+        if isinstance(event, RecordSent) and event.key:
+            self._sent[event.value] = traced.node, len(self._sent)
+        elif isinstance(event, RecordConsumed) and event.value in self._sent:
+            self._on_consumed(traced, event)
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        key, partition = (event.topic, event.key), TopicPartition(event.topic, event.partition)
+        # The read-back takes partitions in any order, so it shows only the order within each.
+        consumer = partition if event.final else self.setting.client(traced.node).group or traced.node
+        self._stored_in.setdefault(key, set()).add(event.partition)
+        self._consumed_from.setdefault(key, {}).setdefault(consumer, set()).add(event.partition)
+        if (consumer, event.value) in self._delivered:
+            return
+        self._delivered.add((consumer, event.value))
+        producer, position = self._sent[event.value]
+        latest, value = self._latest.get((consumer, producer, key), (-1, ""))
+        if position > latest:
+            self._latest[consumer, producer, key] = position, event.value
+        elif event.value not in self._reported:
+            self._reported.add(event.value)
+            message = f"key {event.key}: {traced.node} received {event.value} after {value}, which was sent later"
+            self.violated(Violation(traced.time_us, message, partition, event.offset, event.value, clients=(producer,)))
+
+    def at_end(self, evidence: Evidence) -> None:
+        """Check the records of the user's clients, and look for keys that changed partition."""
+        self.doubts += evidence.findings.doubts.get(PROCESSING_ORDER, [])
+        for report in late_reports(evidence):
+            self._check_processing(evidence, report)
+        for late in evidence.overtaken:
+            self._check_keys(evidence, late)
+        for batch in filter(evidence.ledger.transactions.is_visible, evidence.observed):
+            for record in evidence.records.get(batch, ()):
+                if record.key is not None:
+                    key = batch.event.topic, record.key.decode("utf-8", "backslashreplace")
+                    self._stored_in.setdefault(key, set()).add(batch.event.partition)
+        for (topic, name), partitions in self._stored_in.items():
+            if len(partitions) > 1 and partitions not in self._consumed_from.get((topic, name), {}).values():
+                reason = (
+                    f"key {shown(name)} is in several partitions of {topic}, which have no common order. "
+                    "Send each key to one partition, or check per-partition-order"
+                )
+                self.doubts.append(Doubt(reason, topic=topic))
+
+    def _check_processing(self, evidence: Evidence, report: LateReport) -> None:
+        order, late = report.order, report.late
+        batch = evidence.ledger.writes.appended_by(late.origin, late.offset)
+        clients = (*order.clients, *(() if batch is None else evidence.ledger.connections.names(batch.connection)))
+        fact = f"group {shown(order.group)} processed {order.key}@{late.offset} after @{report.ahead.offset}"
+        doubt = Doubt("", topic=order.key.topic, clients=clients, group=order.group)
+        if report.key is None:
+            reason = f"{fact}, and their keys cannot be compared. {remedies.KEEP_RECORDS}"
+            self.doubts.append(replace(doubt, reason=reason))
+        elif late.offset in order.uncertain or report.ahead.offset in order.uncertain:
+            reason = f"{fact}, but an abort may have undone that work. {remedies.REPORT_AFTER_COMMIT}"
+            self.doubts.append(replace(doubt, reason=reason))
+        else:
+            message = f"key {shown(report.key.decode('utf-8', 'backslashreplace'))}: {fact}"
+            self.violated(Violation(late.time_us, message, order.key, late.offset, clients=clients, group=order.group))
+
+    def _check_keys(self, evidence: Evidence, late: Overtaken) -> None:
+        batch, overtaker = late.batch, late.overtaker
+        clients = evidence.ledger.connections.names(batch.connection)
+        doubt = Doubt(late.doubt, topic=batch.event.topic, clients=clients)
+        if batch not in evidence.records or overtaker not in evidence.records:
+            reason = (
+                f"{batch.log.key}@{late.offsets[0]} was overtaken, and its key cannot be read. {remedies.KEEP_RECORDS}"
+            )
+            self.doubts.append(replace(doubt, reason=late.doubt or reason))
+            return
+        ahead = {one.key: one.offset for one in evidence.records[overtaker] if one.offset in late.overtaker_offsets}
+        if late.has_untraced_records and ahead.keys() - {None}:
+            place = f"{batch.log.key}@{late.offsets[0]}"
+            reason = (
+                f"{place} was resent late, and the keys of the other records in its failed batch are not known. "
+                f"{remedies.WATCH_PRODUCER}"
+            )
+            self.doubts.append(replace(doubt, reason=late.doubt or reason))
+        for record in evidence.records[batch]:
+            if record.key is None or record.offset not in late.offsets:
+                continue
+            if record.key not in ahead and not late.has_other_overtakers:
+                continue
+            if late.doubt:
+                self.doubts.append(doubt)
+            elif (batch, record.offset) not in self._overtaken:
+                self._overtaken.add((batch, record.offset))
+                key = shown(record.key.decode("utf-8", "backslashreplace"))
+                message = f"key {key}: {batch.log.key}@{record.offset} was sent before @{ahead[record.key]}"
+                self.violated(Violation(batch.appended_us, message, batch.log.key, record.offset, clients=clients))

@@ -1,0 +1,36 @@
+"""raft-commit-index-monotonic: a voter's commit index never decreases.
+
+Kafka's `RaftEventSimulationTest`: the high watermark of the metadata log never decreases.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.base.trace.events import NodeStarted, RaftCommitted, Traced
+
+
+class RaftCommitIndexMonotonic(Invariant):
+    """Compare each voter's commit index with its previous one. A restart resets it."""
+
+    name = "raft-commit-index-monotonic"
+    subject = each("Raft commit", RaftCommitted, persists=True)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._indexes: dict[str, int] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return dict.fromkeys((NodeStarted.kind, RaftCommitted.kind), self._on_event)
+
+    def _on_event(self, traced: Traced, event: NodeStarted | RaftCommitted) -> None:
+        if isinstance(event, NodeStarted):
+            self._indexes.pop(traced.node, None)
+        elif isinstance(event, RaftCommitted):
+            last = self._indexes.get(traced.node, -1)
+            if event.index < last:
+                message = f"{traced.node} moved its commit index back from {last} to {event.index}"
+                self.violated(Violation(traced.time_us, message))
+            self._indexes[traced.node] = event.index

@@ -1,0 +1,53 @@
+"""raft-commits-held-by-majority: a majority of voters has every committed entry on disk.
+
+As in Kafka's `RaftEventSimulationTest`, a majority of voters holds everything below the leader's high watermark. Only
+entries that are synced to disk count. In a dynamic quorum, the voters are the disks that the leader's log names.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.causes.contract import QUORUM_DAMAGED
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.base.trace.events import RaftCommitted, RaftRoleChanged, RaftSynced, Traced
+
+
+class RaftCommitsHeldByMajority(Invariant):
+    """Count the voters that have synced the entry that a leader commits.
+
+    A voter holds an entry if its synced log reaches that index and ends in the leader's term or a later one, because it
+    accepts entries of that term only once its log matches the leader's.
+    """
+
+    name = "raft-commits-held-by-majority"
+    subject = each("Raft commit", RaftCommitted, persists=True)
+    permitted_as = QUORUM_DAMAGED
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._synced: dict[tuple[str, str], tuple[int, int]] = {}
+        self._leads: dict[str, bool] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return dict.fromkeys((RaftCommitted.kind, RaftRoleChanged.kind, RaftSynced.kind), self._on_event)
+
+    def _on_event(self, traced: Traced, event: RaftCommitted | RaftRoleChanged | RaftSynced) -> None:
+        """Track synced entries and roles, and check each leader's commit."""
+        if isinstance(event, RaftSynced):
+            self._synced[self.model.replica_key(traced.node)] = (event.term, event.index)
+        elif isinstance(event, RaftRoleChanged):
+            self._leads[traced.node] = event.role == "leader"
+        elif isinstance(event, RaftCommitted) and self._leads.get(traced.node):
+            voters = self.model.voter_keys(traced.node) or [(name, "") for name in self.setting.voters]
+            holders = [voter[0] for voter in voters if self._holds(voter, event.term, event.index)]
+            if 2 * len(holders) <= len(voters):
+                have = ", ".join(holders) or "no voter"
+                message = f"{traced.node} commits entry {event.index} of term {event.term}, which {have} has on disk"
+                self.violated(Violation(traced.time_us, message))
+
+    def _holds(self, voter: tuple[str, str], term: int, index: int) -> bool:
+        # A trace that starts from a snapshot can have a sync before the directory ID.
+        synced_term, synced_index = self._synced.get(voter) or self._synced.get((voter[0], ""), (-1, -1))
+        return synced_term >= term and synced_index >= index

@@ -1,0 +1,51 @@
+"""raft-leader-completeness: a Raft leader has every entry that was committed before (Raft §5.4)."""
+
+from __future__ import annotations
+
+from fencepost.analysis.causes.contract import QUORUM_DAMAGED
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.base.trace.events import RaftCommitted, RaftRoleChanged, Traced
+
+
+class RaftLeaderCompleteness(Invariant):
+    """Compare the end of a new leader's log with the last committed entry.
+
+    A leader commits by counting replicas only for entries of its own term, so a later leader's log must end in that
+    term or a later one. Length alone is not enough, because a long log may have diverged.
+    """
+
+    name = "raft-leader-completeness"
+    subject = each("Raft role change", RaftRoleChanged, persists=True)
+    permitted_as = QUORUM_DAMAGED
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._committed = -1
+        self._committed_term = -1
+        self._leads: dict[str, bool] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return dict.fromkeys((RaftCommitted.kind, RaftRoleChanged.kind), self._on_event)
+
+    def _on_event(self, traced: Traced, event: RaftCommitted | RaftRoleChanged) -> None:
+        """Track commits, and check each new leader."""
+        if isinstance(event, RaftCommitted):
+            self._committed = max(self._committed, event.index)
+            if self._leads.get(traced.node):
+                self._committed_term = max(self._committed_term, event.term)
+        elif isinstance(event, RaftRoleChanged):
+            self._leads[traced.node] = event.role == "leader"
+            if event.role == "leader" and event.last_index >= 0:
+                self._check(traced, event)
+
+    def _check(self, traced: Traced, leader: RaftRoleChanged) -> None:
+        message = f"{traced.node} leads in term {leader.term}"
+        if leader.last_index < self._committed:
+            message += f" with {leader.last_index} of {self._committed} entries"
+            self.violated(Violation(traced.time_us, message))
+        elif leader.last_term < self._committed_term:
+            message += f", its log ends in term {leader.last_term}, and entries of {self._committed_term} are committed"
+            self.violated(Violation(traced.time_us, message))

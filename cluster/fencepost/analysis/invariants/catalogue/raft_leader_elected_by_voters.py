@@ -1,0 +1,52 @@
+"""raft-leader-elected-by-voters: a leader is a voter, and a majority of its voter set voted for it.
+
+KIP-853. The votes of observers do not count, and a controller with a new disk is an observer. The first leader has no
+voter set yet, and needs the vote of every controller.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.base.trace.events import NodeConfigured, RaftRoleChanged, RaftVoted, Traced
+
+
+class RaftLeaderElectedByVoters(Invariant):
+    """Count the votes of each election that the trace has from its start."""
+
+    name = "raft-leader-elected-by-voters"
+    subject = each("Raft election", RaftRoleChanged, where=lambda one: one.role == "leader", persists=True)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._votes: dict[tuple[str, int], set[tuple[str, str]]] = {}
+        self._candidates: set[str] = set()
+
+    @property
+    def handlers(self) -> Handlers:
+        return dict.fromkeys((NodeConfigured.kind, RaftRoleChanged.kind, RaftVoted.kind), self._on_event)
+
+    def _on_event(self, traced: Traced, event: NodeConfigured | RaftRoleChanged | RaftVoted) -> None:
+        if isinstance(event, RaftVoted):
+            election = self.model.name(event.candidate), event.term
+            self._votes.setdefault(election, set()).add(self.model.replica_key(traced.node))
+            return
+        if isinstance(event, RaftRoleChanged) and event.role == "leader" and traced.node in self._candidates:
+            self._check(traced, event.term)
+        self._candidates.discard(traced.node)
+        if isinstance(event, RaftRoleChanged) and event.role == "candidate":
+            self._candidates.add(traced.node)
+
+    def _check(self, traced: Traced, term: int) -> None:
+        voters, votes = self.model.voter_keys(traced.node), self._votes.get((traced.node, term), set())
+        if voters is None:
+            return
+        counted = sorted(vote[0] for vote in votes if vote in voters or not voters)
+        needed = len(voters) // 2 + 1 if voters else len(self.setting.voters)
+        message = f"{traced.node} leads term {term}"
+        if voters and self.model.replica_key(traced.node) not in voters:
+            self.violated(Violation(traced.time_us, f"{message} as an observer"))
+        elif len(counted) < needed:
+            message += f" with the votes of {', '.join(counted)}, but needs {needed}"
+            self.violated(Violation(traced.time_us, message))

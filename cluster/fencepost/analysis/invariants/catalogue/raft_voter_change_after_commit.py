@@ -1,0 +1,38 @@
+"""raft-voter-change-after-commit: a leader changes the voters only after it has committed an entry in its own term.
+
+KIP-853. Until then, an earlier leader's uncommitted change can still win an election, with a majority that does not
+overlap this leader's.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.base.trace.event import TraceEvent
+from fencepost.base.trace.events import NodeConfigured, RaftCommitted, RaftRoleChanged, RaftVotersChanged, Traced
+
+
+class RaftVoterChangeAfterCommit(Invariant):
+    """Track the leaders that have not committed yet. The first voter set, at index 1, is not a change."""
+
+    name = "raft-voter-change-after-commit"
+    subject = each("voter set", RaftVotersChanged, where=lambda one: one.index > 1, persists=True)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._new_leaders: dict[str, int] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        kinds = (NodeConfigured.kind, RaftCommitted.kind, RaftRoleChanged.kind, RaftVotersChanged.kind)
+        return dict.fromkeys(kinds, self._on_event)
+
+    def _on_event(self, traced: Traced, event: TraceEvent) -> None:
+        if isinstance(event, RaftRoleChanged) and event.role == "leader":
+            self._new_leaders[traced.node] = event.term
+        elif not isinstance(event, RaftVotersChanged):
+            self._new_leaders.pop(traced.node, None)
+        elif event.index > 1 and (term := self._new_leaders.get(traced.node)) is not None:
+            message = f"{traced.node} changes the voters in entry {event.index} before it has committed in term {term}"
+            self.violated(Violation(traced.time_us, message))

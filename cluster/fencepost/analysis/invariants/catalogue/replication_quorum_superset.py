@@ -1,0 +1,69 @@
+"""replication-quorum-superset: a leader waits for every replica that the controller may elect.
+
+ReplicationQuorumSuperset of the KIP-966 specification: on a leader that is not stale and whose ISR is large enough to
+commit, the maximal ISR (its current ISR plus the proposed one) covers the controller's ISR and ELR.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.causes.contract import ISR_UNCOVERED
+from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import METADATA
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import (
+    HighWatermarkAdvanced,
+    IsrChangeAnswered,
+    IsrChangeRequested,
+    PartitionMetadataApplied,
+    Traced,
+)
+
+
+class MaximalIsrCovers(Invariant):
+    """Compare a leader's maximal ISR with the newest metadata."""
+
+    name = "replication-quorum-superset"
+    subject = METADATA
+    permitted_as = ISR_UNCOVERED
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._reported: dict[tuple[str, int, int], None] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_event),
+            IsrChangeAnswered.kind: self._on_event,
+            IsrChangeRequested.kind: self._on_event,
+            PartitionMetadataApplied.kind: self._on_event,
+        }
+
+    def _on_event(
+        self,
+        traced: Traced,
+        event: HighWatermarkAdvanced | IsrChangeAnswered | IsrChangeRequested | PartitionMetadataApplied,
+    ) -> None:
+        """Check the partition's leader when it commits, or when its ISR or the controller's changes."""
+        key = (event.topic, event.partition)
+        partition = self.model.partition(*key)
+        newest = partition.metadata
+        if newest is None:
+            return
+        leader = partition.members.get(newest.leader)
+        if leader is None or leader.role != "leader" or leader.leader_epoch != newest.leader_epoch:
+            return
+        waits_for, electable = leader.maximal_isr, newest.electable
+        if waits_for == electable or len(leader.isr) < self.model.min_isr(
+            leader.node, event.topic, len(newest.replicas)
+        ):
+            return
+        missing = [number for number in electable if number not in waits_for]
+        reported = (*key, newest.partition_epoch)
+        if missing and reported not in self._reported:
+            self._reported[reported] = None
+            where = TopicPartition(*key)
+            names = ", ".join(self.model.name(number) for number in missing)
+            message = f"{leader.node} leads {where} and does not wait for {names}, which the controller may elect"
+            self.violated(Violation(traced.time_us, message, where))

@@ -1,0 +1,63 @@
+"""share-acknowledgements-kept: a record that a share group has accepted or rejected is not delivered to it again.
+
+This holds from the moment that the leader confirms the acknowledgement. A deposed leader that does not know of its
+successor can still deliver the record, as in Kafka.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant
+from fencepost.analysis.invariants.share_groups import FINAL, ShareKey, key_of, offsets_of, violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.base.trace.event import TraceEvent
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.shares import (
+    SharePartitionLoaded,
+    ShareRecordsAcknowledged,
+    ShareRecordsAcquired,
+    ShareStateReset,
+)
+
+
+def _is_final(event: ShareRecordsAcknowledged) -> bool:
+    return event.is_confirmed and event.acknowledgement in FINAL
+
+
+class ShareAcknowledgementsKept(Invariant):
+    """Keeps the leader epoch in which each offset was finished."""
+
+    name = "share-acknowledgements-kept"
+    subject = each("share acknowledgement", ShareRecordsAcknowledged, where=_is_final, persists=True)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._finished: dict[ShareKey, dict[int, int]] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        kinds = (
+            SharePartitionLoaded.kind,
+            ShareRecordsAcknowledged.kind,
+            ShareRecordsAcquired.kind,
+            ShareStateReset.kind,
+        )
+        return dict.fromkeys(kinds, self._on_event)
+
+    def _on_event(self, traced: Traced, event: TraceEvent) -> None:
+        """Compare a delivery with the confirmed acknowledgements."""
+        if isinstance(event, ShareStateReset):
+            self._finished.pop(key_of(event), None)
+        elif isinstance(event, SharePartitionLoaded):
+            # After a truncation, other records get the offsets that were lost.
+            finished = self._finished.get(key_of(event), {})
+            for offset in [offset for offset in finished if offset >= event.log_end_offset]:
+                if finished[offset] < event.leader_epoch:
+                    del finished[offset]
+        elif isinstance(event, ShareRecordsAcknowledged) and _is_final(event):
+            self._finished.setdefault(key_of(event), {}).update(dict.fromkeys(offsets_of(event), event.leader_epoch))
+        elif isinstance(event, ShareRecordsAcquired):
+            finished = self._finished.get(key_of(event), {})
+            for offset in offsets_of(event):
+                if offset in finished and finished[offset] <= event.leader_epoch:
+                    self.violated(violation(traced, event, offset, "is delivered after its acknowledgement"))

@@ -1,0 +1,41 @@
+"""share-delivery-limit: a record's delivery count rises by one with each delivery, and never exceeds the limit.
+
+A new leader knows only the counts that were stored, which can be lower.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant
+from fencepost.analysis.invariants.share_groups import DELIVERIES, ShareKey, key_of, offsets_of, violation
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.shares import SharePartitionLoaded, ShareRecordsAcquired
+
+
+class ShareDeliveryLimit(Invariant):
+    """Keeps the count of each offset that a leader has delivered since it loaded the share partition."""
+
+    name = "share-delivery-limit"
+    subject = DELIVERIES
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._counts: dict[tuple[str, ShareKey], dict[int, int]] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return dict.fromkeys((SharePartitionLoaded.kind, ShareRecordsAcquired.kind), self._on_event)
+
+    def _on_event(self, traced: Traced, event: SharePartitionLoaded | ShareRecordsAcquired) -> None:
+        """Compare a delivery's count with the limit and with the previous count."""
+        if isinstance(event, SharePartitionLoaded):
+            self._counts[traced.node, key_of(event)] = {}
+        elif isinstance(event, ShareRecordsAcquired):
+            counts, count = self._counts.setdefault((traced.node, key_of(event)), {}), event.delivery_count
+            for offset in offsets_of(event):
+                previous, counts[offset] = counts.get(offset, count - 1), count
+                if count > event.delivery_limit:
+                    problem = f"has delivery count {count}, above the limit of {event.delivery_limit}"
+                    self.violated(violation(traced, event, offset, problem))
+                elif count != previous + 1:
+                    self.violated(violation(traced, event, offset, f"has delivery count {count} after {previous}"))

@@ -1,0 +1,119 @@
+"""transactions-atomic: read_committed consumers can read all records of a transaction or none.
+
+A transaction that its producer saw committed is fully readable, an aborted one is not readable at all, and one with an
+unknown outcome is either. Records that deletion or compaction removed later do not count.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from fencepost.analysis.clients import remedies
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import TRANSACTIONAL
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.clients import RequestFailed
+from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordSent, Traced
+from fencepost.base.trace.selection import select
+from fencepost.base.trace.transactions import TransactionResolved
+
+
+class TransactionsAtomic(Invariant):
+    """Every transaction is read back as a whole or not at all."""
+
+    name = "transactions-atomic"
+    subject = TRANSACTIONAL
+    scopes = ("client",)
+    needs_read_back = True
+    needs_insight = False
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._resolved: list[tuple[int, str, TransactionResolved]] = []
+        self._read: set[str] = set()
+
+    @property
+    def handlers(self) -> Handlers:
+        return {TransactionResolved.kind: self._on_resolved, RecordConsumed.kind: self._on_consumed}
+
+    def _on_resolved(self, traced: Traced, event: TransactionResolved) -> None:
+        self._resolved.append((traced.time_us, traced.node, event))
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        if event.final:
+            self._read.add(event.value)
+
+    def at_end(self, evidence: Evidence) -> None:
+        """Check how many of each transaction's records are readable."""
+        cleaned = self._cleaned(evidence)
+        for time_us, client, event in self._resolved:
+            found = sum(value in self._read for value in event.values)
+            whole = sum(value not in cleaned for value in event.values)
+            wanted = {"committed": (whole,), "aborted": (0,)}.get(event.outcome, (0, whole))
+            if found not in wanted:
+                text = f"transaction {event.attempt} of {event.transactional_id} was {event.outcome}"
+                message = f"{text}, and {found} of its {len(event.values)} records can be read"
+                self.violated(Violation(time_us, message, value=event.values[0], clients=(client,)))
+        transactions: dict[tuple[int, int], list[LedgerBatch]] = {}
+        for batch in evidence.observed:
+            if batch.event.transactional_id and batch.acknowledged_us is not None:
+                transactions.setdefault((batch.event.producer_id, batch.transaction), []).append(batch)
+        for batches in transactions.values():
+            self._check_observed(evidence, batches)
+        self._doubt_early_commits(evidence, [batches[-1] for batches in transactions.values()])
+
+    def _cleaned(self, evidence: Evidence) -> set[str]:
+        """Return the records that were not read back, and that deletion or compaction had reached."""
+        ledger, cleaned = evidence.ledger.writes, set()
+        unknown = {value for *_, one in self._resolved if one.outcome == "unknown" for value in one.values}
+        records: Iterable[Traced[Any]] = select(evidence.trace, RecordSent, RecordAcknowledged)
+        for traced in records:
+            event = traced.event
+            if event.value in self._read:
+                continue
+            if isinstance(event, RecordAcknowledged) and ledger.is_cleaned(event, traced.time_us):
+                cleaned.add(event.value)
+            elif isinstance(event, RecordSent) and event.value in unknown:  # its offset is not known
+                own = (one for one in ledger.batches if one.appended_us >= traced.time_us)
+                place = traced.node, (event.topic, event.partition)
+                first = next((one for one in own if (one.event.client, one.log.key) == place), None)
+                if first is not None and first.is_cleaned(first.offsets[0]):
+                    cleaned.add(event.value)
+        return cleaned
+
+    def _doubt_early_commits(self, evidence: Evidence, last_batches: list[LedgerBatch]) -> None:
+        """Add a doubt if a producer got INVALID_TXN_STATE after a commit, which a delayed EndTxn may have caused."""
+        for traced in select(evidence.trace, RequestFailed):
+            event = traced.event
+            if event.error == "INVALID_TXN_STATE" and not event.injected:
+                own = [one for one in last_batches if one.event.client == event.client]
+                before = [one for one in own if one.appended_us <= traced.time_us]
+                if before and evidence.ledger.transactions.decision(before[-1]):
+                    cause = "a delayed EndTxn request may have committed a part of its transaction"
+                    self.doubts.append(
+                        Doubt(
+                            f"{shown(event.client)} got INVALID_TXN_STATE: {cause}. {remedies.READ_BACK}",
+                            clients=(event.client,),
+                        )
+                    )
+
+    def _check_observed(self, evidence: Evidence, batches: list[LedgerBatch]) -> None:
+        visible = [evidence.ledger.transactions.is_visible(batch) for batch in batches]
+        name, clients = batches[0].event.transactional_id, evidence.ledger.connections.names(batches[0].connection)
+        if False in visible and any(evidence.ledger.transactions.decision(batch) for batch in batches):
+            missing = batches[visible.index(False)]
+            message = f"a transaction of {name} was committed, but {missing.log.key}@{missing.offsets[0]} is missing"
+            self.violated(Violation(missing.appended_us, message, missing.log.key, missing.offsets[0], clients=clients))
+        elif None in visible:
+            self.doubts.append(
+                Doubt(
+                    f"a transaction of {name} is still open. {remedies.END_TRANSACTION}",
+                    is_pending=True,
+                    clients=clients,
+                )
+            )

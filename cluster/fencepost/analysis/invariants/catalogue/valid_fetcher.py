@@ -1,0 +1,97 @@
+"""valid-fetcher: each log has a single writer, which appends in order.
+
+ValidFetcher of the KIP-966 specification: a follower has one fetcher, and a leader has none. In the log, each append
+continues it without a gap or an overlap and matches the replica's role, and a leader's batches carry its current epoch.
+A gap is allowed only after compaction, or if the leader has deleted records that a follower lacked.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import each
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import (
+    BatchAppended,
+    CompactionBegan,
+    LogTruncated,
+    NodeStarted,
+    PartitionRoleChanged,
+    TopicDeleted,
+    Traced,
+)
+
+
+class OneWriterPerLog(Invariant):
+    """Follow the end of each log and the role of each replica."""
+
+    name = "valid-fetcher"
+    subject = each("append", BatchAppended)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._replicas: defaultdict[str, dict[tuple[str, int], tuple[str, int, int]]] = defaultdict(dict)
+        self._compacted: dict[tuple[str, int], None] = {}
+
+    @property
+    def handlers(self) -> Handlers:
+        return {
+            BatchAppended.kind: self._on_appended,
+            CompactionBegan.kind: self._on_compaction,
+            LogTruncated.kind: self._on_truncated,
+            NodeStarted.kind: self._on_started,
+            PartitionRoleChanged.kind: self._on_role,
+            TopicDeleted.kind: self._on_deleted,
+        }
+
+    def _on_appended(self, traced: Traced, event: BatchAppended) -> None:
+        """Check an append against the replica's (role, epoch, end offset), which is known from its first role on."""
+        own, key = self._replicas[traced.node], (event.topic, event.partition)
+        if key in own:
+            role, epoch, end = own[key]
+            is_right = event.role == role and (role != "leader" or event.leader_epoch == epoch)
+            if not is_right or event.base_offset != end:
+                self._check(traced, event, own[key])
+            own[key] = (role, epoch, event.last_offset + 1)
+
+    def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
+        own = self._replicas[traced.node]
+        own[event.topic, event.partition] = (event.role, event.leader_epoch, event.log_end_offset)
+
+    def _on_truncated(self, traced: Traced, event: LogTruncated) -> None:
+        own, key = self._replicas[traced.node], (event.topic, event.partition)
+        if key in own:
+            role, epoch, _ = own[key]
+            own[key] = (role, epoch, event.to_offset)
+
+    def _on_compaction(self, traced: Traced, event: CompactionBegan) -> None:
+        self._compacted[(event.topic, event.partition)] = None
+
+    def _on_deleted(self, traced: Traced, event: TopicDeleted) -> None:
+        own = self._replicas[traced.node]
+        self._replicas[traced.node] = {key: known for key, known in own.items() if key[0] != event.topic}
+
+    def _on_started(self, traced: Traced, event: NodeStarted) -> None:
+        self._replicas[traced.node].clear()
+
+    def _check(self, traced: Traced, event: BatchAppended, known: tuple[str, int, int]) -> None:
+        role, epoch, end = known
+        where = TopicPartition(event.topic, event.partition)
+        place = f"{where}@{event.base_offset}"
+        if event.role != role:
+            message = f"{traced.node} appends {place} as {event.role} and is {role}"
+        elif role == "leader" and event.leader_epoch != epoch:
+            message = f"{traced.node} leads in epoch {epoch} and appends {place} under {event.leader_epoch}"
+        elif role == "follower" and event.base_offset > end and self._may_leave_out(traced.node, event):
+            return
+        else:
+            message = f"{traced.node} appends {place} to a log that ends at {end}"
+        self.violated(Violation(traced.time_us, message, where, event.base_offset))
+
+    def _may_leave_out(self, node: str, event: BatchAppended) -> bool:
+        """Whether an append may leave a gap. A log that restarts at a new offset has its high watermark there."""
+        key = (event.topic, event.partition)
+        restart_offset = self.model.replica_of(*key, node).high_watermark  # it can be within the first batch
+        return key in self._compacted or event.base_offset <= restart_offset <= event.last_offset

@@ -1,0 +1,130 @@
+"""valid-isr-and-elr: the ISR is a set of unfenced replicas, none of which is in the ELR.
+
+ValidControllerIsrAndElr of the KIP-966 specification: the ISR and ELR are disjoint subsets of the replicas, the ELR is
+empty while the ISR is large enough, and no fenced broker is in the ISR. Without eligible leader replicas, the last
+member stays in the ISR, because nothing else identifies the replica that has all committed records.
+
+Kafka departs from the specification in two ways. A replica that a reassignment removes can stay in the ELR. And
+enabling ELR leaves the last member in the ISR of a partition that is offline.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.invariant import Invariant, Violation
+from fencepost.analysis.invariants.subjects import METADATA
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.features import ELR_FEATURE
+from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.trace.event import TraceEvent
+from fencepost.base.trace.events import (
+    BrokerStateChanged,
+    FeatureApplied,
+    NodeStarted,
+    PartitionMetadataApplied,
+    TopicDeleted,
+    Traced,
+)
+
+Key = tuple[str, int]
+
+
+class ValidIsrAndElr(Invariant):
+    """Check each version of a partition's metadata, and each fencing once its whole metadata batch is applied."""
+
+    name = "valid-isr-and-elr"
+    subject = METADATA
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._seen: dict[tuple[str, int, int], None] = {}
+        self._fenced: dict[str, dict[int, int]] = {}
+        self._views: dict[str, dict[Key, PartitionMetadataApplied]] = {}
+        self._unjudged: dict[str, int] = {}
+        self._has_elr: dict[str, bool] = {}  # for the nodes that have applied a change of the feature
+        self._offline_without_elr: dict[Key, int] = {}  # the leader epoch in which a partition went offline
+
+    @property
+    def handlers(self) -> Handlers:
+        kinds = (
+            BrokerStateChanged.kind,
+            FeatureApplied.kind,
+            NodeStarted.kind,
+            PartitionMetadataApplied.kind,
+            TopicDeleted.kind,
+        )
+        return dict.fromkeys(kinds, self._on_event)
+
+    def _on_event(self, traced: Traced, event: TraceEvent) -> None:
+        """Update a node's view. If this event starts a new metadata batch, check the previous view first."""
+        if isinstance(event, NodeStarted):
+            for known in (self._fenced, self._views, self._unjudged, self._has_elr):
+                known.pop(traced.node, None)
+            return
+        assert isinstance(event, (BrokerStateChanged, FeatureApplied, PartitionMetadataApplied, TopicDeleted))
+        if self._unjudged.get(traced.node, event.metadata_offset) < event.metadata_offset:
+            self._check_fenced(traced.time_us, traced.node)
+        if isinstance(event, BrokerStateChanged):
+            self._on_broker(traced.node, event)
+        elif isinstance(event, FeatureApplied):
+            if event.name == ELR_FEATURE:
+                self._has_elr[traced.node] = event.level > 0
+        elif isinstance(event, TopicDeleted):
+            view = self._views.get(traced.node, {})
+            self._views[traced.node] = {key: known for key, known in view.items() if key[0] != event.topic}
+        else:
+            self._views.setdefault(traced.node, {})[(event.topic, event.partition)] = event
+            version = (event.topic, event.partition, event.metadata_offset)
+            if version not in self._seen:
+                self._seen[version] = None
+                self._check_version(traced, event)
+
+    def at_end(self, evidence: Evidence) -> None:
+        """Check the fencings that no later metadata followed."""
+        for node in list(self._unjudged):
+            self._check_fenced(evidence.time_us, node)
+
+    def _on_broker(self, node: str, event: BrokerStateChanged) -> None:
+        fenced = self._fenced.setdefault(node, {})
+        if event.state in ("fenced", "registered", "unregistered"):
+            fenced[event.broker] = event.metadata_offset
+            self._unjudged[node] = event.metadata_offset
+        elif event.state == "unfenced":
+            fenced.pop(event.broker, None)
+
+    def _check_fenced(self, time_us: int, node: str) -> None:
+        """Check that no fenced broker is in an ISR, once the node has applied the whole batch of its last fencing."""
+        del self._unjudged[node]
+        fenced = self._fenced.get(node, {})
+        if not fenced:
+            return
+        for key, view in self._views.get(node, {}).items():
+            for number in view.isr:
+                if number in fenced and not self._is_last_mark(node, view):
+                    name = self.model.name(number)
+                    where = TopicPartition(*key)
+                    self._wrong(time_us, where, f"{name} is fenced and in the ISR {self._named(view.isr)} of {where}")
+
+    def _is_last_mark(self, node: str, view: PartitionMetadataApplied) -> bool:
+        has_elr = self._has_elr.get(node, self.setting.eligible_leader_replicas)
+        predates_elr = view.leader_epoch == self._offline_without_elr.get((view.topic, view.partition))
+        return (not has_elr or predates_elr) and len(view.isr) == 1 and view.leader == NO_NODE
+
+    def _check_version(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+        where = TopicPartition(event.topic, event.partition)
+        if event.leader == NO_NODE and not self._has_elr.get(traced.node, self.setting.eligible_leader_replicas):
+            self._offline_without_elr[event.topic, event.partition] = event.leader_epoch
+        isr, elr = self._named(event.isr), self._named(event.elr)
+        if any(number not in event.replicas for number in event.isr):
+            self._wrong(traced.time_us, where, f"ISR {isr} of {where} names a broker without a replica")
+        if any(number in event.isr for number in event.elr):
+            self._wrong(traced.time_us, where, f"ISR {isr} and ELR {elr} of {where} share a member")
+        has_candidates = len(event.electable) > len(event.isr)
+        if has_candidates and len(event.isr) >= self.model.min_isr(traced.node, event.topic, len(event.replicas)):
+            self._wrong(traced.time_us, where, f"{where} has an ELR {elr} although its ISR {isr} is large enough")
+
+    def _named(self, numbers: tuple[int, ...]) -> str:
+        return ",".join(self.model.name(number) for number in numbers) or "-"
+
+    def _wrong(self, time_us: int, where: TopicPartition, message: str) -> None:
+        self.violated(Violation(time_us, message, where))

@@ -1,0 +1,199 @@
+"""Find the clients in a check's scope that left no evidence. One client's records prove nothing about another."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator
+
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.clients.remedies import how_to_report
+from fencepost.analysis.cluster.built_in import is_built_in
+from fencepost.analysis.logs.connections import ObservedConnection
+from fencepost.analysis.outcomes.accounts.processing import processing_orders
+from fencepost.analysis.outcomes.evidence import Consumption, Evidence
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.clients import LoginFailed, RequestFailed
+from fencepost.base.trace.groups import JoinRequested
+from fencepost.base.trace.selection import select
+
+_PRODUCER_APIS = ("Produce", "InitProducerId", "AddPartitionsToTxn")
+_GROUP_ERRORS = ("GROUP_AUTHORIZATION_FAILED", "INCONSISTENT_GROUP_PROTOCOL", "INVALID_SESSION_TIMEOUT")
+_RETRIED_LOOKUPS = 3
+"""A producer retries the lookup of a missing topic, whereas an admin client that tests for one does not."""
+
+
+def consumption_in_scope(evidence: Evidence) -> list[Consumption]:
+    """Return the groups' outcomes in the partitions that a check covers."""
+    return [one for one in evidence.consumption if evidence.scope.includes(one.topic, one.clients, one.records.group)]
+
+
+def unacknowledged_producers(evidence: Evidence) -> Iterator[str]:
+    """Describe each user client that tried to write, and has no acknowledged record."""
+    transactions = evidence.ledger.transactions
+    for batch in evidence.observed:
+        names = evidence.ledger.connections.names(batch.connection)
+        if batch.event.acks == 0 and evidence.scope.includes(batch.event.topic, names):
+            yield f"{shown(batch.event.client)} writes to {batch.event.topic} with acks=0, so nothing is acknowledged"
+
+    def is_acknowledged(batch: LedgerBatch) -> bool:
+        is_uncommitted = transactions.decision(batch) is False or transactions.is_undecided(batch)
+        return batch.acknowledged_us is not None and not is_uncommitted
+
+    yield from _producers_without(evidence, "acknowledged", is_acknowledged)
+
+
+def producers_without_records(evidence: Evidence) -> Iterator[str]:
+    """Describe each user client that tried to write, and has no record in a log."""
+    return _producers_without(evidence, "stored", lambda one: bool(evidence.ledger.transactions.is_visible(one)))
+
+
+def idle_groups(evidence: Evidence) -> Iterator[str]:
+    """Describe each group that subscribed, and has received no record."""
+    done: Counter[str] = Counter()
+    pending: Counter[str] = Counter()
+    parts = consumption_in_scope(evidence)
+    for one in parts:
+        done[one.records.group] += one.done
+        pending[one.records.group] += one.records.missed - one.records.before_subscription
+    scope, reads = evidence.scope, evidence.ledger.reads
+    active = {one.group for cursors in reads.cursors.values() for one in cursors.values() if one.is_active}
+    for one in parts:
+        group = one.records.group
+        if not done[group] and (pending[group] or (group in active and not one.is_built_in)):
+            yield f"group {shown(group)} has {one.records.verb} no record"
+    if scope.topic:
+        return
+    known = {one.records.group for one in evidence.consumption}
+    for traced in select(evidence.trace, JoinRequested):
+        event = traced.event
+        is_user = traced.time_us >= evidence.since_us and _is_user(evidence, event.client)
+        if is_user and event.group not in known and scope.includes(clients=(event.client,), group=event.group):
+            yield f"group {shown(event.group)} was assigned no partition"
+    if not scope.group:
+        consumers = {client for one in evidence.consumption for client in one.clients}
+        yield from _locked_out(evidence, consumers, lambda error: error.error in _GROUP_ERRORS)
+
+
+def unreported(evidence: Evidence) -> str:
+    """Return a caveat that only delivery was checked, if a group in scope does not report processing."""
+    groups = (
+        one.records.group for one in consumption_in_scope(evidence) if not (one.records.is_reported or one.is_built_in)
+    )
+    group = next(groups, None)
+    return "" if group is None else f"Only delivery was checked. To check processing, {how_to_report(group)}"
+
+
+def without_order(evidence: Evidence) -> Iterator[str]:
+    """Describe each producer without a record, and a group that a check names and whose order is not known."""
+    yield from producers_without_records(evidence)
+    group = evidence.scope.group
+    parts = consumption_in_scope(evidence)
+    if group and not any(one.records.is_reported and one.done for one in parts):
+        yield f"no consumer group {shown(group)} has reported its processing: {how_to_report(group)}"
+
+
+def unreported_order(evidence: Evidence) -> str:
+    """Return a caveat that only the log's order was checked, if the order of a group in scope is not known."""
+    for one in consumption_in_scope(evidence):
+        group = one.records.group
+        if not (one.records.is_reported or one.is_built_in):
+            return f"Only the order in the log was checked. To check processing, {how_to_report(group)}"
+    return _unmatched_failure(evidence)
+
+
+def unordered_processing(evidence: Evidence) -> str:
+    """Return a caveat if a group processed a partition in another order than the log's."""
+    for order in processing_orders(evidence):
+        if evidence.scope.includes(order.key.topic) and not order.follows_log:
+            fact = f"Group {shown(order.group)} processed {order.key} in another order"
+            return f"Only the order in the log was checked. {fact}: check per-key-order too"
+    return _unmatched_failure(evidence)
+
+
+def _unmatched_failure(evidence: Evidence) -> str:
+    """Return a caveat if a failed send has no resend. One with another value looks like a new record."""
+    for send in evidence.sent.abandoned:
+        if evidence.scope.includes(send.call.topic, (send.producer.client, send.producer.opened.host)):
+            return (
+                f"A send to {shown(send.call.topic)} failed, and none with the same key and value followed. "
+                "If the application changes a record before it resends it, the order of that record was not checked"
+            )
+    return ""
+
+
+def _producers_without(evidence: Evidence, what: str, counts: Callable[[LedgerBatch], bool]) -> Iterator[str]:
+    """Describe the producers that have no batch for which `counts` is true.
+
+    Instances may share a client ID, so a topic is covered only by a record in it or on the same connection. A
+    connection that was open beside all those with a record belongs to another instance.
+    """
+    ledger = evidence.ledger
+    attempts: defaultdict[tuple[str, str, str], set[ObservedConnection]] = defaultdict(set)
+    covered: set[tuple[str, str, str]] = set()
+    proven: set[ObservedConnection] = set()
+    for batch in evidence.observed:
+        key = batch.event.client, batch.connection.host, batch.event.topic
+        attempts[key].add(batch.connection)
+        if counts(batch):
+            covered.add(key)
+            proven.add(batch.connection)
+    for one in ledger.writes.rejections:
+        if one.arrived_us >= evidence.since_us and ledger.writes.is_observed(one.event.client, one.event.topic):
+            attempts[one.event.client, one.connection.host, one.event.topic].add(one.connection)
+    for (client, host, topic), connections in attempts.items():
+        in_scope = any(evidence.scope.includes(topic, ledger.connections.names(one)) for one in connections)
+        if in_scope and (client, host, topic) not in covered and proven.isdisjoint(connections):
+            yield f"no record that {shown(client)} sent to {shown(topic)} was {what}"
+        elif in_scope and _has_other_instance(connections - proven, connections & proven):
+            yield f"no record that one instance of {shown(client)} sent to {shown(topic)} was {what}"
+    if not evidence.scope.topic:
+        writers = {client for client, _, _ in attempts}
+        waiting = _waiting_for_a_topic(evidence)
+
+        def is_fatal(error: RequestFailed) -> bool:
+            is_waiting = _is_topic_missing(error) and error.client in waiting
+            return is_waiting or error.api in _PRODUCER_APIS or error.error.endswith("AUTHORIZATION_FAILED")
+
+        yield from _locked_out(evidence, writers, is_fatal)
+
+
+def _has_other_instance(candidates: set[ObservedConnection], known: set[ObservedConnection]) -> bool:
+    return bool(known) and any(all(one.is_other_instance(other) for other in known) for one in candidates)
+
+
+def _is_topic_missing(error: RequestFailed) -> bool:
+    return (error.api, error.error) == ("Metadata", "UNKNOWN_TOPIC_OR_PARTITION")
+
+
+def _waiting_for_a_topic(evidence: Evidence) -> set[str]:
+    """Return the clients that kept looking up a missing topic, and joined no group. They never send a batch."""
+    lookups: Counter[str] = Counter()
+    members: set[str] = set()
+    for traced in select(evidence.trace, RequestFailed, JoinRequested):
+        event = traced.event
+        if isinstance(event, JoinRequested):
+            members.add(event.client)
+        elif isinstance(event, RequestFailed) and traced.time_us >= evidence.since_us and _is_topic_missing(event):
+            lookups[event.client] += 1
+    return {client for client, count in lookups.items() if count >= _RETRIED_LOOKUPS} - members
+
+
+def _locked_out(evidence: Evidence, working: set[str], is_fatal: Callable[[RequestFailed], bool]) -> Iterator[str]:
+    """Describe each user client that got an error and never wrote or read a record."""
+    model = evidence.ledger.timeline.model
+    for traced in select(evidence.trace, LoginFailed, RequestFailed):
+        event = traced.event
+        assert isinstance(event, LoginFailed | RequestFailed)
+        if traced.time_us < evidence.since_us or event.client in working or not _is_user(evidence, event.client):
+            continue
+        seen = model.observed.get(event.client)
+        is_in_scope = evidence.scope.includes(clients=(event.client, *(seen.owners if seen else ())))
+        if is_in_scope and not (seen and (seen.acked or seen.consumed)):
+            if isinstance(event, LoginFailed):
+                yield f"{shown(event.client)} could not log in"
+            elif is_fatal(event):
+                yield f"{shown(event.client)} got {event.error} from {event.api}, and has no record"
+
+
+def _is_user(evidence: Evidence, client: str) -> bool:
+    return not is_built_in(evidence.ledger.timeline.model, client)

@@ -1,0 +1,82 @@
+"""The base class of invariants. Each has its own file in `invariants`, and runs in time linear in the trace."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from msgspec import Struct
+
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.invariants.subjects import Subject
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.ids import TopicPartition
+
+
+class Violation(Struct, frozen=True):
+    """One violation, of `count` records. `offset` is -1 if it concerns no particular record."""
+
+    time_us: int
+    message: str
+    partition: TopicPartition | None = None
+    offset: int = -1
+    value: str = ""
+    count: int = 1
+    clients: tuple[str, ...] = ()
+    group: str = ""
+    is_pending: bool = False
+    is_before_mark: bool = False
+    """Whether all of its records are those of an earlier test."""
+
+
+class Invariant:
+    """An invariant receives the events that it has `handlers` for, each after `model` has applied it.
+
+    `subject` is its evidence, without which it is inconclusive. `permitted_as` names the anomaly of the contract that
+    can excuse its violations, if there is one.
+    """
+
+    subject: ClassVar[Subject]
+    name: ClassVar[str]
+    needs_read_back: ClassVar[bool] = False
+    needs_insight: ClassVar[bool] = True
+    """Whether the invariant needs the trace of the nodes, which Apache Kafka does not provide."""
+
+    needs_disks: ClassVar[bool] = False
+    """Whether the invariant compares the replicas' logs on disk."""
+
+    permitted_as: ClassVar[str] = ""
+    scopes: ClassVar[tuple[str, ...]] = ()
+    """The scopes to which a check can limit the invariant: topic, client or group."""
+
+    def __init__(self) -> None:
+        self.setting = Setting()
+        self.model = ClusterState()
+        self.violations: list[Violation] = []
+        self.count = 0
+        self.doubts: list[Doubt] = []
+        """Why the evidence cannot rule out a violation."""
+
+    def begin(self, setting: Setting, model: ClusterState) -> None:
+        """Receive the configs and the shared model. Called before the first event."""
+        self.setting = setting
+        self.model = model
+
+    @property
+    def handlers(self) -> Handlers:
+        """The handler for each kind of event that the invariant follows."""
+        return {}
+
+    def can_finish(self, evidence: Evidence) -> bool:
+        """Whether the final state is known well enough for `at_end`."""
+        return evidence.read_back or evidence.is_running or not self.needs_read_back
+
+    def at_end(self, evidence: Evidence) -> None:
+        """Run the checks that need the final state."""
+
+    def violated(self, violation: Violation) -> None:
+        """Record a violation."""
+        self.count += violation.count
+        self.violations.append(violation)

@@ -1,0 +1,116 @@
+"""The invariants of one run, with the cluster state, timeline and ledger that they share."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from fencepost.analysis.causes.anomaly_causes import Causes
+from fencepost.analysis.causes.history_causes import PolledCauses
+from fencepost.analysis.causes.judgement import Judgement, summarize
+from fencepost.analysis.causes.loss_causes import LossCauses
+from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.handlers import dispatch
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.invariants.invariant import Invariant
+from fencepost.analysis.outcomes.accounts.duplicates import find_duplicates
+from fencepost.analysis.outcomes.accounts.groups import account_for_groups, account_for_workloads, totals
+from fencepost.analysis.outcomes.accounts.logs import Counts, LogAccounts, stored_records
+from fencepost.analysis.outcomes.accounts.order import find_reordering
+from fencepost.analysis.outcomes.accounts.share_groups import account_for_share_groups
+from fencepost.analysis.outcomes.accounts.workloads import compare_reports, count_workloads, history_findings
+from fencepost.analysis.outcomes.counts import TopicRecords
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.history import Findings, HistoryOperation, check_trace, history_of
+from fencepost.analysis.outcomes.history.trace_history import with_clock_faults
+from fencepost.analysis.outcomes.history.versions import KeyVersions, version_orders
+from fencepost.analysis.outcomes.sources import with_client_activity
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.selection import Trace
+
+
+class InvariantSet:
+    """Holds the invariants by name. `model` passes them each event after it has applied that event to `state`."""
+
+    def __init__(self, invariants: Iterable[Invariant], setting: Setting, state: ClusterState | None = None) -> None:
+        self.setting = setting
+        state = state or ClusterState(setting=setting)
+        state.setting = setting
+        self.model = TraceModel(state)
+        self.by_name: dict[str, Invariant] = {invariant.name: invariant for invariant in invariants}
+        self.trace = Trace()
+        self.ledger = self.model.ledger
+        self.timeline = self.ledger.timeline
+        self.operations: list[HistoryOperation] = []
+        self.evidence = Evidence(0)
+        self.judgements: tuple[Judgement, ...] = ()
+        """The anomalies that clients saw, with their causes. `at_end` sets this, `operations` and `evidence`."""
+        for invariant in self.by_name.values():
+            invariant.begin(setting, state)
+            self.model.subscribe(invariant.handlers)
+
+    def add(self, invariant: Invariant) -> None:
+        """Add an invariant, and replay the past events to it."""
+        then = ClusterState(setting=self.setting)
+        invariant.begin(self.setting, then)
+        handlers = invariant.handlers
+        for traced in self.trace:
+            then.apply(traced)
+            dispatch(handlers, traced)
+        invariant.model = self.model.state
+        self.by_name[invariant.name] = invariant
+        self.model.subscribe(handlers)
+
+    def on_event(self, traced: Traced) -> None:
+        """Record an event, and apply it."""
+        self.on_events((traced,))
+
+    def on_events(self, events: Sequence[Traced]) -> None:
+        """Record events, and apply them."""
+        self.trace.extend(events)
+        self.model.apply(*events)
+
+    def at_end(self, evidence: Evidence, start_us: int = 0) -> None:
+        """Account for every record, explain the anomalies, and finish every invariant. Times count from `start_us`."""
+        observed, findings = self.ledger.writes.observed(evidence.since_us), Findings()
+        evidence = replace(
+            evidence, trace=self.trace, setting=self.setting, findings=findings, ledger=self.ledger, observed=observed
+        )
+        evidence = with_client_activity(replace(evidence, records=stored_records(evidence)))
+        read_us = evidence.time_us if evidence.read_back else None
+        is_traced = self.timeline.configs.is_traced or bool(self.ledger.writes.batches)
+        history = None if is_traced else check_trace(self.trace, self.setting, read_us)
+        self.operations = history_of(self.trace) if history is None else history.history
+        versions = self._versions(read_us) if history is None else history.versions
+        losses = LossCauses(self.timeline, self.setting, start_us)
+        logs, traced = LogAccounts(evidence, versions, losses), Causes(evidence, versions, losses)
+        if history is None:
+            explain, reported = traced.explain, compare_reports(evidence, self.operations, versions, logs)
+        else:
+            explain = PolledCauses(evidence, history).explain
+            reported = history_findings(history, explain)
+        for finding in reported:
+            findings.add(finding)
+        counts: Counts = defaultdict(Counter)
+        count_workloads(evidence, versions, counts)
+        logs.count(counts)
+        find_duplicates(evidence)
+        find_reordering(evidence)
+        for finding in findings.kept.get("duplicate", ()):
+            counts[finding.partition.topic]["duplicates"] += finding.count
+        consumption = account_for_groups(evidence) if history is None else account_for_workloads(evidence, history)
+        consumption += account_for_share_groups(evidence, traced.explain)
+        topics = [TopicRecords(topic, **outcomes) for topic, outcomes in sorted(counts.items()) if outcomes.total()]
+
+        self.judgements = summarize((finding, explain(finding)) for finding in findings.all())
+        self.evidence = replace(evidence, topics=topics, groups=totals(consumption), consumption=consumption)
+        for invariant in self.by_name.values():
+            if invariant.can_finish(evidence):
+                invariant.at_end(self.evidence)
+
+    def _versions(self, read_us: int | None) -> dict[str, KeyVersions]:
+        """Index the values that workloads sent and received."""
+        compacted = {str(key): max(log.compacted_below for log in logs) for key, logs in self.timeline.logs.items()}
+        return version_orders(self.operations, with_clock_faults(self.setting, self.trace), read_us, compacted)

@@ -1,0 +1,172 @@
+"""What counts as evidence for an invariant. One that has none is inconclusive: it could not have failed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.invariants import coverage
+from fencepost.analysis.outcomes.counts import ShareGroupRecords
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.plurals import noun_for
+from fencepost.base.trace.clients import RecordsFetched
+from fencepost.base.trace.event import TraceEvent
+from fencepost.base.trace.events import (
+    HighWatermarkAdvanced,
+    PartitionMetadataApplied,
+    PartitionRoleChanged,
+    PhaseBegan,
+    RecordAcknowledged,
+    RecordConsumed,
+    RecordSent,
+    Traced,
+)
+from fencepost.base.trace.selection import select
+from fencepost.base.trace.transactions import TransactionEnded, TransactionResolved
+
+Observations = Iterable[tuple[int, int]]
+"""Pairs of a time and how many items were observed at it."""
+
+
+class Subject(Struct, frozen=True):
+    """The items that an invariant checks. One that `persists`, such as a leader, also counts in later time windows."""
+
+    noun: str
+    observations: Callable[[Evidence], Observations]
+    persists: bool = False
+    gaps: Callable[[Evidence], Iterable[str]] = lambda _: ()
+    """Describes the clients in scope that have no such item. One client's items are no evidence about another."""
+    caveat: Callable[[Evidence], str] = lambda _: ""
+
+    def count(self, evidence: Evidence, start_us: int | None = None, end_us: int | None = None) -> int:
+        """Return the number of items in a time window."""
+        first_us = 0 if self.persists else max(start_us or 0, evidence.since_us)
+        found = self.observations(evidence)
+        return sum(number for at, number in found if first_us <= at and (end_us is None or at <= end_us))
+
+    def describe(self, count: int) -> str:
+        """Describe a count, such as `3,000 acknowledged records checked`."""
+        return f"{count:,} {noun_for(count, self.noun)} checked"
+
+
+def each(
+    noun: str, *kinds: type[TraceEvent], where: Callable[[Any], bool] | None = None, persists: bool = False
+) -> Subject:
+    """Return the subject whose items are the events of some kinds."""
+
+    def observations(evidence: Evidence) -> Observations:
+        return ((one.time_us, 1) for one in select(evidence.trace, *kinds) if where is None or where(one.event))
+
+    return Subject(noun, observations, persists)
+
+
+def _in_scope(evidence: Evidence) -> Iterable[LedgerBatch]:
+    names = evidence.ledger.connections.names
+    if not evidence.scope.fields:
+        return evidence.observed
+    return (one for one in evidence.observed if evidence.scope.includes(one.event.topic, names(one.connection)))
+
+
+def _reports(evidence: Evidence, *kinds: type[TraceEvent]) -> Iterable[Traced]:
+    """Return what the workloads in scope reported about their own records."""
+    reports, scope = select(evidence.trace, *kinds), evidence.scope
+    if not scope.fields:
+        return reports
+    return (one for one in reports if scope.includes(getattr(one.event, "topic", ""), (one.node,)))
+
+
+def _acknowledged(evidence: Evidence, only_acks_all: bool = False) -> Iterator[tuple[int, int]]:
+    for traced in _reports(evidence, RecordAcknowledged):
+        yield traced.time_us, not only_acks_all or evidence.setting.client(traced.node).acks == "all"
+    for batch in _in_scope(evidence):
+        if batch.acknowledged_us is not None and evidence.ledger.transactions.decision(batch) is not False:
+            yield batch.acknowledged_us, 0 if only_acks_all and batch.event.acks != -1 else batch.event.count
+
+
+def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int, int]]:
+    sent_us = {
+        one.event.value: one.time_us
+        for one in _reports(evidence, RecordSent)
+        if type(one.event) is RecordSent and (one.event.key or not only_keyed)
+    }
+    if sent_us:
+        for traced in select(evidence.trace, RecordConsumed):
+            if type(traced.event) is RecordConsumed and traced.event.value in sent_us:
+                yield sent_us.pop(traced.event.value), 1
+    for batch in _in_scope(evidence):
+        if evidence.ledger.transactions.is_visible(batch):
+            keyed = sum(record.key is not None for record in evidence.records.get(batch, ())) if only_keyed else 0
+            yield batch.appended_us, keyed if only_keyed else batch.event.count
+
+
+def _consumed(evidence: Evidence) -> Iterator[tuple[int, int]]:
+    """Yield the records that groups consumed. Each counts once, at the time of its first fetch."""
+    for one in coverage.consumption_in_scope(evidence):
+        archived = one.records.archived if isinstance(one.records, ShareGroupRecords) else 0
+        earlier = one.earlier if evidence.scope.is_since_mark else 0
+        yield from spread(one.done + archived - earlier, one.times_us)
+
+
+def spread(total: int, times_us: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
+    """Distribute some records over the times and sizes of fetches. The last fetch takes those that remain."""
+    for time_us, count in times_us[:-1]:
+        yield time_us, min(count, total)
+        total -= min(count, total)
+    yield times_us[-1][0], total
+
+
+def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
+    """Return the fetched records, as the brokers report them or, without their trace, as the workloads do."""
+    fetches = [
+        (one.time_us, one.event) for one in select(evidence.trace, RecordsFetched) if type(one.event) is RecordsFetched
+    ]
+    if fetches:
+        return ((at, one.count) for at, one in fetches if one.committed_only or not only_committed)
+    subject = each("", RecordConsumed, where=lambda one: one.committed_only or one.final or not only_committed)
+    return subject.observations(evidence)
+
+
+def _fetched_by_consumers(evidence: Evidence) -> Observations:
+    """Return the fetched records, except those of the read-back, which reads an idle cluster."""
+    phases = select(evidence.trace, PhaseBegan)
+    end_us = next((one.time_us for one in phases if one.event == PhaseBegan("read-back")), evidence.time_us)
+    return ((at, count) for at, count in _fetched(evidence) if at <= end_us)
+
+
+def _committed_reads(evidence: Evidence) -> Observations:
+    has_transactions = any(select(evidence.trace, TransactionEnded, TransactionResolved))
+    return _fetched(evidence, only_committed=True) if has_transactions or TRANSACTIONAL.count(evidence) else ()
+
+
+def _transactional(evidence: Evidence) -> Iterator[tuple[int, int]]:
+    for traced in _reports(evidence, RecordSent):
+        if evidence.setting.client(traced.node).transactional:
+            yield traced.time_us, 1
+    yield from ((one.appended_us, one.event.count) for one in _in_scope(evidence) if one.event.transactional_id)
+
+
+def _replicated(evidence: Evidence) -> Iterator[tuple[int, int]]:
+    for replicas in evidence.replicas.values():
+        yield 0, sum(len(replica.batches) > 0 for replica in replicas.values())
+
+
+ACKNOWLEDGED = Subject("acknowledged record", _acknowledged, gaps=coverage.unacknowledged_producers)
+ACKNOWLEDGED_BY_ALL = Subject("acks=all record", lambda evidence: _acknowledged(evidence, only_acks_all=True))
+STORED = Subject("stored record", _stored, gaps=coverage.producers_without_records)
+KEYED = Subject(
+    "keyed record", lambda evidence: _stored(evidence, only_keyed=True), gaps=coverage.producers_without_records
+)
+KEYED_IN_ORDER = replace(KEYED, gaps=coverage.without_order, caveat=coverage.unreported_order)
+STORED_IN_ORDER = replace(STORED, caveat=coverage.unordered_processing)
+DELIVERED = Subject("consumer group record", _consumed, gaps=coverage.idle_groups, caveat=coverage.unreported)
+FETCHED = Subject("fetched record", _fetched_by_consumers)
+COMMITTED_READS = Subject("read_committed record", _committed_reads)
+TRANSACTIONAL = Subject("transactional record", _transactional)
+REPLICA_LOGS = Subject("replica log", _replicated, persists=True)
+LEADERS = each("leader election", PartitionRoleChanged, where=lambda one: one.role == "leader", persists=True)
+METADATA = each("metadata update", PartitionMetadataApplied, persists=True)
+COMMITS = each("high watermark advance", HighWatermarkAdvanced, where=lambda one: one.role == "leader", persists=True)

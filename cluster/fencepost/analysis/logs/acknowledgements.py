@@ -1,0 +1,266 @@
+"""What has become of the acknowledged records so far, for conditions and views that ask while the cluster runs.
+
+This is the source of `lost`, and of the acknowledged and aborted records in the model's counts for each client.
+
+Acknowledged offsets are ranges per leader, so the records that an election dropped are one subtraction. A batch in a
+transaction also depends on its marker. It is evaluated until that marker exists, and again after each election.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from itertools import islice
+from typing import Any, NamedTuple
+
+from msgspec import Struct, field
+
+from fencepost.analysis.cluster.epoch_runs import EpochRuns
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.logs.attempts import counted_elsewhere
+from fencepost.analysis.logs.batch import LedgerBatch
+from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
+from fencepost.analysis.logs.transactions import LedgerTransactions
+from fencepost.analysis.logs.writes import Writes
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.trace.events import PartitionRoleChanged, PhaseBegan, RecordAcknowledged, Traced
+from fencepost.base.trace.transactions import TransactionAcknowledged, TransactionEnded, TransactionStateChanged
+
+_TRANSACTIONAL_BATCHES_KEPT = 1000
+"""Per partition. A new leader that lacks an older marker also lacks these batches, so the loss does not go unseen."""
+
+_RANGES_KEPT = 10_000
+"""Per leader, whose markers each end a range. A log is truncated from its end, so a loss also includes these."""
+
+_ByLeader = defaultdict[Leadership, Ranges]
+
+
+class LostRange(NamedTuple):
+    """The records from `first` up to `end` that were sent to the leader of an epoch."""
+
+    leader_epoch: int
+    first: int
+    end: int
+
+
+class _Account(Struct):
+    """One log's acknowledgements since the last mark."""
+
+    acknowledged: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))
+    has_workload: bool = False
+    transactional: list[LedgerBatch] = field(default_factory=list)
+    unsettled: dict[int, list[LedgerBatch]] = field(default_factory=dict)
+    """By producer ID: the part of `transactional` that is neither committed nor aborted."""
+    aborted: dict[LedgerBatch, None] = field(default_factory=dict)
+    aborted_offsets: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))
+
+    def unsettled_batches(self) -> list[LedgerBatch]:
+        return [batch for batches in self.unsettled.values() for batch in batches]
+
+
+class Acknowledgements:
+    """Built-in workloads report their own acknowledgements, and brokers report those of all other clients."""
+
+    def __init__(self, timeline: Timeline, writes: Writes, transactions: LedgerTransactions) -> None:
+        self._timeline = timeline
+        self._writes = writes
+        self._transactions = transactions
+        self._accounts: defaultdict[PartitionLog, _Account] = defaultdict(_Account)
+        self._is_final = False
+        self.changed: dict[TopicPartition, None] = {}
+        """The partitions whose losses may have changed without an election. The reader clears it."""
+        writes.on_acknowledgement = self._on_response
+        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
+            RecordAcknowledged.kind: self._on_acknowledged,
+            PartitionRoleChanged.kind: self._on_role,
+            TransactionEnded.kind: self._on_marker,
+            TransactionStateChanged.kind: self._on_transaction,
+            TransactionAcknowledged.kind: self._on_transaction,
+            PhaseBegan.kind: self._on_phase,
+        }
+
+    def lost_total(self) -> int | None:
+        """Count the lost records. None if nothing was acknowledged, or a partition with such records has no leader."""
+        keys = (log.key for log in self._accounts if log.removal is None)
+        if not self._accounts or any(self._timeline.model.acting_leader(key) is None for key in keys):
+            return None
+        return sum(one.end - one.first for log in self._accounts for one in self._lost(log))
+
+    def lost(self, key: TopicPartition, elected: EpochRuns | None = None) -> list[LostRange]:
+        """Return a partition's lost records. `elected` is the log of a replica that is about to lead."""
+        log = self._timeline.current(key)
+        return [] if log is None or log not in self._accounts else self._lost(log, elected)
+
+    def _lost(self, log: PartitionLog, elected: EpochRuns | None = None) -> list[LostRange]:
+        account = self._accounts[log]
+        missing = {
+            leader: offsets - log.surviving(leader, elected) - account.aborted_offsets[leader]
+            for leader, offsets in account.acknowledged.items()
+        }
+        self._remove_other_attempts(log, missing, elected)
+        discarded = []
+        for batch in account.unsettled_batches():
+            first, end = batch.offsets.start, batch.offsets.stop
+            is_lost = self._transactions.absence(batch, is_final=self._is_final) == "gone"
+            if batch.is_discarded:
+                if is_lost:
+                    discarded.append(LostRange(batch.leader.epoch, first, end))
+            elif batch.leader not in missing:
+                continue
+            elif is_lost or (self._is_final and self._transactions.has_lost_marker(batch)):
+                missing[batch.leader] |= account.acknowledged[batch.leader].within(first, end)
+            elif self._transactions.is_undecided(batch):
+                missing[batch.leader].remove(first, end)
+        found = [LostRange(leader.epoch, gap.start, gap.stop) for leader, gaps in missing.items() for gap in gaps]
+        return found + discarded
+
+    def _remove_other_attempts(
+        self, log: PartitionLog, missing: dict[Leadership, Ranges], elected: EpochRuns | None
+    ) -> None:
+        """Leave out the missing records whose outcome is that of another attempt to write them."""
+        if not any(missing.values()):
+            return
+
+        def survives(batch: LedgerBatch) -> bool:
+            return batch.log is log and batch.event.base_offset in log.surviving(batch.leader, elected)
+
+        for batch in self._writes.retried[log]:
+            if batch.event.base_offset in missing.get(batch.leader, ()):
+                first = batch.event.base_offset
+                missing[batch.leader].remove(first, first + counted_elsewhere(batch, survives))
+
+    def held_by(self, key: TopicPartition, replica: EpochRuns, first: int) -> int:
+        """Count the acknowledged records that a replica has from an offset on.
+
+        It is 0 without a built-in workload: a running cluster reports its followers' appends late, so an external
+        client's records would seem to have a single copy.
+        """
+        log = self._timeline.current(key)
+        account = None if log is None else self._accounts.get(log)
+        if account is None or not account.has_workload:
+            return 0
+        return sum(
+            len(offsets.within(max(first, start), end))
+            for leader, offsets in account.acknowledged.items()
+            if offsets.end > first
+            for start, end, epoch in replica.runs()
+            if leader.epoch == epoch and end > first
+        )
+
+    def compact(self) -> None:
+        """Release the batches that no later query needs, so that memory does not grow with the number of records."""
+        for log, account in self._accounts.items():
+            for leader, offsets in account.aborted_offsets.items():
+                account.acknowledged[leader] -= offsets
+            recent = (one for one in account.transactional[-_TRANSACTIONAL_BATCHES_KEPT:] if one not in account.aborted)
+            account.transactional = list(dict.fromkeys([*account.unsettled_batches(), *recent]))
+            account.aborted.clear()
+            account.aborted_offsets.clear()
+            for leader, offsets in account.acknowledged.items():
+                if newest_dropped := next(islice(reversed(offsets), _RANGES_KEPT, None), None):
+                    needed = Ranges(*(one.offsets for one in account.transactional if one.leader is leader))
+                    account.acknowledged[leader] -= log.surviving(leader).below(newest_dropped.stop) - needed
+        self._writes.compact([batch for account in self._accounts.values() for batch in account.transactional])
+        self._timeline.compact()
+
+    def _settle(self, account: _Account, producer_id: int) -> None:
+        """Evaluate a producer's unsettled batches."""
+        unsettled = []
+        for batch in account.unsettled.pop(producer_id, ()):
+            if self._transactions.absence(batch, is_final=self._is_final) == "aborted":
+                account.aborted[batch] = None
+                self._count_aborted(batch, batch.event.count)
+                if not batch.is_discarded:
+                    account.aborted_offsets[batch.leader].add(batch.offsets.start, batch.offsets.stop)
+            elif not self._transactions.is_visible(batch):
+                unsettled.append(batch)
+        if unsettled:
+            account.unsettled[producer_id] = unsettled
+
+    def _settle_again(self, account: _Account) -> None:
+        """Evaluate all transactional batches, because a new leader may lack any of their markers."""
+        for batch in account.aborted:
+            self._count_aborted(batch, -batch.event.count)
+        account.aborted, account.unsettled = {}, {}
+        account.aborted_offsets.clear()
+        for batch in account.transactional:
+            account.unsettled.setdefault(batch.event.producer_id, []).append(batch)
+        for producer_id in list(account.unsettled):
+            self._settle(account, producer_id)
+
+    def _count_aborted(self, batch: LedgerBatch, count: int) -> None:
+        self._timeline.model.observed[batch.event.client].aborted += count
+
+    def _on_response(self, batch: LedgerBatch) -> None:
+        event, log = batch.event, batch.log
+        client = self._timeline.model.observed[event.client]
+        is_observed = self._writes.is_observed(event.client, event.topic)
+        if batch.acknowledged_us is None:
+            if is_observed:
+                self._withdraw(batch)
+            return
+        client.acks.mark(batch.acknowledged_us, event.count)
+        if is_observed and not batch.is_discarded:
+            self._accounts[log].acknowledged[batch.leader].add(event.base_offset, event.base_offset + event.count)
+        if event.transactional_id and (is_observed or not batch.is_discarded):
+            account = self._accounts[log]
+            account.transactional.append(batch)
+            account.unsettled.setdefault(event.producer_id, []).append(batch)
+            if self._transactions.marker(batch) is not None:  # the response was late
+                self._settle(account, event.producer_id)
+        if batch.leader is not log.leaders[-1]:
+            self.changed[log.key] = None
+
+    def _withdraw(self, batch: LedgerBatch) -> None:
+        """Stop counting an acknowledgement that did not reach its client."""
+        account = self._accounts.get(batch.log)
+        if account is None or batch.event.base_offset not in account.acknowledged[batch.leader]:
+            return  # it was sent before the mark
+        account.acknowledged[batch.leader].remove(batch.offsets.start, batch.offsets.stop)
+        self._timeline.model.observed[batch.event.client].resent += batch.event.count
+        if batch.event.transactional_id:
+            account.transactional = [one for one in account.transactional if one is not batch]
+            self._settle_again(account)
+        self.changed[batch.log.key] = None
+
+    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        offset, log = event.offset, self._timeline.current(partition_key(event.topic, event.partition))
+        if log is None or not (appenders := log.appenders(offset)):
+            return
+        account, leader = self._accounts[log], appenders[-1]
+        if len(appenders) > 1:
+            unclaimed = [one for one in appenders if offset not in account.acknowledged[one]]
+            batches = filter(None, (self._writes.appended_by(one, offset) for one in reversed(unclaimed)))
+            leader = next((one.leader for one in batches if one.acknowledged_us is not None), leader)
+        account.has_workload = True
+        account.acknowledged[leader].add(offset, offset + 1)
+        if leader is not log.leaders[-1]:
+            self.changed[log.key] = None
+
+    def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
+        if event.role == "leader" and (account := self._account_at(traced.node, event)):
+            self._settle_again(account)
+
+    def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
+        if account := self._account_at(traced.node, event):
+            self._settle(account, event.producer_id)
+            self.changed[partition_key(event.topic, event.partition)] = None
+
+    def _account_at(self, node: str, event: PartitionRoleChanged | TransactionEnded) -> _Account | None:
+        leading = self._timeline.leading(node, event.topic, event.partition)
+        return None if leading is None else self._accounts.get(leading[0])
+
+    def _on_transaction(self, traced: Traced, event: TransactionStateChanged | TransactionAcknowledged) -> None:
+        for log, account in self._accounts.items():
+            if event.producer_id in account.unsettled and len(log.leaders) > 1:  # or else only a marker settles it
+                self._settle(account, event.producer_id)
+                self.changed[log.key] = None
+
+    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        self._is_final = event.phase in ("read-back", "end")
+        self.changed |= {log.key: None for log in self._accounts}
+        if event.phase == "test":  # tests share a cluster, and one must not be blamed for the records of another
+            self._accounts.clear()
+        for account in self._accounts.values():
+            for producer_id in list(account.unsettled):
+                self._settle(account, producer_id)

@@ -1,0 +1,201 @@
+"""Decides whether a batch is a client library's retry, an application's resend, or new.
+
+The decision is made once, when a broker sees the batch, and is stored on it. Counts, checks, causes and the web UI read
+it through the functions here.
+
+    retry   It matches an earlier attempt in content and timestamp, and its client may have missed the response.
+    resend  It begins with the key and value of an earlier batch, and is no retry of it.
+    new     Neither.
+
+The trace has only a summary of each batch. For single records, a client's history decides, or else `inference`.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict, defaultdict
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from typing import Generic, Literal, TypeVar
+
+from msgspec import Struct
+
+from fencepost.analysis.cluster.retries import RETRYABLE_BATCHES_MAX, Match, compare, includes_all
+from fencepost.analysis.logs.batch import Attempt, LedgerBatch, Rejection
+from fencepost.base.trace.clients import ProduceCompleted
+from fencepost.client.errors import RETRIABLE
+from fencepost.protocol.records import Record
+
+_CONTENTS_KEPT = 10_000
+"""Without a history, a resend is recognized among this many batches."""
+
+_RETRIABLE_ERRORS = frozenset(code.name for code in RETRIABLE)
+
+StoredRecords = Mapping[LedgerBatch, Sequence[Record]]
+A = TypeVar("A", bound=Attempt)
+
+
+class Repetition(Struct, frozen=True):
+    """Who sent the records of an `earlier` attempt again. It is unknown if the evidence fits both."""
+
+    kind: Literal["retry", "resend", "unknown"]
+    earlier: Attempt
+
+
+class _Recent(Generic[A]):
+    """Attempts by key. With a `limit`, the oldest keys are evicted."""
+
+    def __init__(self, limit: int | None) -> None:
+        self._limit = limit
+        # An OrderedDict finds its oldest key faster, but takes twice the memory.
+        self._by_key: dict[Hashable, list[A]] = {} if limit is None else OrderedDict()
+
+    def get(self, key: Hashable) -> Sequence[A]:
+        """Return the attempts with a key."""
+        return self._by_key.get(key, ())
+
+    def add(self, key: Hashable, attempt: A) -> list[A]:
+        """Add an attempt, and return the list of all with its key."""
+        if key in self._by_key:
+            found = self._by_key[key]
+            found.append(attempt)
+        else:
+            found = self._by_key[key] = [attempt]
+        if self._limit is not None:
+            del found[RETRYABLE_BATCHES_MAX:-RETRYABLE_BATCHES_MAX]
+            if len(self._by_key) > self._limit:
+                del self._by_key[next(iter(self._by_key))]
+        return found
+
+
+class Attempts:
+    """Links each attempt to the earlier ones that it repeats."""
+
+    def __init__(self, *, keeps_history: bool) -> None:
+        keys_kept = None if keeps_history else 2 * RETRYABLE_BATCHES_MAX  # a checksum and a timestamp for each batch
+        self._by_stream: defaultdict[tuple[str, str, int], _Recent[Attempt]] = defaultdict(lambda: _Recent(keys_kept))
+        self._by_content: _Recent[LedgerBatch] = _Recent(None if keeps_history else _CONTENTS_KEPT)
+
+    def link_retry(self, attempt: Attempt) -> None:
+        """Join an attempt to the oldest one that it can be a retry of."""
+        event = attempt.event
+        recent = self._by_stream[event.client, event.topic, event.partition]
+        candidates: list[Attempt] = []
+        if event.checksum:
+            candidates += recent.add(event.checksum, attempt)[-RETRYABLE_BATCHES_MAX:-1]
+        if event.first_timestamp >= 0:
+            candidates += recent.add((event.first_timestamp,), attempt)[-RETRYABLE_BATCHES_MAX:-1]
+        for earlier in candidates:
+            match = compare(earlier.event, event)
+            if match is Match.NONE or earlier in attempt.attempts:
+                continue
+            if not all(may_be_retry(one, attempt) for one in earlier.attempts or [earlier]):
+                if match is not Match.TIMESTAMP and _is_awaited(earlier, attempt):
+                    earlier.has_twin = attempt.has_twin = True
+            elif match is Match.TIMESTAMP:
+                first, second = (earlier, attempt) if _is_later(attempt, earlier) else (attempt, earlier)
+                first.possible_retries = (*first.possible_retries, second)
+            elif not attempt.attempts:
+                joined = [*(earlier.attempts or [earlier]), attempt]
+                for one in joined:
+                    one.attempts = joined
+
+    def repeats_acknowledged(self, event: ProduceCompleted) -> bool:
+        """Whether a rejected batch is identical to a recent one that was acknowledged."""
+        equals = self._by_stream[event.client, event.topic, event.partition].get(event.checksum)
+        return any(isinstance(one, LedgerBatch) and one.acknowledged_us is not None for one in equals[-1:])
+
+    def link_resend(self, batch: LedgerBatch) -> None:
+        """Link a batch to the earlier ones of its topic that begin with the same key and value."""
+        event = batch.event
+        if event.first_record >= 0 and event.value:  # deleting a key twice duplicates nothing
+            key: Hashable = event.topic, event.first_record, event.key, event.value
+        elif event.first_record < 0 and event.checksum:
+            key = event.topic, event.checksum, event.count, event.first_timestamp
+        else:
+            return
+        if len(equals := self._by_content.add(key, batch)) > 1:
+            batch.equals = equals
+
+    def compact(self) -> None:
+        """Release what only the recognition of resends needs."""
+        self._by_content = _Recent(_CONTENTS_KEPT)
+
+
+def may_be_retry(earlier: Attempt, later: Attempt) -> bool:
+    """Whether a client may have had to repeat a request: it got an error or no response, or it reconnected."""
+    is_same_client = (earlier.event.client, earlier.connection.host) == (later.event.client, later.connection.host)
+    return earlier is not later and is_same_client and not _is_awaited(earlier, later)
+
+
+def _is_awaited(earlier: Attempt, later: Attempt) -> bool:
+    """Whether the connection of a later attempt has carried, or will carry, a successful response to an earlier one."""
+    if isinstance(earlier, Rejection) or (earlier.is_failed and earlier.acknowledged_us is None):
+        return False
+    return earlier.connection is later.connection if isinstance(later, Rejection) else earlier.route == later.route
+
+
+def _is_later(one: Attempt, other: Attempt) -> bool:
+    """Whether a client made one attempt after another. A leader that was paused handles a request after its retry."""
+    if isinstance(one, Rejection) or isinstance(other, Rejection):
+        return isinstance(one, Rejection) or one.arrived_us >= other.arrived_us
+    return (one.event.leader_epoch, one.event.base_offset) > (other.event.leader_epoch, other.event.base_offset)
+
+
+def is_final_error(rejection: Rejection) -> bool:
+    """Whether a client library fails a rejected batch, instead of retrying it."""
+    return rejection.event.error not in _RETRIABLE_ERRORS
+
+
+def is_retried(batch: LedgerBatch) -> bool:
+    """Whether a later attempt has, or may have, a batch's records."""
+    return bool(batch.possible_retries) or any(_is_later(one, batch) for one in batch.attempts if one is not batch)
+
+
+def is_superseded(batch: LedgerBatch) -> bool:
+    """Whether a later leader has appended all of a batch, so that its client no longer awaits a response."""
+    if not batch.attempts:
+        return False
+    later = (one for one in appended_attempts(batch) if one.event.leader_epoch > batch.event.leader_epoch)
+    return any(includes_all(batch.event, one.event) for one in later)
+
+
+def unanswered(retry: Attempt) -> list[LedgerBatch]:
+    """Return the earlier attempts whose responses cannot have arrived, because the client retried all their records."""
+
+    def is_earlier(one: LedgerBatch) -> bool:
+        if isinstance(retry, Rejection):
+            if retry.led_epoch is not None and retry.led_epoch < one.event.leader_epoch:
+                return False  # a request to a former leader can arrive after its own retry
+            return one.connection is not retry.connection and one.appended_us <= retry.arrived_us
+        return one.route != retry.route and one.event.leader_epoch <= retry.event.leader_epoch
+
+    earlier = (one for one in appended_attempts(retry) if is_earlier(one) and one.deduplicated_us < retry.arrived_us)
+    return [one for one in earlier if not (one.has_twin or one.is_confirmed) and includes_all(one.event, retry.event)]
+
+
+def counted_elsewhere(batch: LedgerBatch, survives: Callable[[LedgerBatch], bool]) -> int:
+    """Return how many of the first records of a batch that left the log get their outcome from another attempt.
+
+    That is a later attempt, for whose response the client waited instead, or an earlier one that is still in the log.
+    """
+    if batch.event.transactional_id:  # its retry is appended only if the log has already lost it
+        return 0
+    if any(_is_later(one, batch) and batch in unanswered(one) for one in batch.attempts):
+        return batch.event.count
+    others = (one for one in appended_attempts(batch) if one is not batch)
+    stored = (one for one in others if survives(one) and not one.has_twin and includes_all(one.event, batch.event))
+    return max((one.event.count for one in stored), default=0)
+
+
+def appended_attempts(attempt: Attempt) -> list[LedgerBatch]:
+    """Return the attempts to write the same records that a leader appended."""
+    return [one for one in attempt.attempts if isinstance(one, LedgerBatch)]
+
+
+def original_of(batch: LedgerBatch, is_visible: Callable[[LedgerBatch], bool]) -> tuple[LedgerBatch, int] | None:
+    """Return the first visible batch that this one repeats, and how many of its first records are surely copies."""
+    for others in (appended_attempts(batch), batch.equals):
+        original = next((one for one in others if one is batch or is_visible(one)), batch)
+        if original is not batch:
+            is_identical = compare(original.event, batch.event) is Match.CHECKSUM
+            return original, min(original.event.count, batch.event.count) if is_identical else 1
+    return None

@@ -1,0 +1,82 @@
+"""The effective configuration of every topic over time, from the static and dynamic configs in a trace."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Mapping
+
+from fencepost.analysis.cluster.entities import configs_by_name
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.cluster.setting import Setting, TopicSetting, topic_setting
+from fencepost.base.config.configs import Configs
+from fencepost.base.trace.events import BrokerConfigApplied, NodeConfigured, TopicConfigApplied, Traced
+
+_CLUSTER_DEFAULT = -1
+
+_Resource = str | int
+"""A topic by name, or a broker by ID."""
+
+
+class ConfigHistory:
+    """Every version of the dynamic configs, and when each node applied it."""
+
+    def __init__(self, setting: Setting) -> None:
+        self._setting = setting
+        self._node_ids = {name: number for number, name in setting.names.items()}
+        self._static: dict[str, Mapping[str, str]] = {}
+        self._versions: list[Mapping[_Resource, Mapping[str, str]]] = [{}]
+        self._times_us = [-1]
+        self._offsets = [-1]
+        self._learned: dict[str, list[tuple[int, int]]] = {}  # by node: time and metadata offset
+        self._resolved: dict[tuple[str, str, int], TopicSetting] = {}
+        self.handlers: Handlers = {
+            NodeConfigured.kind: self._on_static,
+            BrokerConfigApplied.kind: self._on_dynamic,
+            TopicConfigApplied.kind: self._on_dynamic,
+        }
+
+    @property
+    def is_traced(self) -> bool:
+        """Whether nodes report their configs. Apache Kafka's nodes do not."""
+        return bool(self._static)
+
+    def _on_static(self, traced: Traced, event: NodeConfigured) -> None:
+        self._static[traced.node] = configs_by_name(event.configs)
+
+    def _on_dynamic(self, traced: Traced, event: BrokerConfigApplied | TopicConfigApplied) -> None:
+        values = configs_by_name(event.configs)
+        self._learned.setdefault(traced.node, []).append((traced.time_us, event.metadata_offset))
+        resource = event.topic if isinstance(event, TopicConfigApplied) else event.broker
+        if event.metadata_offset >= self._offsets[-1] and self._versions[-1].get(resource, {}) != values:
+            self._versions.append({**self._versions[-1], resource: values})
+            self._times_us.append(traced.time_us)
+            self._offsets.append(event.metadata_offset)
+
+    def during(self, topic: str, node: str, since_us: int, until_us: int) -> list[TopicSetting]:
+        """Return each configuration that a node may have used in a period. An isolated node keeps an old one."""
+        if node not in self._static:
+            return [self._setting.topic(topic)]
+        return [self._resolve(topic, node, version) for version in self._versions_during(node, since_us, until_us)]
+
+    def lowest(self, name: str, node: str, since_us: int, until_us: int) -> int:
+        """Return the lowest value that a broker config may have had in a period."""
+        return min(
+            self._broker(node, number).integer(name) for number in self._versions_during(node, since_us, until_us)
+        )
+
+    def _versions_during(self, node: str, since_us: int, until_us: int) -> range:
+        learned = self._learned.get(node, [])
+        count = bisect_right(learned, since_us, key=lambda one: one[0])
+        last = bisect_right(self._times_us, until_us) - 1
+        return range(min(last, bisect_right(self._offsets, learned[count - 1][1] if count else -1) - 1), last + 1)
+
+    def _broker(self, node: str, number: int) -> Configs:
+        version = self._versions[number]
+        own = version.get(self._node_ids.get(node, _CLUSTER_DEFAULT), {})
+        return Configs({**self._static.get(node, {}), **version.get(_CLUSTER_DEFAULT, {}), **own})
+
+    def _resolve(self, topic: str, node: str, number: int) -> TopicSetting:
+        if (topic, node, number) not in self._resolved:
+            configs = self._broker(node, number).for_topic(self._versions[number].get(topic, {}))
+            self._resolved[topic, node, number] = topic_setting(configs)
+        return self._resolved[topic, node, number]

@@ -1,0 +1,437 @@
+"""The history of each partition: its leaders and their logs, elections, deletions and disk faults.
+
+A record is identified by its offset and the leader that appended it. It leaves the log in one of three ways: a later
+leader starts without it, the log start offset passes it, or its topic is deleted. (Compaction is checked by key.)
+"""
+
+from __future__ import annotations
+
+from array import array
+from bisect import bisect_left, bisect_right, insort
+from collections.abc import Callable, Iterable, Iterator, MutableSequence
+from itertools import pairwise
+from typing import Any
+
+from msgspec import Struct, field
+
+from fencepost.analysis.cluster.epoch_runs import EpochRuns, holdings
+from fencepost.analysis.cluster.handlers import LeaderOnly
+from fencepost.analysis.cluster.ranges import END_OF_LOG, Ranges
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.logs.config_history import ConfigHistory
+from fencepost.base.fault_catalogue import kind_of
+from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.key_hash import key_hash
+from fencepost.base.trace.events import (
+    BatchAppended,
+    CompactionBegan,
+    ElectionRequested,
+    FeatureApplied,
+    HighWatermarkAdvanced,
+    KeylessRecordsCompacted,
+    LogStartMoved,
+    NodeFaulted,
+    NodeStarted,
+    PartitionMetadataApplied,
+    PartitionRoleChanged,
+    StepFired,
+    TopicDeleted,
+    Traced,
+)
+
+
+class Leadership(Struct, eq=False):
+    """One broker leading one partition in one epoch: the log that it inherited, and what it appended and committed."""
+
+    node: str
+    epoch: int
+    began_us: int
+    inherited: EpochRuns
+    high_watermark: int = 0
+    batch_ends: MutableSequence[int] = field(default_factory=lambda: array("q"))
+    batch_times_us: MutableSequence[int] = field(default_factory=lambda: array("q"))
+    end: int = 0
+    """The leader's log end offset."""
+
+    def __post_init__(self) -> None:
+        self.end = self.batch_ends[-1] if self.batch_ends else self.inherited.end
+
+    def appended_us(self, offset: int) -> int:
+        """Return when this leader appended an offset, which must be one that it wrote."""
+        return self.batch_times_us[bisect_right(self.batch_ends, offset)]
+
+    def end_before(self, time_us: int) -> int:
+        """Return the leader's log end offset just before a time."""
+        count = bisect_left(self.batch_times_us, time_us)
+        return self.batch_ends[count - 1] if count else self.inherited.end
+
+
+class MetadataVersion(Struct, frozen=True):
+    """One version of a partition's metadata, with the node that applied it first."""
+
+    time_us: int
+    node: str
+    state: PartitionMetadataApplied
+
+
+class Deletion(Struct, frozen=True):
+    """A node deleted the records below an offset. `reason` is that of `LogStartMoved`, topic-deleted or keyless."""
+
+    time_us: int
+    node: str
+    below: int
+    reason: str
+
+
+class DiskEvent(Struct, frozen=True):
+    """A fault after which a node may lack data. Unless it `is_damage`, only unsynced data is affected."""
+
+    time_us: int
+    node: str
+    action: str
+    is_damage: bool
+    directory: str = ""
+    """The only log directory that it affected, if it names one."""
+
+    @property
+    def is_latent(self) -> bool:
+        """Whether the damage can surface after the node has caught up again."""
+        return self.is_damage and self.action != "wipe"
+
+
+class DiskFault(Struct, frozen=True):
+    """The number of nodes relevant to a finding that had a disk fault.
+
+    - `power_losses`: replicas that lost unsynced data.
+    - `damaged_disks`: other replicas whose disk lost or corrupted stored data.
+    - `damaged_voters`: controllers whose disk lost or corrupted stored data.
+    """
+
+    power_losses: int = 0
+    damaged_disks: int = 0
+    damaged_voters: int = 0
+
+
+class PartitionLog(Struct, eq=False):
+    """One partition from the creation of its topic to the deletion. `leaders` are ordered by epoch."""
+
+    key: TopicPartition
+    versions: list[MetadataVersion] = field(default_factory=list)
+    leaders: list[Leadership] = field(default_factory=list)
+    deletions: list[Deletion] = field(default_factory=list)
+    removal: Deletion | None = None
+    compacted_below: int = 0
+    keyless: dict[int, Deletion] = field(default_factory=dict)
+    """By offset: the latest compaction that left out a record for having no key."""
+    restored_from: dict[Deletion, int] = field(default_factory=dict)
+    """The deletions that the latest leader had not applied in full, as after a power loss, with its start offset."""
+    _surviving: dict[tuple[Leadership, int], Ranges] = field(default_factory=dict)
+
+    def appenders(self, offset: int) -> list[Leadership]:
+        """Return the leaders that appended a record at an offset."""
+        return [one for one in self.leaders if one.inherited.end <= offset < one.end]
+
+    @property
+    def start_offset(self) -> int:
+        """The offset below which the latest deletion removed the records."""
+        return self.still_deleted_below(self.deletions[-1]) if self.deletions else 0
+
+    def still_deleted_below(self, deletion: Deletion) -> int:
+        """Return the offset below which a deletion holds. An election can bring deleted records back."""
+        return self.restored_from.get(deletion, deletion.below)
+
+    def origins(self, last_epoch: int, first: int, end: int) -> list[tuple[Leadership, range]]:
+        """Split the offsets of a fetch, whose last batch has an epoch, by the leaders that appended them."""
+        found = []
+        for leader in reversed(self.leaders):
+            start = max(first, leader.inherited.end)
+            if leader.epoch <= last_epoch and start < end:
+                found.append((leader, range(start, end)))
+                end = start
+                if end == first:
+                    break
+                inherited_epoch = leader.inherited.epoch_at(end - 1)
+                last_epoch = inherited_epoch if inherited_epoch >= 0 else last_epoch
+        if first < end and self.leaders:  # they were appended before the trace began
+            found.append((self.leaders[0], range(first, end)))
+        return found[::-1]
+
+    def holdings(self, origin: Leadership, offsets: Ranges) -> Iterator[tuple[Leadership, Ranges]]:
+        """Yield the leader that appended some records and every later one, each with those that it has."""
+        leaders = self.leaders[self.leaders.index(origin) :]
+        return zip(leaders, holdings(origin.epoch, offsets, (one.inherited for one in leaders[1:])), strict=True)
+
+    def surviving(self, origin: Leadership, elected: EpochRuns | None = None) -> Ranges:
+        """Return the offsets at which every election has kept a leader's record, or the last one brought it back.
+
+        `elected` is the log of a replica that is about to lead.
+        """
+        key = origin, len(self.leaders)
+        if key in self._surviving and elected is None:
+            return self._surviving[key]
+        logs = [one.inherited for one in self.leaders[self.leaders.index(origin) + 1 :]]
+        *_, held = holdings(origin.epoch, Ranges(range(END_OF_LOG)), logs if elected is None else [*logs, elected])
+        if elected is None:
+            self._surviving[key] = held
+        return held
+
+    def possession(self, origin: Leadership, offset: int) -> Iterator[tuple[Leadership, bool]]:
+        """Yield the leader that appended a record and every later one, each with whether it has the record."""
+        return ((leader, bool(held)) for leader, held in self.holdings(origin, Ranges(range(offset, offset + 1))))
+
+    def droppers(self, origin: Leadership, offset: int) -> list[Leadership]:
+        """Return the leaders that started without a record that their predecessor had."""
+        return [later for (_, had), (later, has) in pairwise(self.possession(origin, offset)) if had and not has]
+
+    def survives(self, origin: Leadership, offset: int) -> bool:
+        """Whether every election has kept a record, or the last one brought it back."""
+        if origin is self.leaders[-1]:  # there has been no election since
+            return offset >= 0
+        return offset in self.surviving(origin)
+
+    def was_truncated(self, offset: int) -> bool:
+        """Whether the log has lost a record at an offset."""
+        return any(not self.survives(one, offset) for one in self.appenders(offset))
+
+    def was_committed(self, origin: Leadership, offset: int) -> bool:
+        """Whether the high watermark of a leader that had a record passed it."""
+        if origin.high_watermark > offset:
+            return True
+        return any(has and one.high_watermark > offset for one, has in self.possession(origin, offset))
+
+    def dropped_commits(self) -> Iterator[tuple[Leadership, int]]:
+        """Yield the appender and the offset of the last record in each committed range that an election dropped."""
+        for origin in self.leaders:
+            for offset in dict.fromkeys(min(origin.end, one.high_watermark) - 1 for one in self.leaders):
+                if offset >= origin.inherited.end and self._is_dropped_after_commit(origin, offset):
+                    yield origin, offset
+
+    def _is_dropped_after_commit(self, origin: Leadership, offset: int) -> bool:
+        """Whether a record was dropped after its commit. An earlier drop may be undone by a later leader."""
+        is_committed = False
+        for leader, has_it in self.possession(origin, offset):
+            if is_committed and not has_it:
+                return True
+            is_committed = is_committed or (has_it and leader.high_watermark > offset)
+        return False
+
+    def unclean_elections(self) -> Iterator[tuple[MetadataVersion, MetadataVersion]]:
+        """Yield the metadata before and after each election of a replica that was in neither the ISR nor the ELR."""
+        for before, after in pairwise(self.versions):
+            leader = after.state.leader
+            if leader not in (NO_NODE, *before.state.isr, *before.state.elr) and after.state.isr == (leader,):
+                yield before, after
+
+    def versions_during(self, since_us: int, until_us: int) -> list[MetadataVersion]:
+        """Return the versions of the metadata that were current in a period."""
+        first, end = (bisect_right(self.versions, at, key=lambda one: one.time_us) for at in (since_us, until_us))
+        return self.versions[max(first - 1, 0) : end]
+
+
+class Timeline:
+    """Built while a trace is read: call `handlers[kind]` after `model` has applied the event."""
+
+    def __init__(self, setting: Setting, model: ClusterState) -> None:
+        self.model = model
+        self.setting = setting
+        self.configs = ConfigHistory(setting)
+        self.logs: dict[TopicPartition, list[PartitionLog]] = {}
+        """A partition has several logs if its topic was deleted and created again."""
+        self.disk_events: list[DiskEvent] = []
+        self.unclean_requests: list[tuple[int, ElectionRequested]] = []
+        self.clock_faults: dict[str, int] = {}
+        self._elr = [(-1, -1, setting.eligible_leader_replicas)]  # time, metadata offset, enabled
+        self._deleted_by_follower: dict[tuple[PartitionLog, str], Deletion] = {}
+        self._starts_us: dict[str, list[int]] = {}
+        self._leading: dict[tuple[str, str, int], tuple[PartitionLog, Leadership]] = {}
+        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
+            PartitionMetadataApplied.kind: self._on_metadata,
+            PartitionRoleChanged.kind: self._on_role,
+            BatchAppended.kind: LeaderOnly(self._on_append),
+            HighWatermarkAdvanced.kind: LeaderOnly(self._on_high_watermark),
+            LogStartMoved.kind: self._on_log_start,
+            CompactionBegan.kind: self._on_compaction,
+            KeylessRecordsCompacted.kind: self._on_keyless,
+            TopicDeleted.kind: self._on_topic_deleted,
+            ElectionRequested.kind: self._on_election_request,
+            FeatureApplied.kind: self._on_feature,
+            NodeStarted.kind: self._on_node_started,
+            NodeFaulted.kind: self._on_node_faulted,
+            StepFired.kind: self._on_step,
+            **self.configs.handlers,
+        }
+
+    def current(self, key: TopicPartition) -> PartitionLog | None:
+        """Return a partition's log, unless its topic was deleted."""
+        logs = self.logs.get(key)
+        return logs[-1] if logs and logs[-1].removal is None else None
+
+    def coordinating(self, topic: str, names: Iterable[str]) -> set[TopicPartition]:
+        """Return the partitions of a coordinator's topic that hold the state of some groups or transactional IDs."""
+        partitions = sum(key.topic == topic for key in self.logs)
+        return {TopicPartition(topic, key_hash(name) % partitions) for name in names} if partitions else set()
+
+    def offsets_partitions(self, group: str) -> set[TopicPartition]:
+        """Return the partition that holds a group's committed offsets, if the trace shows it."""
+        return self.coordinating("__consumer_offsets", [group])
+
+    def leading(self, node: str, topic: str, partition: int) -> tuple[PartitionLog, Leadership] | None:
+        """Return the most recent leadership of a node, which it may since have lost."""
+        return self._leading.get((node, topic, partition))
+
+    def compact(self) -> None:
+        """Release the times of appends and the keyless records, which only reads, outcomes and causes need."""
+        for leader in (one for logs in self.logs.values() for log in logs for one in log.leaders):
+            del leader.batch_ends[:-1], leader.batch_times_us[:-1]
+        for log in (one for logs in self.logs.values() for one in logs):
+            log.keyless.clear()
+
+    def has_elr(self, since_us: int, until_us: int) -> bool:
+        """Whether eligible leader replicas (KIP-966) were enabled throughout a period."""
+        first = bisect_right(self._elr, since_us, key=lambda change: change[0]) - 1
+        return all(is_enabled for at, _, is_enabled in self._elr[first:] if at <= until_us)
+
+    def unrepaired(self, log: PartitionLog, time_us: int) -> list[DiskEvent]:
+        """Return the disk faults of a partition's replicas that replication had not repaired by a time.
+
+        Faults in sequence lose nothing if each replica catches up before the next one is hit (KIP-966).
+        """
+        found = []
+        for fault in self.disk_events:
+            since_us, until_us = fault.time_us, time_us if fault.is_latent else fault.time_us
+            versions = log.versions_during(since_us, until_us)
+            is_replica = any(fault.node in self.model.named(one.state.replicas) for one in versions)
+            is_hit = self.model.directories.may_have_held(fault.node, log.key, fault.directory, since_us, until_us)
+            if is_replica and is_hit and fault.time_us <= time_us and not self._is_repaired(log, fault, time_us):
+                found.append(fault)
+        return found
+
+    def damaged_voters(self, time_us: int) -> list[DiskEvent]:
+        """Return the damage to controllers' disks up to a time.
+
+        A dynamic quorum stays safe when disks are wiped, unless all are: then it starts again from an empty log.
+        """
+        found = [
+            one
+            for one in self.disk_events
+            if one.is_damage and one.time_us <= time_us and one.node in self.setting.voters
+            if self.model.directories.may_hold_metadata(one.directory)
+        ]
+        if self.setting.has_dynamic_quorum and {one.node for one in found} != set(self.setting.voters):
+            return [one for one in found if one.action != "wipe"]
+        return found
+
+    def count(self, faults: list[DiskEvent], time_us: int) -> DiskFault:
+        """Count the replicas that some faults affected, and the controllers that were damaged by a time."""
+        damaged = {fault.node for fault in faults if fault.is_damage}
+        voters = {fault.node for fault in self.damaged_voters(time_us)}
+        return DiskFault(len({fault.node for fault in faults} - damaged), len(damaged), len(voters))
+
+    def _is_repaired(self, log: PartitionLog, fault: DiskEvent, time_us: int) -> bool:
+        started_us = next((at for at in self._starts_us.get(fault.node, ()) if at >= fault.time_us), None)
+        if fault.is_latent or started_us is None:
+            return False
+        if any(one.node == fault.node and started_us <= one.began_us < time_us for one in log.leaders):
+            return True  # its log became the reference, so this fault can cause no further loss
+        for before, after in pairwise(log.versions_during(started_us, time_us)):
+            joined = [one for one in after.state.isr if one not in before.state.isr and one != after.state.leader]
+            if fault.node in self.model.named(joined):
+                return True
+        return False
+
+    def _log(self, topic: str, partition: int, node: str) -> PartitionLog:
+        key = TopicPartition(topic, partition)
+        logs = self.logs.setdefault(key, [])
+        if self.model.is_ignored(node, topic) and (removed := [log for log in logs if log.removal]):
+            return removed[-1]
+        if not logs or logs[-1].removal is not None:
+            logs.append(PartitionLog(key))
+        return logs[-1]
+
+    def _on_metadata(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+        if self.model.metadata(TopicPartition(event.topic, event.partition)) is event:
+            log = self._log(event.topic, event.partition, traced.node)
+            log.versions.append(MetadataVersion(traced.time_us, traced.node, event))
+
+    def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
+        if event.role == "leader":
+            self._begin(traced, event, event.log_end_offset)
+
+    def _begin(self, traced: Traced, event: PartitionRoleChanged | BatchAppended, end: int) -> Leadership:
+        log = self._log(event.topic, event.partition, traced.node)
+        replica = None if log.removal else self.model.replica(traced.node, log.key)
+        inherited = EpochRuns(end) if replica is None else replica.log.copy()
+        inherited.truncate(end)
+        leadership = Leadership(traced.node, event.leader_epoch, traced.time_us, inherited)
+        deletion = self._deleted_by_follower.pop((log, traced.node), None)
+        if deletion is not None and deletion.below > log.start_offset:
+            log.deletions.append(deletion)
+        insort(log.leaders, leadership, key=lambda one: one.epoch)
+        if isinstance(event, PartitionRoleChanged) and leadership is log.leaders[-1]:
+            start = event.log_start_offset
+            log.restored_from = {one: start for one in log.deletions if one.below > start}
+        self._leading[traced.node, event.topic, event.partition] = log, leadership
+        return leadership
+
+    def _on_append(self, traced: Traced, event: BatchAppended) -> None:
+        known = self._leading.get((traced.node, event.topic, event.partition))
+        if known is not None and known[1].epoch == event.leader_epoch:
+            leadership = known[1]
+        else:  # tracing began after the election
+            leadership = self._begin(traced, event, event.base_offset)
+        leadership.end = event.last_offset + 1
+        leadership.batch_ends.append(leadership.end)
+        leadership.batch_times_us.append(traced.time_us)
+
+    def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
+        if known := self._leading.get((traced.node, event.topic, event.partition)):
+            known[1].high_watermark = event.high_watermark
+
+    def _on_log_start(self, traced: Traced, event: LogStartMoved) -> None:
+        if event.reason != "leader":  # a follower that adopts its leader's start offset deletes nothing new
+            deletion = Deletion(traced.time_us, traced.node, event.log_start_offset, event.reason)
+            log = self._log(event.topic, event.partition, traced.node)
+            if event.role == "follower":  # clients can read the records until it leads
+                self._deleted_by_follower[log, traced.node] = deletion
+            else:
+                log.deletions.append(deletion)
+
+    def _on_compaction(self, traced: Traced, event: CompactionBegan) -> None:
+        if any(one.is_compacted for one in self.configs.during(event.topic, traced.node, *[traced.time_us] * 2)):
+            log = self._log(event.topic, event.partition, traced.node)
+            log.compacted_below = max(log.compacted_below, event.end_offset)
+
+    def _on_keyless(self, traced: Traced, event: KeylessRecordsCompacted) -> None:
+        deletion = Deletion(traced.time_us, traced.node, event.offsets[-1] + 1, "keyless")
+        self._log(event.topic, event.partition, traced.node).keyless |= dict.fromkeys(event.offsets, deletion)
+
+    def _on_topic_deleted(self, traced: Traced, event: TopicDeleted) -> None:
+        for key, logs in self.logs.items():
+            if key.topic == event.topic and logs[-1].removal is None and self.model.metadata(key) is None:
+                logs[-1].removal = Deletion(traced.time_us, traced.node, 2**63, "topic-deleted")
+
+    def _on_election_request(self, traced: Traced, event: ElectionRequested) -> None:
+        if event.unclean:
+            self.unclean_requests.append((traced.time_us, event))
+
+    def _on_feature(self, traced: Traced, event: FeatureApplied) -> None:
+        if event.name == "eligible.leader.replicas.version" and event.metadata_offset > self._elr[-1][1]:
+            self._elr.append((traced.time_us, event.metadata_offset, event.level > 0))
+
+    def _on_node_started(self, traced: Traced, event: NodeStarted) -> None:
+        self._starts_us.setdefault(traced.node, []).append(traced.time_us)
+
+    def _on_node_faulted(self, traced: Traced, event: NodeFaulted) -> None:
+        if event.state == "powered-off":
+            self.disk_events.append(DiskEvent(traced.time_us, event.target, "power-off", is_damage=False))
+
+    def _on_step(self, traced: Traced, event: StepFired) -> None:
+        kind = kind_of(event.action)
+        for node in event.targets:
+            if kind.damages_disk or kind.loses_unsynced:
+                self.disk_events.append(
+                    DiskEvent(traced.time_us, node, event.action, kind.damages_disk, event.directory)
+                )
+            elif event.action == "clock":
+                self.clock_faults.setdefault(node, traced.time_us)

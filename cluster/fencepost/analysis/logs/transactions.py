@@ -1,0 +1,212 @@
+"""How the transaction of each batch ended, from the decisions of coordinators and the markers in logs.
+
+The two can disagree after a data loss. `decision` is what the producer was told, and `is_visible` what consumers get.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Callable, Sequence
+from operator import attrgetter
+from typing import Any, Literal
+
+from msgspec import Struct
+
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.logs.batch import LedgerBatch
+from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
+from fencepost.base.ids import TRANSACTION_TOPIC, partition_key
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.transactions import TransactionAcknowledged, TransactionEnded, TransactionStateChanged
+
+
+class Marker(Struct, frozen=True, eq=False):
+    """The end of a transaction in one partition.
+
+    `is_replayed`: no coordinator had begun to end the producer's current transaction. One that had lost its start wrote
+    the previous marker again, or an operator wrote this one.
+    """
+
+    time_us: int
+    leader: Leadership
+    event: TransactionEnded
+    is_replayed: bool
+
+
+class LedgerTransactions:
+    """The transactions of each producer ID, which are numbered from 0."""
+
+    def __init__(self, timeline: Timeline) -> None:
+        self._timeline = timeline
+        self._markers: defaultdict[tuple[PartitionLog, int], list[Marker]] = defaultdict(list)
+        self._decided: Counter[int] = Counter()
+        """By producer ID: the number of transactions that have ended, or that a coordinator has begun to end."""
+        self._prepared: dict[tuple[int, int], bool] = {}
+        """By producer ID and transaction number: whether the coordinator began to commit it, or else to abort it."""
+        self._commit_epochs: dict[tuple[int, int], int] = {}
+        """By producer ID and transaction number: the epoch of its commit markers."""
+        self._unwritten_commits: set[tuple[int, int]] = set()
+        """By producer ID and transaction number: commits that a coordinator confirmed without writing any marker."""
+        self._confirmed: set[tuple[int, int]] = set()
+        """The decisions that a coordinator confirmed. It writes no marker in a partition that it has forgotten."""
+        self._ongoing: set[int] = set()
+        self._initialized_us: defaultdict[str, list[int]] = defaultdict(list)
+        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
+            TransactionEnded.kind: self._on_marker,
+            TransactionStateChanged.kind: self._on_transaction,
+            TransactionAcknowledged.kind: self._on_transaction_acknowledged,
+        }
+
+    def number(self, producer_id: int) -> int:
+        """Return the number of a producer's current transaction."""
+        return self._decided[producer_id]
+
+    def has_restarted_since(self, batch: LedgerBatch) -> bool:
+        """Whether a batch's transactional ID has been initialized again."""
+        return any(at > batch.appended_us for at in self._initialized_us.get(batch.event.transactional_id, ()))
+
+    def decision(self, batch: LedgerBatch) -> bool | None:
+        """Whether the coordinator committed a batch's transaction; None while it is open, True without one."""
+        if not batch.event.transactional_id or self._is_unwritten_commit(batch):
+            return True
+        marker = self.marker(batch)
+        if (batch.event.producer_id, batch.transaction) in self._confirmed:
+            is_commit = self._prepared_as(batch)
+            if not batch.survives or (is_commit and marker is not None):
+                return is_commit  # the next marker may belong to a later transaction
+        if not batch.survives:
+            # A coordinator that lost the transaction writes no marker for it. Its producer ends it by starting over.
+            restarts_us = self._initialized_us[batch.event.transactional_id]
+            later = bisect_right(restarts_us, batch.appended_us)
+            if later < len(restarts_us) and (marker is None or restarts_us[later] < marker.time_us):
+                return False
+            if marker is None and self._prepared_as(batch) is False:
+                return False
+        if marker is None:
+            return None
+        # An operator can abort a transaction in one partition. Its producer is not told, and may still commit it.
+        is_committed_later = marker.is_replayed and self._prepared_as(batch) is True
+        return marker.event.is_commit or is_committed_later or self.missed_commit_marker(batch)
+
+    def missed_commit_marker(self, batch: LedgerBatch) -> bool:
+        """Whether a batch's transaction was committed without its partition, so that it got a later one's marker.
+
+        A leader with a hanging transaction of the same epoch accepts writes without adding the partition.
+        """
+        if self._is_unwritten_commit(batch):
+            return True
+        marker, epoch = self.marker(batch), self._commit_epochs.get((batch.event.producer_id, batch.transaction))
+        return marker is not None and epoch == batch.event.producer_epoch + 1 < marker.event.producer_epoch
+
+    def _is_unwritten_commit(self, batch: LedgerBatch) -> bool:
+        return (batch.event.producer_id, batch.transaction) in self._unwritten_commits
+
+    def is_undecided(self, batch: LedgerBatch) -> bool:
+        """Whether a batch is in a transaction that no coordinator has begun to commit or abort."""
+        return self.decision(batch) is None and self._prepared_as(batch) is None
+
+    def _prepared_as(self, batch: LedgerBatch) -> bool | None:
+        return self._prepared.get((batch.event.producer_id, batch.transaction))
+
+    def absence(self, batch: LedgerBatch, *, is_final: bool) -> Literal["aborted", "undecided", "gone"] | None:
+        """Return why no read_committed consumer will get a batch, or None if one may. Only `gone` can be a loss.
+
+        `is_final`: the clients have stopped, so that an open transaction can no longer commit.
+        """
+        if self.is_visible(batch) is not False:
+            return None
+        if self.decision(batch) is False:
+            return "aborted"
+        if self.is_undecided(batch):
+            return "aborted" if is_final else "undecided"
+        return "gone"
+
+    def has_lost_marker(self, batch: LedgerBatch) -> bool:
+        """Whether a batch is in the log without the marker that committed it. After healing, none is written again."""
+        return self.is_visible(batch) is None and bool(self.decision(batch))
+
+    def marker(self, batch: LedgerBatch) -> Marker | None:
+        """Return the first marker that any leader wrote for a batch's producer after the batch."""
+        markers = self._markers[batch.log, batch.event.producer_id]
+        index = bisect_left(markers, batch.appended_us, key=_time_us)
+        while index < len(markers) and markers[index].is_replayed and not batch.survives:
+            index += 1
+        return markers[index] if index < len(markers) else None
+
+    def marker_offsets(self, leader: Leadership) -> Ranges:
+        """Return the offsets at which a leader wrote markers."""
+        markers = (one for own in self._markers.values() for one in own if one.leader is leader)
+        return Ranges.of(sorted(one.event.offset for one in markers))
+
+    def is_visible(self, batch: LedgerBatch) -> bool | None:
+        """Whether a read_committed consumer gets a batch, unless it was deleted; None while its transaction is open."""
+        if not batch.event.transactional_id:
+            return batch.survives
+        if not batch.survives:
+            return False
+        marker = self._surviving_marker(batch)
+        return None if marker is None else marker.event.is_commit
+
+    def _surviving_marker(self, batch: LedgerBatch) -> Marker | None:
+        """Return the marker that follows a batch in the current log."""
+        markers = self._markers[batch.log, batch.event.producer_id]
+        for index in range(bisect_left(markers, batch.appended_us, key=_time_us), len(markers)):
+            marker = markers[index]
+            if marker.event.offset > batch.event.base_offset and batch.log.survives(marker.leader, marker.event.offset):
+                return marker
+        return None
+
+    def compact(self, batches: Sequence[LedgerBatch]) -> None:
+        """Release the decisions and markers that none of these batches needs."""
+        transactions = {(one.event.producer_id, one.transaction) for one in batches}
+        self._prepared = {key: value for key, value in self._prepared.items() if key in transactions}
+        self._commit_epochs = {key: value for key, value in self._commit_epochs.items() if key in transactions}
+        self._confirmed &= transactions
+        needed: defaultdict[tuple[PartitionLog, int], set[Marker]] = defaultdict(set)
+        for batch in batches:
+            markers = filter(None, (self.marker(batch), self._surviving_marker(batch)))
+            needed[batch.log, batch.event.producer_id].update(markers)
+        self._markers = defaultdict(list, {key: sorted(own, key=_time_us) for key, own in needed.items()})
+
+    def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
+        if leading := self._timeline.leading(traced.node, event.topic, event.partition):
+            marker = Marker(traced.time_us, leading[1], event, is_replayed=event.producer_id in self._ongoing)
+            self._markers[leading[0], event.producer_id].append(marker)
+
+    def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
+        if event.state == "PrepareCommit":
+            self._commit_epochs[event.producer_id, self._decided[event.producer_id]] = event.producer_epoch
+        if event.state in ("PrepareCommit", "PrepareAbort"):
+            self._decide(event.producer_id, is_commit=event.state == "PrepareCommit")
+        elif event.state == "Ongoing":
+            self._ongoing.add(event.producer_id)
+        elif event.state == "Empty":
+            self._initialized_us[event.transactional_id].append(traced.time_us)
+            # Earlier writes belong to no later transaction, even if the coordinator has lost or never had theirs.
+            self._decided[event.producer_id] += 1
+            self._ongoing.discard(event.producer_id)
+
+    def _on_transaction_acknowledged(self, traced: Traced, event: TransactionAcknowledged) -> None:
+        """A coordinator that has lost the start of a transaction takes its end for a retry of the previous one's."""
+        coordinator = self._timeline.model.leader(partition_key(TRANSACTION_TOPIC, event.state_partition))
+        if event.producer_id in self._ongoing and traced.node == coordinator:
+            if event.is_commit:
+                self._unwritten_commits.add((event.producer_id, self._decided[event.producer_id]))
+            self._decide(event.producer_id, is_commit=event.is_commit)
+        latest = event.producer_id, self._decided[event.producer_id] - 1
+        if self._prepared.get(latest) is event.is_commit:
+            self._confirmed.add(latest)
+
+    def _decide(self, producer_id: int, *, is_commit: bool) -> None:
+        self._prepared[producer_id, self._decided[producer_id]] = is_commit
+        self._decided[producer_id] += 1
+        self._ongoing.discard(producer_id)
+
+
+_time_us = attrgetter("time_us")
+
+
+def is_carried_over(aborted: Counter[Any], committed: Counter[Any]) -> bool:
+    """Whether output that also covers new input has each aborted record. Records that are alike prove nothing."""
+    return aborted < committed and all(count == 1 for count in committed.values())

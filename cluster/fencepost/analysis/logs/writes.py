@@ -1,0 +1,259 @@
+"""The batches that clients sent, as the brokers traced them, and their responses."""
+
+from __future__ import annotations
+
+import dataclasses
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from collections.abc import Callable, Iterable
+from functools import cache, partial
+from operator import attrgetter
+from typing import Any
+
+from msgspec.structs import replace
+
+from fencepost.analysis.cluster.built_in import is_users_write
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.cluster.retries import RETRYABLE_BATCHES_MAX
+from fencepost.analysis.logs.attempts import Attempts, is_superseded, unanswered
+from fencepost.analysis.logs.batch import Attempt, LedgerBatch, Rejection
+from fencepost.analysis.logs.connections import Connections
+from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
+from fencepost.analysis.logs.transactions import LedgerTransactions
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.own_clients import PROBE
+from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
+from fencepost.base.trace.events import RecordAcknowledged, Traced
+
+_RETRIES_KEPT = 1000
+"""Per partition, in a running cluster. If an older retry is lost, its records count once for each attempt."""
+
+_base_offset = attrgetter("event.base_offset")
+
+
+class Writes:
+    """Every attempt to write, indexed by leader and offset."""
+
+    def __init__(
+        self, timeline: Timeline, connections: Connections, transactions: LedgerTransactions, *, keeps_history: bool
+    ) -> None:
+        self._keeps_history = keeps_history
+        self._timeline = timeline
+        self._connections = connections
+        self._transactions = transactions
+        self.is_observed: Callable[[str, str], bool] = partial(is_users_write, timeline.model)
+        """Whether only the brokers report a client's writes to a topic. Built-in workloads report each record."""
+        self.recorded: dict[str, set[str]] = {}
+        """By simulated machine: the client IDs of the producers that confirm their batches. Empty stands for any."""
+        self.is_traced = False
+        """Whether the trace has a client's batch. The first releases did not trace them."""
+        self.batches: list[LedgerBatch] = []
+        self.latest: LedgerBatch | None = None
+        """The batch that was appended last, which is kept even without a history."""
+        self.discarded: list[LedgerBatch] = []
+        """The part of `batches` that was mistaken for retries."""
+        self.retried: defaultdict[PartitionLog, dict[LedgerBatch, None]] = defaultdict(dict)
+        """The batches whose records had several attempts."""
+        self.rejections: list[Rejection] = []
+        self.unmatched: list[tuple[int, ProduceCompleted]] = []
+        """Acknowledgements whose append is not in the trace."""
+        self._by_leader: defaultdict[Leadership, list[LedgerBatch]] = defaultdict(list)
+        self._attempts = Attempts(keeps_history=keeps_history)
+        self._plain: defaultdict[Leadership, Ranges] = defaultdict(Ranges)
+        self._transactional: defaultdict[Leadership, list[LedgerBatch]] = defaultdict(list)
+        self.on_acknowledgement: Callable[[LedgerBatch], None] = lambda _: None
+        """Called when a batch is first acknowledged, and when that turns out not to have reached its client."""
+        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
+            ProduceAppended.kind: self._on_appended,
+            ProduceCompleted.kind: self._on_completed,
+        }
+
+    def observed(self, since_us: int = 0) -> list[LedgerBatch]:
+        """Return the batches that only the brokers report."""
+        is_observed = cache(self.is_observed)
+        return [
+            one
+            for one in self.batches
+            if one.appended_us >= since_us and is_observed(one.event.client, one.event.topic)
+        ]
+
+    def at(self, partition: TopicPartition, offset: int) -> list[LedgerBatch]:
+        """Return every batch that ever held an offset, oldest leader first."""
+        leaders = (leader for log in self._timeline.logs.get(partition, ()) for leader in log.appenders(offset))
+        return [batch for leader in leaders if (batch := self.appended_by(leader, offset))]
+
+    def appended_by(self, leader: Leadership, offset: int) -> LedgerBatch | None:
+        """Return the batch in which a leader appended an offset."""
+        batches = self._by_leader[leader]
+        count = bisect_right(batches, offset, key=_base_offset)
+        return batches[count - 1] if count and offset in batches[count - 1].offsets else None
+
+    def consumable(self, log: PartitionLog, leader: Leadership, offsets: range) -> Ranges:
+        """Return the records of a leader that every consumer should get, including those that were deleted since."""
+        batches = self._transactional[leader]
+        first = bisect_right(batches, offsets.start, key=lambda one: one.offsets.stop)
+        end = bisect_left(batches, offsets.stop, key=lambda one: one.offsets.start)
+        committed = Ranges(*(batch.offsets for batch in batches[first:end] if self._transactions.is_visible(batch)))
+        plain = self._plain[leader].within(offsets.start, offsets.stop) & log.surviving(leader)
+        if log.removal is not None:  # the rest can no longer be committed
+            plain = plain.below(max(one.high_watermark for one in log.leaders))
+        return plain | committed.within(offsets.start, offsets.stop)
+
+    def transactional(self, leader: Leadership) -> list[LedgerBatch]:
+        """Return the batches that a leader appended in transactions."""
+        return self._transactional[leader]
+
+    def is_cleaned(self, record: RecordAcknowledged, time_us: int) -> bool:
+        """Whether deletion or compaction may have removed a record that a workload saw acknowledged at a time."""
+        batches = self.at(TopicPartition(record.topic, record.partition), record.offset)
+        latest = [one for one in batches if one.appended_us <= time_us][-1:]
+        return any(one.is_cleaned(record.offset) for one in latest)
+
+    def confirm(self, batch: LedgerBatch, time_us: int) -> None:
+        """Record that a batch's acknowledgement reached its producer."""
+        batch.is_confirmed = True
+        if batch.acknowledged_us is None:
+            batch.acknowledged_us = time_us
+            self.on_acknowledgement(batch)
+
+    def withdraw(self, batch: LedgerBatch) -> None:
+        """Record that a batch's acknowledgement did not reach its producer."""
+        batch.acknowledged_us = None
+        self.on_acknowledgement(batch)
+
+    def unconfirmed(self, topic: str) -> Iterable[LedgerBatch]:
+        """Return each leader's latest batches of a topic that count as acknowledged on a broker's word alone."""
+        logs = (logs[-1] for key, logs in self._timeline.logs.items() if key.topic == topic)
+        latest = (
+            one for log in logs for leader in log.leaders for one in self._by_leader[leader][-RETRYABLE_BATCHES_MAX:]
+        )
+        return (one for one in latest if one.acknowledged_us is not None and not one.is_confirmed)
+
+    def compact(self, kept: Iterable[LedgerBatch]) -> None:
+        """Release what is known only about other batches than `kept` and the recent ones. Reads need all of them."""
+        recent = {leader for logs in self._timeline.logs.values() for leader in logs[-1].leaders[-2:]}
+        for leader in self._by_leader.keys() - recent:
+            self._by_leader[leader] = [one for one in self._by_leader[leader] if one.is_pending]
+        batches = [*kept, *(batch for batches in self._by_leader.values() for batch in batches)]
+        self._transactions.compact(batches)
+        for log, retried in self.retried.items():
+            self.retried[log] = dict.fromkeys(list(retried)[-_RETRIES_KEPT:])
+        self._transactional.clear()
+        self._plain.clear()
+        self._connections.compact()
+        self._attempts.compact()
+
+    def end(self) -> None:
+        """Release the indexes that link new batches to earlier ones, because no more will arrive."""
+        self._attempts = Attempts(keeps_history=self._keeps_history)
+
+    def _on_appended(self, traced: Traced, event: ProduceAppended) -> None:
+        leading = self._timeline.leading(traced.node, event.topic, event.partition)
+        if leading is None:
+            return
+        connection = self._connections.get(traced.node, event.connection, event.client)
+        batch = LedgerBatch(event, traced.time_us, *leading, connection, self._transactions.number(event.producer_id))
+        self.is_traced, self.latest = True, batch
+        own = self._by_leader[batch.leader]
+        own.append(batch)
+        if self._keeps_history:
+            self.batches.append(batch)
+        elif len(own) % (4 * RETRYABLE_BATCHES_MAX) == 0:
+            self._trim(own)
+        self._link_retry(batch)
+        if self.is_observed(event.client, event.topic):
+            self._attempts.link_resend(batch)
+        if event.transactional_id:
+            self._transactional[batch.leader].append(batch)
+        elif event.client != PROBE:
+            self._plain[batch.leader].add(event.base_offset, event.base_offset + event.count)
+
+    def _trim(self, batches: list[LedgerBatch]) -> None:
+        """Keep a leader's first batches, which may be retries, and those that may still get a response or a retry."""
+        middle = slice(RETRYABLE_BATCHES_MAX, -RETRYABLE_BATCHES_MAX)
+        batches[middle] = [one for one in batches[middle] if one.is_pending]
+
+    def _link_retry(self, attempt: Attempt) -> None:
+        """A client that retries a former leader's batch did not get that leader's response."""
+        self._attempts.link_retry(attempt)
+        if not attempt.attempts:
+            return
+        for one in attempt.attempts:
+            if isinstance(one, LedgerBatch):
+                self.retried[one.log][one] = None
+        for earlier in unanswered(attempt):
+            if earlier.acknowledged_us is not None and not earlier.survives:
+                self.withdraw(earlier)
+
+    def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
+        if event.base_offset < 0:
+            self._on_rejected(traced, event)
+            return
+        batch = self._batch_of(event)
+        if batch is None:
+            if event.is_acknowledged and self._keeps_history:
+                self.unmatched.append((traced.time_us, event))
+            return
+        if not event.is_acknowledged:
+            batch.is_failed |= event.acks != 0 and not event.duplicate
+            return
+        if event.duplicate and self._is_mistaken_for_retry(batch, event):
+            self._discard(traced, event, batch)
+            return
+        if event.duplicate:
+            batch.deduplicated_us = traced.time_us
+        batch.responded_us = traced.time_us
+        if self.recorded and not self.recorded.get(batch.host, set()).isdisjoint((event.client, "")):
+            return
+        if not (self._keeps_history or event.duplicate or _is_whole(batch, event)):
+            self._acknowledge_merged(traced, event, batch)
+        elif batch.acknowledged_us is None and (event.duplicate or not is_superseded(batch)):
+            batch.acknowledged_us = traced.time_us
+            self.on_acknowledgement(batch)
+
+    def _batch_of(self, response: ProduceCompleted) -> LedgerBatch | None:
+        """Return the latest batch with the offset and the leader epoch of a response."""
+        for log in reversed(self._timeline.logs.get(partition_key(response.topic, response.partition), ())):
+            for leader in reversed(log.appenders(response.base_offset)):
+                batch = self.appended_by(leader, response.base_offset)
+                if batch is not None and batch.event.leader_epoch == response.leader_epoch:
+                    return batch
+        return None
+
+    def _on_rejected(self, traced: Traced, event: ProduceCompleted) -> None:
+        if self._keeps_history or self._attempts.repeats_acknowledged(event):
+            connection = self._connections.get(traced.node, event.connection, event.client)
+            log = self._timeline.current(partition_key(event.topic, event.partition))
+            led = (one.epoch for one in reversed(() if log is None else log.leaders) if one.node == traced.node)
+            rejection = Rejection(event, traced.time_us - event.latency_us, connection, next(led, None))
+            self.rejections += [rejection] if self._keeps_history else []
+            self._link_retry(rejection)
+
+    def _acknowledge_merged(self, traced: Traced, event: ProduceCompleted, batch: LedgerBatch) -> None:
+        """A cluster that is traced only for the web UI merges appends and responses, at different boundaries."""
+        batch.acknowledged_us = traced.time_us
+        records = replace(batch.event, base_offset=event.base_offset, count=event.count)
+        self.on_acknowledgement(dataclasses.replace(batch, event=records))
+
+    def _is_mistaken_for_retry(self, original: LedgerBatch, event: ProduceCompleted) -> bool:
+        """Whether a new producer reused a batch's sequence, because a coordinator that lost state repeated an epoch."""
+        return event.checksum != original.event.checksum and self._transactions.has_restarted_since(original)
+
+    def _discard(self, traced: Traced, event: ProduceCompleted, original: LedgerBatch) -> None:
+        if any(one.event.checksum == event.checksum and one.log is original.log for one in self.discarded):
+            return  # its own retry
+        sent = replace(original.event, client=event.client, checksum=event.checksum, key="", value="", first_record=-1)
+        connection = self._connections.get(traced.node, event.connection, event.client)
+        transaction, now_us = self._transactions.number(event.producer_id), traced.time_us
+        log, leader = original.log, original.leader
+        batch = LedgerBatch(
+            sent, now_us, log, leader, connection, transaction, acknowledged_us=now_us, is_discarded=True
+        )
+        batch.responded_us = now_us
+        self.batches += [batch] if self._keeps_history else []
+        self.discarded.append(batch)
+        self.on_acknowledgement(batch)
+
+
+def _is_whole(batch: LedgerBatch, response: ProduceCompleted) -> bool:
+    return (response.base_offset, response.count) == (batch.event.base_offset, batch.event.count)

@@ -1,0 +1,173 @@
+"""Since when each record has been ready for consumers, and when an open transaction held records back.
+
+A record is ready once it is below the high watermark. For read_committed consumers, its own transaction must have
+committed too. It may then still wait behind another transaction.
+"""
+
+from __future__ import annotations
+
+from array import array
+from bisect import bisect_right
+from collections import defaultdict, deque
+from copy import deepcopy
+
+from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
+from fencepost.analysis.outages.cluster import Track
+from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
+from fencepost.analysis.outages.periods import Reason
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.own_clients import PROBE
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.clients import ProduceAppended
+from fencepost.base.trace.events import HighWatermarkAdvanced, RecordAcknowledged, Traced
+from fencepost.base.trace.transactions import TransactionEnded
+
+
+class ReadyRecords:
+    """Batches in offset order. The time of each is the earliest at which it or a later one was ready."""
+
+    def __init__(self) -> None:
+        self.ends, self.times_us, self._totals = array("q"), array("q"), array("q", [0])
+
+    def add(self, end: int, count: int, now_us: int) -> None:
+        """Add a batch that ends before the offset `end`."""
+        if not self.ends or end > self.ends[-1]:
+            self.ends.append(end)
+            self.times_us.append(now_us)
+            self._totals.append(self._totals[-1] + count)
+        elif self.ends[index := bisect_right(self.ends, end - 1)] != end:
+            self.ends.insert(index, end)
+            self.times_us.insert(index, self.times_us[index])
+            self._totals[index + 1 :] = array("q", [total + count for total in self._totals[index:]])
+
+    def truncate(self, end: int) -> None:
+        """Remove the batches beyond an offset."""
+        index = bisect_right(self.ends, end)
+        del self.ends[index:], self.times_us[index:], self._totals[index + 1 :]
+
+    def since_us(self, position: int) -> int | None:
+        """Return since when a record has waited for a consumer at a position, if any has."""
+        return self.times_us[bisect_right(self.ends, position)] if self.ends and position < self.ends[-1] else None
+
+    def end_at(self, time_us: int) -> int:
+        """Return the end offset at a time."""
+        index = bisect_right(self.times_us, time_us)
+        return self.ends[index - 1] if index else 0
+
+    def waiting(self, position: int, time_us: int) -> int:
+        """Return how many records from a position on were ready at a time."""
+        first, last = bisect_right(self.ends, position), bisect_right(self.times_us, time_us)
+        if last <= first:
+            return 0
+        in_first = min(self._totals[first + 1] - self._totals[first], self.ends[first] - position)
+        return self._totals[last] - self._totals[first + 1] + in_first
+
+
+class PartitionBacklog:
+    """One partition. `committed` is the same object as `all` until it has a transaction."""
+
+    def __init__(self) -> None:
+        self.all = self.committed = ReadyRecords()
+        self.appended: deque[tuple[int, ProduceAppended | TransactionEnded]] = deque()
+        """What is above the high watermark, by end offset."""
+        self.undecided: dict[int, list[ProduceAppended]] = {}
+        self.blocker: ProduceAppended | None = None
+        self.blocked = Track()
+
+    def truncate(self, end: int) -> None:
+        """Remove what a new leader lacks."""
+        self.all.truncate(end)
+        self.committed.truncate(end)
+        self.appended = deque(one for one in self.appended if one[0] <= end)
+        kept = {key: [one for one in batches if one.base_offset < end] for key, batches in self.undecided.items()}
+        self.undecided = {key: batches for key, batches in kept.items() if batches}
+
+    def commit(self, high_watermark: int, now_us: int) -> None:
+        """Make the records below the high watermark ready."""
+        outcomes: dict[int, str] = {}
+        while self.appended and self.appended[0][0] <= high_watermark:
+            end, event = self.appended.popleft()
+            if isinstance(event, TransactionEnded):
+                outcomes.setdefault(event.producer_id, "committed" if event.is_commit else "aborted")
+                batches = self.undecided.pop(event.producer_id, [])
+                for batch in batches if event.is_commit else ():
+                    self.committed.add(batch.base_offset + batch.count, batch.count, now_us)
+                continue
+            if event.transactional_id:
+                if self.committed is self.all:
+                    self.committed = deepcopy(self.all)
+                self.undecided.setdefault(event.producer_id, []).append(event)
+            elif self.committed is not self.all:
+                self.committed.add(end, event.count, now_us)
+            self.all.add(end, event.count, now_us)
+        if self.undecided or self.blocker:
+            self._update_blocker(now_us, outcomes)
+
+    def _update_blocker(self, now_us: int, outcomes: dict[int, str]) -> None:
+        oldest = next((batches[0] for batches in self.undecided.values()), None)
+        if self.blocker is not None and self.blocker is not oldest:
+            outcome = outcomes.get(self.blocker.producer_id, "missing from the new leader's log")
+            self.blocked.update(now_us, None, f"the transaction of {shown(self.blocker.client)} is {outcome}")
+            self.blocker = None
+        if self.blocker is None and oldest is not None and self.committed.since_us(oldest.base_offset) is not None:
+            self.blocker = oldest
+            place = f"{oldest.topic}-{oldest.partition} at offset {oldest.base_offset}"
+            text = f"an open transaction of {shown(oldest.client)} blocks read_committed consumers of {place}"
+            self.blocked.update(now_us, Reason(text, (oldest.client,)))
+
+
+class Backlog:
+    """Follows the leaders' logs. If the brokers are not traced, acknowledgements stand in for them."""
+
+    def __init__(self, state: ClusterView, *, is_traced: bool) -> None:
+        self._state = state
+        self.is_traced = is_traced
+        self.partitions: defaultdict[TopicPartition, PartitionBacklog] = defaultdict(PartitionBacklog)
+        self.handlers: Handlers = {RecordAcknowledged.kind: self._on_acknowledged}
+        if is_traced:
+            self.handlers = {
+                ProduceAppended.kind: self._on_appended,
+                TransactionEnded.kind: self._on_marker,
+                HighWatermarkAdvanced.kind: LeaderOnly(self._on_committed),
+            }
+
+    def add_existing(self) -> None:
+        """Add the records that the logs have when measuring begins, except trailing markers."""
+        for key, partition in self._state.partitions.items():
+            end, markers = partition.committed.end, set(partition.markers)
+            while end - 1 in markers:
+                end -= 1
+            if end and key.topic not in COORDINATOR_TOPICS:
+                self.partitions[key].all.add(end, end, self._state.now_us - 1)
+
+    def _is_leader(self, node: str, key: TopicPartition) -> bool:
+        partition = self._state.partitions.get(key)
+        if partition is None or node not in partition.replicas:
+            return False
+        return partition.replicas[node].leader_epoch >= partition.acting_epoch
+
+    def _on_appended(self, traced: Traced, event: ProduceAppended) -> None:
+        if event.client != PROBE:
+            self._append(traced, event.base_offset + event.count, event)
+
+    def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
+        self._append(traced, event.offset + 1, event)
+
+    def _append(self, traced: Traced, end: int, event: ProduceAppended | TransactionEnded) -> None:
+        key = partition_key(event.topic, event.partition)
+        if self._is_leader(traced.node, key):
+            self.partitions[key].appended.append((end, event))
+            if (
+                self._state.partitions[key].replicas[traced.node].high_watermark >= end
+            ):  # it has no follower to wait for
+                self.partitions[key].commit(end, traced.time_us)
+
+    def _on_committed(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
+        partition = self._state.partitions.get(partition_key(event.topic, event.partition))
+        if partition is not None and partition.key in self.partitions and event.leader_epoch >= partition.acting_epoch:
+            self.partitions[partition.key].commit(event.high_watermark, traced.time_us)
+
+    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        if event.offset >= 0 and traced.node != PROBE:
+            self.partitions[partition_key(event.topic, event.partition)].all.add(event.offset + 1, 1, traced.time_us)

@@ -1,0 +1,253 @@
+"""Measures the outages of partitions, brokers and the controller quorum.
+
+The cluster's state shows missing leaders, dead ISR members and ISRs below the minimum. It does not show every blocked
+link, so a partition is also unwritable while its leader has records that it cannot commit.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+
+from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.faults import sides_of
+from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
+from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.outages.periods import Period, Reason, union
+from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US
+from fencepost.base.ids import NO_NODE, TopicPartition, partition_key
+from fencepost.base.trace import events
+from fencepost.base.trace.event import Traced
+
+_CLUSTER_WIDE = (
+    events.NodeFaulted,
+    events.NodeStarted,
+    events.NodeReady,
+    events.NodeStopped,
+    events.StepFired,
+    events.StepEnded,
+    events.BrokerConfigApplied,
+)
+_OF_NODES = (events.BrokerStateChanged, events.ControllerActivated, events.ControllerResigned)
+
+
+class Track:
+    """The periods in which one subject had one problem."""
+
+    __slots__ = ("_closed", "_reasons")
+
+    def __init__(self) -> None:
+        self._closed: tuple[Period, ...] = ()
+        self._reasons: tuple[tuple[int, Reason], ...] = ()
+
+    def update(self, time_us: int, reason: Reason | None, recovery: str = "", isr: tuple[str, ...] = ()) -> None:
+        """Record why the subject has the problem now, or that it does not."""
+        if reason is not None:
+            if not self._reasons or self._reasons[-1][1] != reason:
+                self._reasons += ((time_us, reason),)
+        elif self._reasons:
+            reasons, self._reasons = self._reasons, ()
+            if time_us - reasons[0][0] >= HANDOVER_US:
+                self._closed += (Period(reasons[0][0], time_us, reasons=reasons, recovery=recovery, isr=isr),)
+
+    def periods(self, now_us: int) -> list[Period]:
+        """Return the periods so far, including one in progress."""
+        current = [Period(self._reasons[0][0], now_us, is_open=True, reasons=self._reasons)] if self._reasons else []
+        return [*self._closed, *current]
+
+
+class ClusterOutages:
+    """Call `refresh` when measuring begins, and subscribe `handlers` from then on."""
+
+    def __init__(self, state: ClusterView) -> None:
+        self._state = state
+        self.unreadable: defaultdict[TopicPartition, Track] = defaultdict(Track)
+        self._unwritable: defaultdict[TopicPartition, Track] = defaultdict(Track)
+        self.controllers = Track()
+        self.brokers: defaultdict[str, Track] = defaultdict(Track)
+        """While a broker serves no clients, for any reason."""
+        self.failing_brokers: defaultdict[str, Track] = defaultdict(Track)
+        """The part of that in which no step simply keeps it down."""
+        self.leaders: defaultdict[TopicPartition, list[tuple[int, str]]] = defaultdict(list)
+        self._uncommitted: dict[TopicPartition, tuple[int, str, tuple[int, ...]]] = {}
+        """Since when a leader has waited for its high watermark to advance, its name, and its ISR at that time."""
+        self._commit_waits: defaultdict[TopicPartition, list[Period]] = defaultdict(list)
+        self._away: dict[str, str] = {}
+        self._splits: list[list[list[str]]] = []
+        self._starting: set[str] = set()
+        self._exited: set[str] = set()
+        self.handlers: Handlers = {
+            **{event.kind: self._on_cluster for event in _CLUSTER_WIDE},
+            **{event.kind: self._on_node for event in _OF_NODES},
+            events.TopicConfigApplied.kind: self._on_topic,
+            events.TopicDeleted.kind: self._on_topic,
+            events.PartitionMetadataApplied.kind: self._on_partition,
+            events.PartitionRoleChanged.kind: self._on_partition,
+            events.BatchAppended.kind: LeaderOnly(self._on_appended),
+            events.HighWatermarkAdvanced.kind: LeaderOnly(self._on_committed),
+        }
+
+    def unwritable(self, key: TopicPartition, now_us: int) -> list[Period]:
+        """Return when a partition could not be written with acks=all."""
+        known = self._unwritable[key].periods(now_us)
+        waits = [*self._commit_waits.get(key, ()), *self._commit_wait(key, now_us, is_open=True)]
+        unexplained = [
+            one for one in waits if all(one.overlap_us(each) < one.length_us - OUTAGE_US / 2 for each in known)
+        ]
+        return union(known + unexplained)
+
+    def refresh(self) -> None:
+        """Evaluate every subject."""
+        state = self._state
+        steps = state.active_steps.values()
+        self._away = {
+            name: "isolated" for one in steps if one.action in ("isolate", "disconnect") for name in one.targets
+        }
+        self._away |= {name: "paused" for name, node in state.nodes.items() if node.state == "paused"}
+        self._away |= {name: "down" for name, node in state.nodes.items() if not node.is_running}
+        self._starting = {name for name, node in state.nodes.items() if node.is_restarting}
+        self._splits = [sides_of(step) for step in steps if step.action == "partition"]
+        self._update_partitions(state.partitions)
+        self._update_nodes()
+
+    def _on_cluster(self, traced: Traced, event: object) -> None:
+        if isinstance(event, events.NodeFaulted):
+            (self._exited.add if event.reason else self._exited.discard)(event.target)
+        self.refresh()
+
+    def _on_node(self, traced: Traced, event: object) -> None:
+        self._update_nodes()
+
+    def _on_topic(self, traced: Traced, event: events.TopicConfigApplied | events.TopicDeleted) -> None:
+        self._update_partitions([key for key in self.unreadable if key.topic == event.topic])
+
+    def _on_partition(
+        self, traced: Traced, event: events.PartitionMetadataApplied | events.PartitionRoleChanged
+    ) -> None:
+        key = partition_key(event.topic, event.partition)
+        if event.topic in self._state.deleted_at:  # the new topic may have fewer partitions
+            self._update_partitions([key, *(one for one in self.unreadable if one.topic == event.topic)])
+        elif not isinstance(event, events.PartitionMetadataApplied) or self._state.metadata(key) is event:
+            self._update_partitions([key])
+
+    def _on_appended(self, traced: Traced, event: events.BatchAppended) -> None:
+        key = partition_key(event.topic, event.partition)
+        if key not in self._uncommitted and key in self._state.partitions:
+            metadata = self._state.partitions[key].metadata
+            if metadata is not None and metadata.leader_epoch == event.leader_epoch:
+                self._uncommitted[key] = traced.time_us, traced.node, metadata.isr
+
+    def _on_committed(self, traced: Traced, event: events.HighWatermarkAdvanced) -> None:
+        partition = self._state.partitions.get(partition_key(event.topic, event.partition))
+        if partition is None or partition.metadata is None or (key := partition.key) not in self._uncommitted:
+            return
+        since_us, leader, _ = self._uncommitted[key]
+        if leader != traced.node:
+            return
+        if traced.time_us - since_us >= OUTAGE_US:
+            self._commit_waits[key] += self._commit_wait(key, traced.time_us)
+        if event.high_watermark < partition.replicas[leader].log.end:
+            self._uncommitted[key] = traced.time_us, leader, partition.metadata.isr
+        else:
+            del self._uncommitted[key]
+
+    def _commit_wait(self, key: TopicPartition, now_us: int, *, is_open: bool = False) -> list[Period]:
+        since_us, leader, isr = self._uncommitted.get(key, (now_us, "", ()))
+        if now_us - since_us < OUTAGE_US:
+            return []
+        followers = tuple(name for name in self._state.named(isr) if name != leader)
+        removed = [name for name in followers if name not in self._state.isr(key)]
+        text = f"{leader} cannot commit new records of {key}"
+        text += f", and waits for its ISR ({', '.join(followers)})" if followers else ""
+        reason = Reason(text, (leader, *followers), needs_controller=True)
+        recovery = f"the ISR of {key} no longer has {listed(removed)}" if removed and not is_open else ""
+        return [Period(since_us, now_us, is_open, reasons=((since_us, reason),), recovery=recovery)]
+
+    def _update_partitions(self, keys: Iterable[TopicPartition]) -> None:
+        state, now_us = self._state, self._state.now_us
+        for key in keys:
+            replica = state.acting_leader(key)
+            leader = "" if replica is None or replica.node in self._away else replica.node
+            if key in self._uncommitted and self._uncommitted[key][1] != leader:
+                self._commit_waits[key] += self._commit_wait(key, now_us + 1)  # it overlaps the time without a leader
+                del self._uncommitted[key]
+            if not leader:
+                reason = self._why_leaderless(key)
+                self.unreadable[key].update(now_us, reason)
+                self._unwritable[key].update(now_us, reason)
+                continue
+            if not self.leaders[key] or self.leaders[key][-1][1] != leader:
+                self.leaders[key].append((now_us, leader))
+            isr = state.isr(key)
+            recovery = f"{leader} leads {key}, with the ISR {', '.join(isr)}"
+            self.unreadable[key].update(now_us, None, recovery, isr)
+            self._unwritable[key].update(now_us, self._why_unwritable(key, leader, isr), recovery, isr)
+
+    def _why_leaderless(self, key: TopicPartition) -> Reason | None:
+        state = self._state
+        metadata = state.metadata(key)
+        if metadata is None:
+            is_deleted = key.topic in state.deleted_at and not state.partition_count(key.topic)
+            return Reason(f"topic {key.topic} is deleted") if is_deleted else None
+        if metadata.leader == NO_NODE:
+            eligible = state.named(metadata.electable or metadata.last_known_elr)
+            which = "its only replica is on" if len(metadata.replicas) == 1 else "it waits for"
+            text = f"{key} has no leader" + (f": {which} {' or '.join(eligible)}" if eligible else "")
+            others = [name for name in state.replicas(key) if name not in eligible]
+            text += f" (not eligible: {', '.join(others)})" if others and eligible else ""
+            return Reason(text, state.replicas(key), needs_controller=True)
+        leader = state.name(metadata.leader)
+        condition = self._away.get(leader, "not serving it")
+        return Reason(f"the leader of {key}, {leader}, is {condition}", (leader,), needs_controller=True)
+
+    def _why_unwritable(self, key: TopicPartition, leader: str, isr: tuple[str, ...]) -> Reason | None:
+        replicas = self._state.replicas(key)
+        needed = self._state.min_isr(leader, key.topic, len(replicas))
+        if len(isr) < needed:
+            text = f"{key} has {count(len(isr), 'replica')} in sync, and needs {needed} (min.insync.replicas)"
+            return Reason(text, tuple(name for name in replicas if name not in isr), (leader,), needs_controller=True)
+        starting = [name for name in isr if name in self._starting and name != leader]
+        if missing := tuple(dict.fromkeys((*self._unreachable(leader, isr), *starting))):
+            text = f"writes to {key} wait for {listed(missing)}, still in the ISR"
+            return Reason(text, missing, (leader,), needs_controller=True)
+        return None
+
+    def _unreachable(self, source: str, names: Iterable[str]) -> tuple[str, ...]:
+        if not self._away and not self._splits:
+            return ()
+        return tuple(one for one in names if one in self._away or any(_separates(s, source, one) for s in self._splits))
+
+    def _update_nodes(self) -> None:
+        state, now_us = self._state, self._state.now_us
+        if state.controller_epoch() is not None:
+            self.controllers.update(now_us, self._why_inactive(), f"{state.controller} is the active controller")
+        looping = {name for step in state.active_steps.values() if step.action == "crash-loop" for name in step.targets}
+        fenced = {state.name(number) for number, known in state.broker_states.items() if known.state == "fenced"}
+        for name in state.brokers:
+            node = state.nodes.get(name)
+            if node is None or not (node.has_started or node.ready or node.is_restarting):
+                continue
+            is_fenced = node.ready and name in fenced
+            is_failing = (is_fenced or not node.ready) if node.is_running else name in looping or name in self._exited
+            reason = Reason(f"{name} is fenced" if is_fenced else "", (name,), state.voters(), needs_controller=True)
+            self.failing_brokers[name].update(now_us, reason if is_failing else None)
+            self.brokers[name].update(now_us, reason if is_failing or name in self._away else None, f"{name} is back")
+
+    def _why_inactive(self) -> Reason | None:
+        active, voters = self._state.controller, self._state.voters()
+        missing = tuple(name for name in voters if name in self._away or name in self._state.observers())
+        left, needed = len(voters) - len(missing), len(voters) // 2 + 1
+        if voters and left < needed:
+            text = f"the quorum has {left} of its {count(len(voters), 'voter')}, and needs {needed}"
+            replaced = [name for name in missing if name not in self._away]
+            return Reason(text + (f"; {listed(replaced)} cannot vote with a new disk" if replaced else ""), missing)
+        if active is None or active in self._away:
+            return Reason("the voters have not elected a new controller", voters)
+        if voters and len(voters) - len(self._unreachable(active, voters)) < needed:
+            return Reason(f"the controller {active} cannot reach a majority of the voters", voters)
+        return None
+
+
+def _separates(sides: list[list[str]], one: str, other: str) -> bool:
+    first, second = ({index for index, side in enumerate(sides) if name in side} for name in (one, other))
+    return bool(first and second) and first.isdisjoint(second)

@@ -1,0 +1,106 @@
+"""The failures that a result names even if they led to no outage, such as a rejected login or a full disk."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+
+from fencepost.analysis.outages.saturation import saturations
+from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.clients import HandshakeFailed, LoginFailed, RequestFailed
+from fencepost.base.trace.event import Traced
+from fencepost.base.trace.events import DiskFailed, NodeFaulted, PartitionMetadataApplied
+from fencepost.base.trace.log_dirs import LogDirectoryChanged
+from fencepost.base.trace.restarts import GracePeriodExpired, RegistrationRejected
+from fencepost.base.trace.selection import select
+from fencepost.base.trace.waits import WorkloadFailed
+from fencepost.base.units import US_PER_SECOND
+
+REASON_LENGTH_MAX = 2000
+"""A broker's reason for exiting ends with its remedy, so it is shown whole."""
+
+_LISTED_MAX = 8
+_REJECTIONS = (
+    "MESSAGE_TOO_LARGE",
+    "RECORD_LIST_TOO_LARGE",
+    "INVALID_RECORD",
+    "INVALID_TIMESTAMP",
+    "INVALID_TOPIC_EXCEPTION",
+    "NOT_ENOUGH_REPLICAS",
+    "INCONSISTENT_GROUP_PROTOCOL",
+    "INVALID_SESSION_TIMEOUT",
+    "INVALID_TRANSACTION_TIMEOUT",
+    "GROUP_MAX_SIZE_REACHED",
+    "FENCED_INSTANCE_ID",
+    "UNRELEASED_INSTANCE_ID",
+    "UNSUPPORTED_ASSIGNOR",
+)
+"""Error codes that identify the cause, which clients often hide behind a timeout."""
+
+
+def obstacles(trace: Sequence[Traced], since_us: int, start_us: int) -> dict[str, str]:
+    """Return a sentence for each kind of failure since a time, by `obstacle_of`. Times count from `start_us`."""
+    exits = _summarize(select(trace, NodeFaulted, GracePeriodExpired, RegistrationRejected), since_us, start_us)
+    others = _summarize(
+        select(trace, LoginFailed, HandshakeFailed, RequestFailed, DiskFailed, LogDirectoryChanged, WorkloadFailed),
+        since_us,
+        start_us,
+    )
+    states = (*saturations(trace, since_us, start_us), *_without_coordinator(trace, since_us))
+    return dict((*exits, *((one, one) for one in states), *others[:_LISTED_MAX]))
+
+
+def _without_coordinator(trace: Sequence[Traced], since_us: int) -> list[str]:
+    """Name the clients that kept looking for a coordinator in a cluster that could not create any internal topic."""
+    failures = Counter(
+        (event.client, event.error)
+        for one in select(trace, RequestFailed)
+        if isinstance(event := one.event, RequestFailed) and event.api == "FindCoordinator" and not event.injected
+        if one.time_us >= since_us and event.client not in OWN_CLIENTS
+    )
+    created = (one.event for one in select(trace, PartitionMetadataApplied))
+    if not failures or any(isinstance(one, PartitionMetadataApplied) and one.topic.startswith("__") for one in created):
+        return []
+    return [
+        f"{shown(client)} got {error} from FindCoordinator ({times:,} times), and no coordinator's topic was created"
+        for (client, error), times in failures.items()
+        if times > 1
+    ]
+
+
+def _summarize(events: Iterable[Traced], since_us: int, start_us: int) -> list[tuple[str, str]]:
+    times_us: dict[str, list[int]] = {}
+    for traced in events:
+        if traced.time_us >= since_us and (text := obstacle_of(traced)):
+            times_us.setdefault(text, []).append(traced.time_us)
+    sentences = []
+    for text, times in times_us.items():
+        how_often = f"{len(times):,} times from" if times[1:] else "at"
+        sentences.append((text, f"{text} ({how_often} {(times[0] - start_us) / US_PER_SECOND:.1f}s)"))
+    return sentences
+
+
+def obstacle_of(traced: Traced) -> str:
+    """Describe an event if it is an obstacle."""
+    match event := traced.event:
+        case NodeFaulted() if event.reason:
+            return f"{event.target} exited: {shown(event.reason, REASON_LENGTH_MAX)}"
+        case GracePeriodExpired():
+            return f"{event.target} was killed after its grace period of {event.grace_us / US_PER_SECOND:g}s"
+        case RegistrationRejected():
+            return f"{traced.node} could not register: {event.reason}"
+        case DiskFailed():
+            return f"The disk of {traced.node} {'was full' if event.is_full else 'returned an error'}"
+        case LogDirectoryChanged(is_online=False):
+            return f"{traced.node} took its log directory {shown(event.directory, 200)} offline"
+        case WorkloadFailed():
+            return f"{traced.node} {shown(event.problem)}"
+        case HandshakeFailed():
+            return f"A TLS handshake failed: {shown(event.reason, 200)}"
+        case LoginFailed() if event.client not in OWN_CLIENTS:
+            return f"{shown(event.client)} could not log in: {shown(event.reason or event.error, 200)}"
+        case RequestFailed(injected=False) if event.client not in OWN_CLIENTS:
+            is_obstacle = event.error in _REJECTIONS or event.error.endswith("_AUTHORIZATION_FAILED")
+            return f"{shown(event.client)} was sent {event.error} for {event.api}" if is_obstacle else ""
+    return ""

@@ -1,0 +1,102 @@
+"""Periods without service, on the trace's clock, and arithmetic on them."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.base.ids import TopicPartition
+
+
+class Reason(NamedTuple):
+    """A state of the cluster that prevents service, and the nodes that are missing in it.
+
+    `peers` are the nodes that wait for those. With `needs_controller`, a controller could end the state.
+    """
+
+    text: str
+    nodes: tuple[str, ...] = ()
+    peers: tuple[str, ...] = ()
+    needs_controller: bool = False
+
+
+class Period(Struct, frozen=True):
+    """A time without service. If it `is_open`, service had not resumed at `ended_us`.
+
+    For a client, `partition` is what it waited for, and `clients` are the members that owned that partition.
+    """
+
+    began_us: int
+    ended_us: int
+    is_open: bool = False
+    partition: TopicPartition | None = None
+    clients: tuple[str, ...] = ()
+    reasons: tuple[tuple[int, Reason], ...] = ()
+    recovery: str = ""
+    is_interrupted: bool = False
+    """The client stopped running in the fault phase, while it still waited."""
+    resumed_us: int = 0
+    """If it ends with a failed send: when the next one succeeded. The remedy lies between the two."""
+    isr: tuple[str, ...] = ()
+    """The replicas with which a partition resumed its service."""
+
+    @property
+    def length_us(self) -> int:
+        """How long it lasted."""
+        return self.ended_us - self.began_us
+
+    def until_resumed(self) -> Period:
+        """Return the period in which to look for causes and remedies."""
+        return replace(self, ended_us=max(self.ended_us, self.resumed_us))
+
+    def overlap_us(self, other: Period) -> int:
+        """Return the time that two periods share. It is negative if they are apart."""
+        return min(self.ended_us, other.ended_us) - max(self.began_us, other.began_us)
+
+    def count_of(self, times_us: Sequence[int]) -> int:
+        """Return how many of these sorted times are inside."""
+        return bisect_left(times_us, self.ended_us) - bisect_left(times_us, self.began_us)
+
+    def excludes(self, times_us: Sequence[int]) -> bool:
+        """Whether none of these sorted times is inside. Partitions do not stop and resume at exactly the same time."""
+        margin_us = min(OUTAGE_US, self.length_us // 10)
+        return bisect_right(times_us, self.began_us + margin_us) >= bisect_left(times_us, self.ended_us - margin_us)
+
+
+def union(periods: Iterable[Period]) -> list[Period]:
+    """Join the periods that overlap. Two that only touch stay apart, because there was service between them."""
+    joined: list[Period] = []
+    for one in sorted(periods, key=lambda one: one.began_us):
+        if joined and one.began_us < joined[-1].ended_us:
+            first = joined[-1]
+            last = max(first, one, key=lambda each: each.ended_us)
+            reasons, recovery = tuple(sorted(first.reasons + one.reasons)), last.recovery or first.recovery
+            joined[-1] = replace(
+                last, began_us=first.began_us, reasons=reasons, recovery=recovery, isr=last.isr or first.isr
+            )
+        else:
+            joined.append(one)
+    return joined
+
+
+def simultaneous(periods: Iterable[Period]) -> list[list[Period]]:
+    """Group a client's waits for several partitions. Each group has its longest first, and the rest mostly within it.
+
+    A union would turn short waits that follow each other into one long outage, which no record went through.
+    """
+    groups: list[list[Period]] = []
+    starts: list[int] = []
+    for one in sorted(periods, key=lambda one: -one.length_us):
+        index = bisect_right(starts, one.began_us)
+        neighbors = groups[max(0, index - 1) : index + 1]
+        if group := next((each for each in neighbors if 2 * each[0].overlap_us(one) >= one.length_us), None):
+            group.append(one)
+        else:
+            groups.insert(index, [one])
+            starts.insert(index, one.began_us)
+    return groups

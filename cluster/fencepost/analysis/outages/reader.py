@@ -1,0 +1,182 @@
+"""Measures how long records waited for one group or consumer while it made no progress on their partition.
+
+Progress is a record that the reader had not finished before. A consumer works through what it has fetched in order, so
+a partition is not stalled while its owner makes progress on records that were there before that partition was fetched.
+"""
+
+from __future__ import annotations
+
+from array import array
+from bisect import bisect_right
+from collections import defaultdict
+from typing import Literal
+
+from msgspec import Struct, field
+
+from fencepost.analysis.outages.backlog import Backlog, ReadyRecords
+from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.base.ids import TopicPartition
+
+Witness = Literal["processed", "polled", "fetched"]
+"""What shows a reader's progress, best first. Only brokers report `fetched`."""
+
+
+class Progress(Struct):
+    """The times at which a member made progress, and since when each of those records had been ready."""
+
+    times_us: array[int] = field(default_factory=lambda: array("q"))
+    ready_us: array[int] = field(default_factory=lambda: array("q"))
+
+
+class Position(Struct):
+    """A reader's state in one partition. It has not been stalled before `active_us`."""
+
+    offset: int
+    moved_us: int
+    active_us: int
+    owner: str = ""
+    owners: tuple[str, ...] = ()
+    """Every owner since it last moved."""
+    fetched_us: int = 0
+    """When a broker first sent the record at `offset`, if that was after `moved_us`."""
+    examined_us: int = 0
+    busy: tuple[int, int] | None = None
+    """When the wait began that its owner's latest work on other partitions interrupted, and when that work began."""
+    finished: set[int] = field(default_factory=set)
+    """Kept only for readers that may finish records out of order."""
+    times_us: array[int] = field(default_factory=lambda: array("q"))
+    offsets: array[int] = field(default_factory=lambda: array("q"))
+    """The offset that it left at each of `times_us`."""
+
+
+class Reader:
+    """A group, or a consumer without one."""
+
+    def __init__(self, name: str, witness: Witness, backlog: Backlog, now_us: int, *, is_group: bool) -> None:
+        self.name, self.witness = name, witness
+        self.kind: Literal["group", "consumer"] = "group" if is_group else "consumer"
+        self.began_us = now_us
+        self.members: dict[str, int] = {}
+        """When each was first seen."""
+        self.assigned_us: dict[str, int] = {}
+        """When each member first got a partition."""
+        self.wanted_us: dict[TopicPartition, int] = {}
+        """For each partition that a history shows as assigned: from when on its records are certainly wanted."""
+        self.names: set[str] = set()
+        """The names, machines and client IDs of the members."""
+        self.is_built_in = self.is_shared = self.is_unordered = self.reads_committed = self.is_ambiguous = False
+        self.delay_us = 0
+        self.ended_us: int | None = None
+        """When the last member exited at the end of the run. `has_problem` if any was not working."""
+        self.has_problem = False
+        self.finished_us: dict[str, int] = {}
+        """When each working member exited at the end of the run."""
+        self.positions: dict[TopicPartition, Position] = {}
+        self.progress: defaultdict[str, Progress] = defaultdict(Progress)
+        self.repeated_us = array("q")
+        self.stalls: list[Period] = []
+        self._backlog = backlog
+
+    def records(self, key: TopicPartition) -> ReadyRecords:
+        """Return the records of a partition that this reader is to get."""
+        partition = self._backlog.partitions[key]
+        return partition.committed if self.reads_committed else partition.all
+
+    def expect(self, key: TopicPartition, offset: int, since_us: int) -> Position:
+        """Begin to follow a partition, unless it is followed already."""
+        if key not in self.positions:
+            self.positions[key] = Position(offset, since_us, since_us)
+        return self.positions[key]
+
+    def assign(self, key: TopicPartition, member: str, now_us: int) -> None:
+        """Record a partition's new owner."""
+        self.waiting_since_us(key, now_us)
+        self.assigned_us.setdefault(member, now_us)
+        position = self.positions[key]
+        position.owner, position.owners = member, tuple(dict.fromkeys((*position.owners, member)))
+        position.fetched_us, position.examined_us = 0, now_us
+
+    def fetched(self, key: TopicPartition, last_offset: int, now_us: int) -> None:
+        """Record that a broker has sent records."""
+        position = self.positions.get(key)
+        if position is not None and not position.fetched_us and last_offset >= position.offset:
+            if now_us - position.active_us >= OUTAGE_US:
+                self.waiting_since_us(key, now_us)  # a late fetch does not excuse the time before it
+            position.fetched_us = now_us
+
+    def finish(self, key: TopicPartition, offset: int, member: str, now_us: int) -> None:
+        """Record that a member has finished the record at an offset."""
+        position = self.positions.get(key) or self.expect(key, offset, self.began_us)
+        if offset in position.finished if self.is_unordered else offset < position.offset:
+            self.repeated_us.append(now_us)
+            return
+        if self.is_unordered:
+            position.finished.add(offset)
+        position.owner = position.owner or member
+        self.move(key, max(offset + 1, position.offset), now_us)
+        position.owner, position.owners = member, (member,)
+        progress = self.progress[member]
+        progress.times_us.append(now_us)
+        progress.ready_us.append(self.records(key).since_us(offset) or now_us)
+
+    def move(self, key: TopicPartition, offset: int, now_us: int) -> None:
+        """Continue at another offset, which ends a stall."""
+        position = self.positions[key]
+        if now_us - position.active_us >= OUTAGE_US and (since_us := self.waiting_since_us(key, now_us)) is not None:
+            self._add_stall(key, since_us, now_us)
+        position.times_us.append(now_us)
+        position.offsets.append(position.offset)
+        if offset < position.offset:
+            position.finished = {one for one in position.finished if one < offset}
+        position.offset, position.owners, position.fetched_us = offset, (position.owner,), 0
+        position.moved_us = position.active_us = now_us
+        position.busy = None
+
+    def waiting_since_us(self, key: TopicPartition, now_us: int) -> int | None:
+        """Return since when records of a partition have waited without progress, if any wait."""
+        position = self.positions[key]
+        if (ready_us := self.records(key).since_us(position.offset)) is None:
+            return None
+        since_us = max(ready_us, position.active_us)
+        queued_us = max(ready_us, position.moved_us, position.fetched_us) + 2 * self.delay_us
+        if (progress := self.progress.get(position.owner)) is not None:
+            first = bisect_right(progress.times_us, max(since_us, position.examined_us))
+            for time_us, other_us in zip(progress.times_us[first:], progress.ready_us[first:], strict=True):
+                if other_us > queued_us:
+                    continue
+                if position.busy is None or time_us - since_us >= self.shortest_us:
+                    position.busy = self._stall_start_us(position, since_us), time_us
+                    self._add_stall(key, *position.busy)
+                since_us = position.active_us = time_us
+        position.examined_us = now_us
+        return self._stall_start_us(position, since_us) if now_us - since_us >= self.shortest_us else since_us
+
+    @staticmethod
+    def _stall_start_us(position: Position, idle_us: int) -> int:
+        """A moment of work on other partitions does not divide a stall."""
+        return position.busy[0] if position.busy and idle_us - position.busy[1] < OUTAGE_US else idle_us
+
+    @property
+    def shortest_us(self) -> int:
+        """The shortest stall that is an outage."""
+        return OUTAGE_US + self.delay_us
+
+    def unread(self) -> list[TopicPartition]:
+        """Return the assigned partitions that have records for it, and in which its position was never seen."""
+        return [
+            key
+            for key, since_us in self.wanted_us.items()
+            if key not in self.positions and any(one > since_us for one in self.records(key).times_us[-1:])
+        ]
+
+    def lag(self, key: TopicPartition, time_us: int, age_us: int = 0) -> int:
+        """Return how many records of a partition had waited for at least `age_us`, just before a time."""
+        position = self.positions[key]
+        index = bisect_right(position.times_us, time_us - 1)
+        offset = position.offsets[index] if index < len(position.offsets) else position.offset
+        return self.records(key).waiting(offset, time_us - age_us)
+
+    def _add_stall(self, key: TopicPartition, began_us: int, ended_us: int) -> None:
+        if ended_us - began_us >= self.shortest_us:
+            self.stalls.append(Period(began_us, ended_us, partition=key, clients=self.positions[key].owners))

@@ -1,0 +1,68 @@
+"""Which brokers ran at full capacity, and whether a run's load was still too high when its capacity was lifted."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage, duration_text
+from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.base.trace.capacity import HANDLERS, INBOUND, OUTBOUND, CapacityAwaited, LoadMeasured
+from fencepost.base.trace.event import Traced
+from fencepost.base.trace.events import RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown
+from fencepost.base.trace.selection import select
+from fencepost.base.units import US_PER_SECOND
+
+MEASUREMENT_US_MAX = 1_250_000
+"""A broker measures its load every second. A longer interval includes a pause, which is not a lack of capacity."""
+
+_SATURATED_PERCENT = 98
+_RESOURCES = {HANDLERS: "request handlers", INBOUND: "inbound bandwidth", OUTBOUND: "outbound bandwidth"}
+
+
+def busy_percent(load: LoadMeasured, resource: str) -> int:
+    """Return how much of one resource was in use."""
+    return {HANDLERS: 100 - load.idle_percent, INBOUND: load.inbound_percent, OUTBOUND: load.outbound_percent}[resource]
+
+
+def saturations(trace: Sequence[Traced], since_us: int, start_us: int) -> Iterator[str]:
+    """Yield a sentence for each resource that was fully used. Times count from `start_us`."""
+    found: dict[tuple[str, str], list[Traced[CapacityAwaited]]] = {}
+    for one in _saturated(trace):
+        if one.time_us >= since_us:
+            found.setdefault((one.node, one.event.resource), []).append(one)
+    for (broker, resource), samples in found.items():
+        total = duration_text(sum(one.event.interval_us for one in samples) / US_PER_SECOND)
+        first_s = max(0, samples[0].time_us - samples[0].event.interval_us - start_us) / US_PER_SECOND
+        last_s = (samples[-1].time_us - start_us) / US_PER_SECOND
+        yield f"{broker} used all of its {_RESOURCES[resource]} for {total} (between {first_s:.1f}s and {last_s:.1f}s)"
+
+
+def load_at_healing(trace: Sequence[Traced], outages: Sequence[Outage], start_us: int, heal_us: int) -> str:
+    """Return a sign that the cluster had not caught up when the final healing began, or an empty string."""
+    for one in _saturated(trace):
+        if one.time_us > heal_us - OUTAGE_US:
+            return f"{one.node} was still using all of its {_RESOURCES[one.event.resource]}"
+    for outage in outages:
+        if (
+            outage.kind in CLIENT_KINDS
+            and outage.start_s < round((heal_us - start_us) / US_PER_SECOND, 3) <= outage.end_s
+        ):
+            return f"{outage.kind} {outage.name} was still waiting"
+    waiting = {(one.node, one.event.value) for one in select(trace, RecordSent) if one.time_us < heal_us - OUTAGE_US}
+    for ended in select(trace, RecordAcknowledged, RecordFailed, RecordUnknown):
+        assert isinstance(ended.event, RecordAcknowledged | RecordFailed | RecordUnknown)
+        if ended.time_us >= heal_us and (ended.node, ended.event.value) in waiting:
+            return f"producer {ended.node} still had a backlog"
+    return ""
+
+
+def _saturated(trace: Sequence[Traced]) -> Iterator[Traced[CapacityAwaited]]:
+    """One request can fill a short interval, so those of less than half a second do not count."""
+    loads: dict[str, LoadMeasured] = {}
+    for traced in select(trace, LoadMeasured, CapacityAwaited):
+        match event := traced.event:
+            case LoadMeasured():
+                loads[traced.node] = event
+            case CapacityAwaited() if traced.node in loads and OUTAGE_US / 2 <= event.interval_us <= MEASUREMENT_US_MAX:
+                if busy_percent(loads[traced.node], event.resource) >= _SATURATED_PERCENT:
+                    yield Traced(traced.time_us, traced.node, event)

@@ -1,0 +1,93 @@
+"""Find stored records of observed clients that are copies of earlier ones.
+
+Two records are the same message if their decoded keys and values are equal. Headers do not count, because frameworks
+add a new ID to each attempt.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from fencepost.analysis.clients import remedies
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.cluster.wording import span
+from fencepost.analysis.logs.attempts import Repetition, original_of
+from fencepost.analysis.outcomes.accounts.logs import batch_doubt, batch_finding
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.history import Finding
+from fencepost.base.plain_text import shown
+
+
+def find_duplicates(evidence: Evidence) -> None:
+    """Add a finding for each copy, and a doubt where the contents of records are not known."""
+    visible = [batch for batch in evidence.observed if evidence.ledger.transactions.is_visible(batch)]
+    _compare_contents(evidence, [batch for batch in visible if batch in evidence.records])
+    if any(not _is_complete(evidence, batch) for batch in visible):
+        _compare_summaries(evidence, visible)
+
+
+def _is_complete(evidence: Evidence, batch: LedgerBatch) -> bool:
+    return len(evidence.records.get(batch, ())) == batch.event.count
+
+
+def _compare_contents(evidence: Evidence, batches: Iterable[LedgerBatch]) -> None:
+    first: dict[tuple[object, ...], tuple[LedgerBatch, int]] = {}
+    for batch in batches:
+        for record in evidence.records[batch]:
+            if record.value is not None:  # deleting a key twice duplicates nothing
+                content = (batch.event.topic, record.key, record.value)
+                original, offset = first.setdefault(content, (batch, record.offset))
+                if (original, offset) != (batch, record.offset):
+                    value = shown(record.value.decode("utf-8", "replace"))
+                    finding = _duplicate(evidence, original, [offset], batch, record.offset)
+                    evidence.findings.add(replace(finding, value=value))
+
+
+def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> None:
+    """Compare batches whose records are not all on disk by their checksums and first records."""
+    visible = set(batches)
+    unacknowledged: dict[tuple[str, str], LedgerBatch] = {}
+    for batch in batches:
+        event, is_complete = batch.event, _is_complete(evidence, batch)
+        if found := original_of(batch, visible.__contains__):
+            original, records = found
+            if not (is_complete and _is_complete(evidence, original)):
+                offsets = original.offsets[:records]
+                evidence.findings.add(_duplicate(evidence, original, offsets, batch, event.base_offset))
+        elif earlier := unacknowledged.get((event.client, event.topic)):
+            place = f"{earlier.log.key}@{earlier.offsets[0]}"
+            reason = (
+                f"{shown(event.client)} got no acknowledgement for {place} and may have resent it in another batch. "
+                f"{remedies.KEEP_RECORDS}"
+            )
+            evidence.findings.doubt("duplicate", batch_doubt(evidence, reason, batch))
+        if is_complete:
+            continue
+        if batch.acknowledged_us is None and event.acks != 0 and event.producer_id < 0:
+            unacknowledged.setdefault((event.client, event.topic), batch)
+        if evidence.replicas and (event.count > 1 or event.first_record < 0):
+            reason = (
+                f"{batch.log.key}@{event.base_offset} can no longer be read, so its records cannot be compared. "
+                f"{remedies.KEEP_RECORDS}"
+            )
+            evidence.findings.doubt("duplicate", batch_doubt(evidence, reason, batch))
+
+
+def _duplicate(
+    evidence: Evidence, original: LedgerBatch, offsets: Sequence[int], copy: LedgerBatch, again_at: int
+) -> Finding:
+    place = f"{original.log.key}@{span(offsets[0], offsets[-1] + 1)}"
+    message = f"{place} was stored again at {copy.log.key}@{again_at} by {shown(copy.event.client)}"
+    if kind := evidence.sent.repetition(original, offsets[0], copy, again_at):
+        repetition = Repetition(kind, original)
+    else:
+        repetition = evidence.ledger.repetitions.of_copy(original, offsets[0], copy, again_at, evidence.records)
+    return replace(
+        batch_finding(evidence, "duplicate", message, original, offsets),
+        again_at=again_at if copy.log is original.log else -1,
+        time_us=copy.appended_us,
+        process=copy.event.client,
+        owners=evidence.ledger.connections.names(copy.connection),
+        repetition=repetition,
+    )

@@ -1,0 +1,442 @@
+"""The counts, findings and doubts of each group, from the outcomes of the records in its partitions.
+
+Brokers see fetches and commits, but not processing. So unless a group reports what it has processed, a record is at
+most `delivered`, and anything that may have separated delivery from processing is a doubt.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import fields, replace
+from itertools import pairwise
+from typing import Any
+
+from fencepost.analysis.clients import remedies
+from fencepost.analysis.clients.cursor import ReadCursor, RecordRange
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
+from fencepost.analysis.clients.moves import passing_event
+from fencepost.analysis.clients.remedies import how_to_report
+from fencepost.analysis.cluster.built_in import is_workload
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.cluster.wording import span
+from fencepost.analysis.logs.timeline import Leadership, PartitionLog
+from fencepost.analysis.outcomes.accounts.logs import batch_finding, compacted
+from fencepost.analysis.outcomes.accounts.processing import PROCESSING_ORDER, reused_offsets, uncommitted
+from fencepost.analysis.outcomes.counts import GroupRecords
+from fencepost.analysis.outcomes.evidence import Consumption, Evidence
+from fencepost.analysis.outcomes.history import Finding, HistoryReport
+from fencepost.analysis.outcomes.progress import GroupProgress, Outcomes
+from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import probe_value
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.histories import LATEST
+
+_READ_FROM_REPORTS = ("group-skip", "group-repeat", "aborted-read", PROCESSING_ORDER)
+"""A report that fits no record leaves all of these in doubt."""
+
+
+_NAME_GROUP = "To decide it, give the consumer that group.id, and call cluster.watch(consumer)"
+
+
+def group_cursors(ledger: Ledger) -> list[ReadCursor]:
+    """Return the cursors of all groups. A subscription includes a partition that was added and never assigned."""
+    reads = ledger.reads
+    for group, topic in reads.members.assigned_us:
+        for key in ledger.timeline.logs:
+            if key.topic == topic:
+                reads.cursor(group, *key)
+    return [cursor for by_group in reads.cursors.values() for cursor in by_group.values()]
+
+
+def account_for_groups(evidence: Evidence) -> list[Consumption]:
+    """Return each group's outcomes by partition, and add findings and doubts about them."""
+    reads, model, cursors = evidence.ledger.reads, evidence.ledger.timeline.model, evidence.cursors
+    has_consumed = {one.group for one in cursors if one.owner or (one.connection and _has_offsets(one))}
+    has_consumed |= reads.reporting & {client.group for client in evidence.setting.clients.values()}
+    is_current = {one.group for one in cursors if one.is_active}
+    is_current |= {name for name, group in model.groups.items() if group.members}
+    for group in sorted(reads.reporting - has_consumed):
+        reason = (
+            f"records were reported as processed by group {shown(group)}, which no consumer is a member of. "
+            "Pass the consumer's group.id to processed()"
+        )
+        _doubt_reports(evidence, Doubt(reason))
+    for report in reads.unattributed[:1]:
+        place = f"{report.topic}-{report.partition}@{report.offset}"
+        _doubt_reports(
+            evidence,
+            Doubt(
+                f"{place} was reported as processed, but not by which group. Pass group= to processed()",
+                topic=report.topic,
+            ),
+        )
+    subscribed = (
+        one
+        for one in cursors
+        if one.clients or one.processed or (one.group, one.key.topic) in reads.members.assigned_us
+    )
+    return [_Account(evidence, one).settle() for one in subscribed if one.group in has_consumed & is_current]
+
+
+def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Consumption]:
+    """Return the outcomes of built-in groups from their history alone, where brokers are not traced."""
+    processed: dict[tuple[str, str], Counter[int]] = {}
+    clients: dict[str, dict[str, None]] = {}
+    times_us: dict[tuple[str, str], list[tuple[int, int]]] = {}
+    for operation in history.history:
+        group = evidence.setting.client(operation.process).group if operation.polls else ""
+        if group:
+            for key, records in operation.polls:
+                processed.setdefault((group, key), Counter()).update(offset for offset, _ in records)
+                times_us.setdefault((group, key), []).append((operation.ended_us, len(records)))
+                clients.setdefault(group, {})[operation.process] = None
+    skipped = Counter((one.consumer_group, one.key) for one in evidence.findings.kept.get("group-skip", ()))
+    found = []
+    for (group, key), offsets in processed.items():
+        stored = [offset for offset, value in history.versions[key].final_at.items() if value != probe_value(key)]
+        first, last = min(offsets), max(offsets)
+        repeated = sum(count > 1 for count in offsets.values())
+        outcomes = GroupRecords(
+            group,
+            processed=len(offsets) - repeated,
+            repeated=repeated,
+            pending=sum(offset > last for offset in stored),
+            skipped=skipped[group, key],
+            before_subscription=sum(offset < first for offset in stored),
+            is_reported=True,
+        )
+        topic = TopicPartition.parse(key).topic
+        found.append(Consumption(topic, tuple(clients[group]), outcomes, times_us[group, key], is_built_in=True))
+    return found
+
+
+def totals(consumption: Iterable[Consumption]) -> list[GroupRecords]:
+    """Add up each group's partitions."""
+    by_group: dict[str, list[GroupRecords]] = {}
+    for one in consumption:
+        by_group.setdefault(one.records.group, []).append(one.records)
+    return [_total(parts) for _, parts in sorted(by_group.items())]
+
+
+def _total(parts: Sequence[GroupRecords]) -> GroupRecords:
+    counts = (one.name for one in fields(parts[0]) if one.name not in ("group", "is_reported"))
+    sums: dict[str, Any] = {name: sum(getattr(part, name) for part in parts) for name in counts}
+    return replace(parts[0], **sums)
+
+
+def _has_offsets(cursor: ReadCursor) -> bool:
+    """A consumer that assigns partitions to itself counts as a group only if it commits or reports."""
+    return bool(cursor.commit or cursor.removal or cursor.processed)
+
+
+def _doubt_reports(evidence: Evidence, doubt: Doubt) -> None:
+    for anomaly in _READ_FROM_REPORTS:
+        evidence.findings.doubt(anomaly, doubt)
+
+
+class _Account:
+    """Counts the outcomes for one group in one partition, and reports its findings and doubts."""
+
+    def __init__(self, evidence: Evidence, cursor: ReadCursor) -> None:
+        self._evidence = evidence
+        self._ledger = ledger = evidence.ledger
+        self._cursor = cursor
+        self._counts: Counter[str] = Counter()
+        self._progress = GroupProgress(ledger, cursor, evidence.since_us)
+        names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
+        self._clients = (*cursor.clients, *names)
+        self._before_abort, self._possibly_undone = evidence.before_abort[cursor]
+        self._redone = self._earlier = 0
+
+    def settle(self) -> Consumption:
+        """Assign an outcome to each record, and return the totals."""
+        cursor = self._cursor
+        for log, origin in self._progress.origins():
+            self._settle_records(log, origin)
+            self._settle_aborted(origin)
+        for run in cursor.repeats:
+            for offsets in Ranges(run.offsets) - self._before_abort:
+                self._report_repeat(run, offsets)
+        self._doubt_reused_offsets()
+        if cursor.unwritten_report is not None:
+            self._doubt_report(cursor.unwritten_report, "no record had that offset")
+        is_built_in = self._progress.is_built_in or self._is_copier()
+        if not self._progress.is_reported and not is_built_in:
+            self._doubt_processing()
+        records = GroupRecords(cursor.group, **self._counts, is_reported=self._progress.is_reported)
+        times_us = [(run.time_us, len(run.offsets)) for run in cursor.deliveries]
+        times_us = times_us or [(self._evidence.time_us, records.done)]
+        return Consumption(
+            cursor.key.topic, self._clients, records, times_us, is_built_in, redone=self._redone, earlier=self._earlier
+        )
+
+    def _is_copier(self) -> bool:
+        """Whether the group is that of a `transact` workload, which names it after itself."""
+        return is_workload(self._ledger.timeline.model, self._cursor.group)
+
+    def _settle_records(self, log: PartitionLog, origin: Leadership) -> None:
+        cursor, found = self._cursor, self._progress.outcomes(log, origin, compaction=self._compacted)
+        if found.overtaken:
+            first = found.overtaken.first
+            remedy = remedies.CATCH_UP if cursor.owner or cursor.commit or cursor.is_recorded else _NAME_GROUP
+            self._doubt(
+                f"processed later records than {cursor.key}@{first}, but not that one. {remedy}", is_pending=True
+            )
+        if found.before_subscription and self._may_have_subscribed_earlier(log):
+            count = len(found.before_subscription)
+            self._doubt(
+                f"started {cursor.key} after {count:,} earlier records. Its member is older than the topic, and "
+                "skipped them if it had already subscribed, such as by a pattern. "
+                "To decide it, set auto.offset.reset=earliest"
+            )
+        if found.behind_commit:
+            self._doubt(
+                f"has not processed {cursor.key}@{found.behind_commit.first}, and its committed offset has expired, "
+                f"was lost, or is no longer in the log. {remedies.CATCH_UP}",
+                is_pending=True,
+            )
+        if found.behind_move:
+            self._doubt(
+                f"sought or looked up an offset beyond {cursor.key}@{found.behind_move.first}, and has not committed "
+                f"it. {remedies.CATCH_UP}",
+                is_pending=True,
+            )
+        if found.ambiguous:
+            client = shown(next(iter(cursor.clients)))
+            reason = f"shares the client ID {client} with another reader of {cursor.key}: give each its own"
+            self._doubt(reason, is_pending=self._progress.is_reported)
+        unfetched = self._unfetched(origin)
+        if unfetched:
+            self._doubt_report(unfetched.first, "no client had fetched it")
+        reused = cursor.possible_repeats | self._possible_skips()
+        self._doubt_aborted_work(found)
+        uncertain = found.done & (unfetched | cursor.uncertain | self._possibly_undone | (reused - found.repeated))
+        redone = (found.repeated & self._before_abort) - uncertain
+        self._earlier += len((found.done - uncertain).below(origin.end_before(self._evidence.since_us)))
+        uncertain |= redone
+        self._redone += len(redone)
+        once = found.done - found.repeated - uncertain
+        self._counts["processed" if self._progress.is_reported else "delivered"] += len(once)
+        self._counts["repeated"] += len(found.repeated - uncertain)
+        self._counts["before_subscription"] += len(found.before_subscription)
+        self._counts["skipped"] += len(found.skipped)
+        self._counts["unknown"] += len(found.unknown) + len(uncertain)
+        self._counts["pending"] += len(found.pending)
+        self._report_skips(log, origin, found.skipped, found.done)
+
+    def _may_have_subscribed_earlier(self, log: PartitionLog) -> bool:
+        """Whether a topic was created while its first member was in the group. The trace has no subscriptions."""
+        since_us = self._ledger.reads.members.first_member_us.get((self._cursor.group, log.key.topic))
+        return since_us is not None and bool(log.versions) and since_us < log.versions[0].time_us
+
+    def _unfetched(self, origin: Leadership) -> Ranges:
+        """Return the reported offsets that no client has fetched. Older records may have been, before the mark."""
+        cursor, reads = self._cursor, self._ledger.reads
+        if self._progress.is_built_in or cursor.is_recorded or not self._ledger.writes.is_traced:
+            return Ranges()
+        found = cursor.processed.get(origin, Ranges()).within(origin.end_before(self._evidence.since_us))
+        for reader in (*reads.cursors[cursor.key].values(), *reads.ungrouped[cursor.key].values()):
+            for offsets in reader.delivered.values():
+                found -= offsets
+        return found
+
+    def _compacted(self, log: PartitionLog, candidates: Ranges) -> tuple[Ranges, Ranges]:
+        """Return the records that compaction has replaced, which no consumer needs, and those that it may have."""
+        replaced = compacted(self._evidence, log.key, candidates)
+        if replaced is None:
+            self._doubt(
+                f"did not get {log.key}@{candidates.first}, which compaction may have removed. {remedies.KEEP_RECORDS}"
+            )
+            return Ranges(), candidates
+        return replaced, Ranges()
+
+    def _settle_aborted(self, origin: Leadership) -> None:
+        """Count the processed records of aborted transactions. The history has the findings of built-in consumers."""
+        cursor, evidence = self._cursor, self._evidence
+        reused = reused_offsets(evidence, cursor.fetched)
+        for batch, offsets, is_aborted in uncommitted(evidence, origin, cursor.processed.get(origin, Ranges())):
+            place = f"{cursor.key}@{span(offsets.start, offsets.stop)}"
+            if self._progress.is_built_in:
+                self._counts["aborted"] += len(offsets) if is_aborted else 0
+            elif not is_aborted:
+                self._doubt(
+                    f"processed {place}, whose transaction is open. {remedies.END_TRANSACTION}",
+                    anomaly="aborted-read",
+                    is_pending=True,
+                )
+            else:
+                for run in reused.within(offsets.start, offsets.stop):
+                    reason = f"processed the aborted {cursor.key}@{span(run.start, run.stop)}"
+                    self._doubt(
+                        f"{reason}, or another record at that offset. {remedies.WATCH_CONSUMER}", anomaly="aborted-read"
+                    )
+                for run in Ranges(offsets) - reused:
+                    self._counts["aborted"] += len(run)
+                    self._report_aborted(batch, run)
+
+    # --- findings and doubts -----------------------------------------------------------------------
+
+    def _report_skips(self, log: PartitionLog, origin: Leadership, skipped: Ranges, done: Ranges) -> None:
+        cursor = self._cursor
+        delivered = cursor.delivered.get(origin, Ranges())
+        cuts = {bound for one in delivered for bound in (one.start, one.stop)} if skipped else set()
+        if skipped:
+            cuts.update(bound for one in cursor.rolled_back for bound in (one.start, one.stop))
+            causes = (one for one in log.deletions if one.reason != "leader")
+            cuts.update(one.below for one, later in pairwise(causes) if one.reason != later.reason)
+            for move in self._progress.moves:
+                deleted = max((one.below for one in log.deletions if one.time_us <= move.time_us), default=0)
+                cuts.update((move.offset, deleted))
+                if earlier := bisect_left(cursor.commits, move.time_us, key=lambda one: one.time_us):
+                    cuts.add(cursor.commits[earlier - 1].offset)
+        for offsets in skipped:
+            inner = sorted(cut for cut in cuts if offsets.start < cut < offsets.stop)
+            for first, end in pairwise((offsets.start, *inner, offsets.stop)):
+                self._report_skip(origin, range(first, end), done.next_from(end), was_fetched=first in delivered)
+
+    def _report_skip(self, origin: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool) -> None:
+        cursor, evidence = self._cursor, self._evidence
+        batch = self._ledger.writes.appended_by(origin, offsets.start)
+        appended_us = origin.appended_us(offsets.start) if batch is None else batch.appended_us
+        passing = passing_event(cursor, self._progress.moves, offsets.start, appended_us)
+        place = f"{cursor.key}@{span(offsets.start, offsets.stop)}"
+        what = "processed" if was_fetched else "received" if cursor.is_recorded else "fetched"
+        is_first = batch is not None and batch.event.base_offset == offsets.start
+        finding = Finding(
+            "group-skip",
+            f"group {shown(cursor.group)} skipped {place}, which no member {what}",
+            str(cursor.key),
+            offsets.start,
+            shown(batch.event.value) if batch is not None and is_first else "",
+            (passing.client if passing else "") or next(iter(cursor.clients), ""),
+            max(evidence.since_us, passing.time_us) if passing else evidence.time_us,
+            again_at=-1 if resumed is None else resumed,
+            consumer_group=cursor.group,
+            count=len(offsets),
+            origin=origin,
+            appended_us=appended_us,
+            owners=self._clients,
+            is_pending=evidence.is_running and was_fetched and self._progress.is_running and resumed is None,
+        )
+        evidence.findings.add(finding)
+
+    def _report_repeat(self, run: RecordRange, offsets: range) -> None:
+        cursor = self._cursor
+        member = f"{shown(run.client)} of " if run.client else ""
+        finding = Finding(
+            "group-repeat",
+            f"{member}group {shown(cursor.group)} processed {cursor.key}@{span(offsets.start, offsets.stop)} again",
+            str(cursor.key),
+            offsets.start,
+            "",
+            run.client,
+            run.time_us,
+            consumer_group=cursor.group,
+            count=len(offsets),
+            origin=run.origin,
+            owners=self._clients,
+        )
+        self._evidence.findings.add(finding)
+
+    def _report_aborted(self, batch: LedgerBatch, offsets: range) -> None:
+        cursor, first = self._cursor, offsets.start
+        fetches = [run for run in cursor.deliveries if run.origin is batch.leader and first in run.offsets]
+        report = next(one for one in cursor.first_reports if (one.origin, one.offset) == (batch.leader, first))
+        place = f"{cursor.key}@{span(first, offsets.stop)}"
+        message = f"group {shown(cursor.group)} processed {place}, whose transaction was aborted"
+        finding = replace(
+            batch_finding(self._evidence, "aborted-read", message, batch, offsets),
+            process=fetches[0].client if fetches else "",
+            time_us=report.time_us,
+            consumer_group=cursor.group,
+            owners=self._clients,
+            committed_only=bool(fetches) and all(run.committed_only for run in fetches),
+        )
+        self._evidence.findings.add(finding)
+
+    def _doubt_report(self, offset: int, flaw: str) -> None:
+        reason = f"reported {self._cursor.key}@{offset} as processed, but {flaw}. Report the consumed record's offset"
+        for anomaly in _READ_FROM_REPORTS:
+            self._doubt(reason, anomaly=anomaly)
+
+    def _doubt_aborted_work(self, found: Outcomes) -> None:
+        """If an abort undid a report, a record that was not done again is skipped, and a second report is no repeat."""
+        cursor = self._cursor
+        undone = (found.done & self._possibly_undone).below(0 if cursor.commit is None else cursor.commit.offset)
+        for anomaly, records in (("group-skip", undone), ("group-repeat", found.repeated)):
+            if affected := records & self._before_abort:
+                self._doubt(
+                    f"reported {cursor.key}@{affected.first} before an abort, which may have undone that work. To "
+                    "decide it, call cluster.watch(consumer) and cluster.watch(producer)",
+                    anomaly=anomaly,
+                )
+
+    def _doubt_reused_offsets(self) -> None:
+        """Add a doubt if an outcome depends on which of two records at one offset a report was for."""
+        cursor = self._cursor
+        if cursor.possible_repeats:
+            reason = (
+                f"processed {cursor.key}@{cursor.possible_repeats.first} twice, or two records that had that offset"
+            )
+            self._doubt(f"{reason}. {remedies.WATCH_CONSUMER}", anomaly="group-repeat")
+        if skips := self._possible_skips():
+            reason = f"may have processed only a lost record at {cursor.key}@{skips.first}, and not its successor"
+            self._doubt(f"{reason}. {remedies.WATCH_CONSUMER}")
+
+    def _possible_skips(self) -> Ranges:
+        """Return the committed offsets whose only report may be for a lost record, by a member that then ended."""
+        cursor, members = self._cursor, self._ledger.reads.members
+        end = 0 if cursor.commit is None else cursor.commit.offset
+        reports = sorted(cursor.possible_skips.items())
+        return Ranges.of(offset for offset, at in reports if offset < end and members.was_interrupted(cursor, at))
+
+    def _doubt_processing(self) -> None:
+        """Add a doubt for each event after which a delivered record may not have been processed exactly once."""
+        cursor, reads = self._cursor, self._ledger.reads
+        remedy = f"Brokers cannot see processing: {how_to_report(cursor.group)}"
+        is_atomic = cursor.has_transactional_commit and not cursor.has_plain_commit
+        has_committed = cursor.first_commit_us is not None and cursor.commit is not None and not is_atomic
+        if has_committed and reads.members.was_interrupted(cursor, cursor.first_commit_us or 0):
+            self._doubt(f"lost or replaced a member after a commit of {cursor.key}. {remedy}")
+        if self._has_reset_past_deliveries():
+            self._doubt(f"replaced a member, and the next one went to the end of {cursor.key}. {remedy}")
+        if is_atomic and (lost := self._lost_delivery()) and reads.members.was_interrupted(cursor, lost.time_us):
+            self._doubt(f"lost or replaced a member after {cursor.key} reused offsets that it had read. {remedy}")
+        fetched_again = Ranges(*(run.offsets for run in cursor.redeliveries))
+        for producer_id, offset, _ in cursor.aborts:
+            is_committed = cursor.commit is not None and offset < cursor.commit.offset
+            if is_committed and offset not in fetched_again and reads.commits_with(producer_id, cursor):
+                self._doubt(f"aborted a transaction and committed {cursor.key}@{offset} without a new fetch. {remedy}")
+        if self._counts["before_subscription"]:
+            self._doubt(f"started {cursor.key} after {self._counts['before_subscription']:,} earlier records. {remedy}")
+        for again in self._second_fetches():
+            self._doubt(f"may have fetched {cursor.key}@{again} twice. {remedy}", anomaly="group-repeat")
+
+    def _has_reset_past_deliveries(self) -> bool:
+        """Whether a new member began at the log end, so that no member finishes what its predecessor had fetched."""
+        first_us = next((run.time_us for run in self._cursor.deliveries), None)
+        resets = (one for one in self._progress.moves if one.is_new_owner and one.lookup == LATEST)
+        return first_us is not None and any(one.time_us > first_us for one in resets)
+
+    def _lost_delivery(self) -> RecordRange | None:
+        """Return a fetch of records that were lost. A commit for them also passes the records that replace them."""
+        logs = {origin: log for log, origin in self._progress.origins()}
+        runs = (run for run in self._cursor.deliveries if run.origin in logs)
+        return next((run for run in runs if not logs[run.origin].survives(run.origin, run.end - 1)), None)
+
+    def _second_fetches(self) -> Iterator[int]:
+        cursor = self._cursor
+        yield from (run.first for run in cursor.redeliveries[:1])
+        for other in (one for one in self._progress.namesakes if not one.group):
+            overlaps = (offsets & other.delivered.get(origin, Ranges()) for origin, offsets in cursor.delivered.items())
+            yield from (overlap.first for overlap in overlaps if overlap)
+
+    def _doubt(self, reason: str, *, anomaly: str = "group-skip", is_pending: bool = False) -> None:
+        cursor = self._cursor
+        doubt = Doubt(
+            f"group {shown(cursor.group)} {reason}", is_pending, cursor.key.topic, self._clients, cursor.group
+        )
+        self._evidence.findings.doubt(anomaly, doubt)

@@ -1,0 +1,268 @@
+"""The outcome of each record in its log, from the brokers' trace and what is on their disks."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+
+from fencepost.analysis.clients import remedies
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.cluster.wording import span
+from fencepost.analysis.logs.attempts import counted_elsewhere, is_retried
+from fencepost.analysis.outcomes.counts import LogOutcome
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.explanations import Deletions
+from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import PROBE
+from fencepost.base.plain_text import shown
+from fencepost.protocol.records import Record
+
+Counts = defaultdict[str, Counter[str]]
+"""Records by topic and outcome."""
+
+
+def stored_records(evidence: Evidence) -> dict[LedgerBatch, Sequence[Record]]:
+    """Return the records of each observed batch that is intact on a replica's disk."""
+    current = (one for one in evidence.observed if one.log.removal is None and not one.is_discarded)
+    wanted = {(one.log.key, one.event.base_offset, one.event.leader_epoch): one for one in current}
+    found: dict[LedgerBatch, Sequence[Record]] = {}
+    if wanted:
+        for partition, replicas in evidence.replicas.items():
+            for replica in replicas.values():
+                for stored in replica.batches:
+                    batch = wanted.get((partition, stored.base_offset, stored.leader_epoch))
+                    if batch is not None and batch not in found and stored.is_intact:
+                        found[batch] = stored.records
+    return found
+
+
+def compacted(evidence: Evidence, key: TopicPartition, candidates: Ranges) -> Ranges | None:
+    """Return the records that compaction has replaced, which no consumer needs, or None if the log cannot be read."""
+    replicas = list(evidence.replicas.get(key, {}).values())
+    if not replicas:
+        return None
+    kept = candidates
+    for replica in replicas:
+        batches = (one for one in replica.batches if one.base_offset < candidates.end and one.is_intact)
+        kept &= Ranges.of(record.offset for batch in batches for record in batch.records)
+    return candidates - kept
+
+
+def batch_finding(
+    evidence: Evidence, anomaly: str, message: str, batch: LedgerBatch, offsets: Sequence[int]
+) -> Finding:
+    """Return a finding about some records of a batch."""
+    event = batch.event
+    return Finding(
+        anomaly,
+        message,
+        str(batch.log.key),
+        offsets[0],
+        shown(event.value) if event.value and offsets[0] == event.base_offset else "",
+        event.client,
+        batch.acknowledged_us or batch.appended_us,
+        acknowledged=batch.acknowledged_us is not None,
+        count=len(offsets),
+        batch=batch,
+        owners=evidence.ledger.connections.names(batch.connection),
+    )
+
+
+def batch_doubt(evidence: Evidence, reason: str, batch: LedgerBatch, *, is_pending: bool = False) -> Doubt:
+    """Return a doubt about a batch."""
+    return Doubt(reason, is_pending, batch.event.topic, evidence.ledger.connections.names(batch.connection))
+
+
+class LogAccounts:
+    """Computes the outcomes of records in their logs. `versions` has the results of the read-back."""
+
+    def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], deletions: Deletions) -> None:
+        self._evidence = evidence
+        self._writes = evidence.ledger.writes
+        self._transactions = evidence.ledger.transactions
+        self._model = evidence.ledger.timeline.model
+        self._versions = versions
+        self._deletions = deletions
+
+    def count(self, counts: Counts) -> None:
+        """Count the records of observed clients, and add a finding or a doubt for each that is not simply stored."""
+        evidence = self._evidence
+        for batch in evidence.observed:
+            has_later_outcome = batch.acknowledged_us is None and not batch.survives and is_retried(batch)
+            for outcome, offsets in self.outcomes(batch):
+                if not has_later_outcome:
+                    counts[batch.event.topic][outcome] += len(offsets)
+                if batch.acknowledged_us is not None and outcome != "stored":
+                    self._report(batch, outcome, offsets)
+            if batch.acknowledged_us is not None and not batch.survives:
+                self._report_reused_offset(batch)
+        for name, client in self._model.observed.items():
+            for topic, rejected in client.outcomes.rejected.items():
+                if rejected and self._writes.is_observed(name, topic):
+                    counts[topic]["rejected"] += rejected
+        for time_us, event in self._writes.unmatched:
+            if time_us >= evidence.since_us and self._writes.is_observed(event.client, event.topic):
+                counts[event.topic]["unknown"] += event.count
+                place = f"{event.topic}-{event.partition}@{event.base_offset}"
+                reason = f"{place} was acknowledged, but its append is not in the trace. {remedies.READ_BACK}"
+                evidence.findings.doubt("unseen", Doubt(reason, topic=event.topic, clients=(event.client,)))
+        self._doubt_unplaced_sends()
+        for batch in self._writes.batches:  # with acks=0, not even a workload knows where its records are
+            if (
+                batch.event.acks == 0
+                and self._transactions.is_visible(batch)
+                and (missing := self._not_read_back(batch))
+            ):
+                message = f"{batch.log.key}@{missing.first} was committed, and the read-back did not return it"
+                evidence.findings.add(batch_finding(evidence, "vanished", message, batch, next(iter(missing))))
+
+    def _doubt_unplaced_sends(self) -> None:
+        """Add a doubt for a send that succeeded according to its history, at an offset that no broker acknowledged."""
+        evidence = self._evidence
+        without_acks = {one.event.topic for one in evidence.observed if one.event.acks == 0}
+        for send in evidence.ledger.histories.sends.values():
+            has_succeeded = send.end is not None and not send.has_failed and send.end.partition >= 0
+            if has_succeeded and send.batch is None and send.call.topic not in without_acks:
+                producer, topic = send.producer, send.call.topic
+                names = tuple(filter(None, (producer.client, producer.opened.host)))
+                reason = (
+                    f"a send of {shown(producer.name)} to {shown(topic)} succeeded, but no broker acknowledged it. "
+                    f"{remedies.READ_BACK}"
+                )
+                evidence.findings.doubt("unseen", Doubt(reason, topic=topic, clients=names))
+
+    def outcomes(self, batch: LedgerBatch) -> Iterator[tuple[LogOutcome, range]]:
+        """Split a batch's offsets by outcome."""
+        transactions, offsets = self._transactions, batch.offsets
+        gone: LogOutcome = "dropped" if batch.acknowledged_us is None else "lost"
+        if absence := transactions.absence(batch, is_final=self._evidence.read_back):
+            if own := offsets[counted_elsewhere(batch, lambda one: one.log is batch.log and one.survives) :]:
+                yield gone if absence == "gone" else "unknown" if absence == "undecided" else "aborted", own
+            return
+        if self.has_lost_marker(batch):
+            yield "lost", offsets
+            return
+        is_visible = transactions.is_visible(batch)
+        log = batch.log
+        rest = Ranges(offsets)
+        if log.deletions or log.removal or log.compacted_below:
+            for deleted in rest.below(batch.deleted_below):
+                yield "removed" if self.is_removed(batch, deleted[-1]) else gone, deleted
+            rest = rest.within(batch.deleted_below)
+            compacted = self._compacted(batch, rest)
+            keyless = Ranges.of(one for run in compacted for one in run if batch.compaction_without_key(one))
+            yield from ((gone, one) for one in keyless)  # no later record replaces them
+            yield from (("removed", one) for one in compacted - keyless)
+            rest -= compacted
+        if rest and is_visible and (missing := self._not_read_back(batch)):
+            yield from ((gone, one) for one in missing)
+            rest -= missing
+        yield from ((self._state(batch, is_visible), one) for one in rest)
+
+    def is_removed(self, batch: LedgerBatch, offset: int) -> bool:
+        """Whether a record was deleted on purpose: by a request, with its topic, or by retention that was due."""
+        return self._deletions.deleted(batch, offset, self._evidence.time_us) is not None
+
+    def is_blocked(self, batch: LedgerBatch) -> bool:
+        """Whether a batch is in a partition without a leader, or at or behind an open transaction."""
+        key = batch.log.key
+        if not batch.survives or batch.log.removal is not None:
+            return False
+        stable = self._evidence.stable_offsets.get(key)
+        if stable is not None:
+            return batch.event.base_offset >= stable
+        if not self._has_leader(key):
+            return True
+        unstable = self._model.partitions[key].transactions.unstable
+        return bool(unstable) and batch.event.base_offset >= unstable[0].first_offset
+
+    def has_lost_marker(self, batch: LedgerBatch) -> bool:
+        """Whether a committed batch can no longer get its marker. A deleted topic may only have lacked the time."""
+        is_settled = self._evidence.read_back and batch.log.removal is None
+        return is_settled and batch.acknowledged_us is not None and self._transactions.has_lost_marker(batch)
+
+    def _state(self, batch: LedgerBatch, is_visible: bool | None) -> LogOutcome:
+        """Return the outcome of records that are in the log according to the trace."""
+        if is_visible is None or not self._has_leader(batch.log.key):
+            return "blocked"
+        if self._uncertainty(batch):
+            return "unknown"
+        return "blocked" if self.is_blocked(batch) else "stored"
+
+    def _has_leader(self, key: TopicPartition) -> bool:
+        leader = self._model.acting_leader(key)
+        return leader is not None and leader.leader_epoch == self._model.leader_epoch(key)
+
+    def _uncertainty(self, batch: LedgerBatch) -> str:
+        """Return why a batch that is in the log may still be lost, or an empty string."""
+        log, first = batch.log, batch.event.base_offset
+        if not batch.survives:
+            return f"{log.key}@{first} is gone, and is lost if its open transaction commits. {remedies.END_TRANSACTION}"
+        if not self._has_leader(log.key):
+            return f"{log.key} has no leader, so it is not known yet which records survive. {remedies.WAIT}"
+        if self._transactions.has_lost_marker(batch):
+            return (
+                f"{log.key}@{first} has lost its commit marker, and is lost unless the marker is written again. "
+                f"{remedies.WAIT}"
+            )
+        if not log.was_committed(batch.leader, batch.offsets[-1]):
+            return f"{log.key}@{first} was acknowledged but is not replicated yet. {remedies.WAIT}"
+        was_read = log.key in self._evidence.stable_offsets
+        if not was_read and self._evidence.replicas.get(log.key) and batch not in self._evidence.records:
+            return f"{log.key}@{first} is missing or corrupt on the disk of its leader. {remedies.WAIT}"
+        return ""
+
+    def _compacted(self, batch: LedgerBatch, offsets: Ranges) -> Ranges:
+        candidates = offsets.below(batch.log.compacted_below)
+        if not candidates:
+            return candidates
+        return candidates - Ranges.of(record.offset for record in self._evidence.records.get(batch, ()))
+
+    def _not_read_back(self, batch: LedgerBatch) -> Ranges:
+        """Return the offsets that the read-back should have returned according to the trace, and did not."""
+        log, end = batch.log, self._evidence.stable_offsets.get(batch.log.key)
+        if end is None or not self._evidence.read_back or log.removal is not None:
+            return Ranges()
+        start = max(log.compacted_below, batch.deleted_below) if log.deletions else log.compacted_below
+        versions = self._versions.get(str(log.key))
+        returned = {} if versions is None else versions.final_at
+        return Ranges.of(one for one in batch.offsets if start <= one < end and one not in returned)
+
+    def _was_fetched(self, batch: LedgerBatch, offsets: range) -> bool:
+        reads, unread = self._evidence.ledger.reads, Ranges(offsets)
+        for cursor in (*reads.cursors[batch.log.key].values(), *reads.ungrouped[batch.log.key].values()):
+            unread -= cursor.delivered.get(batch.leader, Ranges())
+        return not unread
+
+    def _report_reused_offset(self, batch: LedgerBatch) -> None:
+        """Add a finding if the offset of a batch that left the log was also acknowledged for another."""
+        evidence, key, offsets = self._evidence, batch.log.key, batch.offsets
+        if self._transactions.absence(batch, is_final=evidence.read_back) != "gone":
+            return
+        others = [one for one in self._writes.at(key, offsets.start) if one is not batch and one.log is batch.log]
+        if any(one.acknowledged_us is not None and one.event.client != PROBE for one in others):
+            client = shown(batch.event.client)
+            message = f"{key}@{offsets.start} was acknowledged to {client}, and for another record too"
+            evidence.findings.add(batch_finding(evidence, "inconsistent-offsets", message, batch, offsets[:1]))
+
+    def _report(self, batch: LedgerBatch, outcome: LogOutcome, offsets: range) -> None:
+        evidence, key, client = self._evidence, batch.log.key, shown(batch.event.client)
+        place = f"{key}@{span(offsets.start, offsets.stop)}"
+        if outcome == "lost":
+            message = f"{place} was acknowledged to {client} and is gone"
+            evidence.findings.add(batch_finding(evidence, "unseen", message, batch, offsets))
+        elif outcome == "removed" and offsets.start < batch.deleted_below:
+            message = f"{place} was acknowledged to {client} and deleted later"
+            evidence.findings.add(batch_finding(evidence, "removed", message, batch, offsets))
+            if batch.log.removal is not None and not self._was_fetched(batch, offsets):
+                reason = (
+                    f"{place} is gone with its topic, and no consumer had read it. "
+                    "To decide it, consume the topic before it is deleted"
+                )
+                evidence.findings.doubt("unseen", batch_doubt(evidence, reason, batch))
+        elif outcome in ("blocked", "unknown") and (reason := self._uncertainty(batch)):
+            evidence.findings.doubt("unseen", batch_doubt(evidence, reason, batch, is_pending=True))

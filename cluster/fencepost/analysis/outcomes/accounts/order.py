@@ -1,0 +1,26 @@
+"""Report the stored records of users' clients that a later record of the same producer overtook."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.outcomes.accounts.logs import batch_doubt, batch_finding
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.plain_text import shown
+
+
+def find_reordering(evidence: Evidence) -> None:
+    """Add a finding or a doubt for each batch that was overtaken."""
+    reported: set[LedgerBatch] = set()
+    for late in evidence.overtaken:
+        if late.doubt:
+            evidence.findings.doubt("nonmonotonic-send", batch_doubt(evidence, late.doubt, late.batch))
+        elif late.batch not in reported:
+            reported.add(late.batch)
+            early, previous = late.overtaker_offsets[0], late.offsets[0]
+            client = shown(late.batch.event.client)
+            message = f"{client} sent {late.batch.log.key}@{early} after @{previous}, which it overtook"
+            finding = batch_finding(evidence, "nonmonotonic-send", message, late.overtaker, [early])
+            repetition = late.repetition and evidence.ledger.repetitions.of_late_record(late.repetition, late.batch)
+            evidence.findings.add(replace(finding, previous=previous, repetition=repetition, send=late.send))

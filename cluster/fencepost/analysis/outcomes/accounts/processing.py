@@ -1,0 +1,180 @@
+"""Check what applications reported about their processing: its order, and records of aborted transactions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from msgspec import Struct, field
+
+from fencepost.analysis.clients.cursor import ReadCursor, Report
+from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.cluster.ranges import Ranges
+from fencepost.analysis.logs.batch import Attempt, record_at
+from fencepost.analysis.logs.timeline import Leadership
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.ids import TopicPartition
+
+PROCESSING_ORDER = "processing-order"
+"""The key of doubts about the order of processing. It is no anomaly, because Kafka has no part in it."""
+
+
+class ProcessingOrder(Struct, frozen=True):
+    """The first report of each record of one partition by a consumer group or a share group."""
+
+    group: str
+    key: TopicPartition
+    clients: tuple[str, ...]
+    reports: Sequence[Report]
+    delivered: Mapping[Leadership, Ranges]
+    uncertain: Ranges = field(default_factory=Ranges)
+    """The offsets whose reports may be for work that an abort undid."""
+
+    @property
+    def follows_log(self) -> bool:
+        """Whether the records were processed in the order of the log."""
+        positions = list(map(_position, self.reports))
+        return positions == sorted(positions)
+
+
+class LateReport(Struct, frozen=True):
+    """A group processed `late` after `ahead`, which follows it in the log. `key` is None if a key cannot be read."""
+
+    order: ProcessingOrder
+    late: Report
+    ahead: Report
+    key: bytes | None
+
+
+def reporting_cursors(evidence: Evidence) -> Iterator[ReadCursor]:
+    """Yield the cursors of the user's groups that have reported processing."""
+    return (cursor for cursor in evidence.cursors if cursor.first_reports)
+
+
+def processing_orders(evidence: Evidence) -> Iterator[ProcessingOrder]:
+    """Yield the order in which each group that reports has processed each partition."""
+    ledger = evidence.ledger
+    for cursor in reporting_cursors(evidence):
+        names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
+        clients = *cursor.clients, *names
+        yield ProcessingOrder(cursor.group, cursor.key, clients, cursor.first_reports, cursor.fetched, cursor.uncertain)
+    for shared in ledger.shares.cursors.values():
+        if shared.first_reports:
+            delivered = {origin: records.acquired for origin, records in shared.records.items()}
+            clients = ledger.shares.names(shared.group)
+            yield ProcessingOrder(shared.group, shared.log.key, clients, shared.first_reports, delivered)
+
+
+def late_reports(evidence: Evidence) -> Iterator[LateReport]:
+    """Yield each record that was, or may have been, processed after a later one with the same key."""
+    for order in processing_orders(evidence):
+        if not order.follows_log:
+            yield from _late_by_key(order, _keys(evidence, order))
+
+
+def _position(report: Report) -> tuple[int, int]:
+    return report.origin.began_us, report.offset
+
+
+def _late_by_key(order: ProcessingOrder, keys: dict[tuple[Leadership, int], bytes | None]) -> Iterator[LateReport]:
+    furthest = order.reports[0]
+    furthest_unread: Report | None = None
+    furthest_by_key: dict[bytes, Report] = {}
+    for report in order.reports:
+        furthest = max(furthest, report, key=_position)
+        if (report.origin, report.offset) not in keys:
+            furthest_unread = max(furthest_unread or report, report, key=_position)
+            if furthest is not report:
+                yield LateReport(order, report, furthest, None)
+        elif (key := keys[report.origin, report.offset]) is not None:
+            ahead = furthest_by_key[key] = max(furthest_by_key.get(key, report), report, key=_position)
+            if ahead is not report:
+                yield LateReport(order, report, ahead, key)
+            elif furthest_unread is not None and _position(furthest_unread) > _position(report):
+                yield LateReport(order, report, furthest_unread, None)
+
+
+def _keys(evidence: Evidence, order: ProcessingOrder) -> dict[tuple[Leadership, int], bytes | None]:
+    """Return the keys of the records on disk. A report of a reused offset may be for either record, so it has none."""
+    log = evidence.ledger.timeline.current(order.key)
+    leaders = {} if log is None else {leader.epoch: leader for leader in log.leaders}
+    reused = reused_offsets(evidence, order.delivered)
+    return {
+        (leaders[batch.leader_epoch], record.offset): record.key
+        for replica in evidence.replicas.get(order.key, {}).values()
+        for batch in replica.batches
+        if batch.is_intact and batch.leader_epoch in leaders
+        for record in batch.records
+        if record.offset not in reused
+    }
+
+
+def reused_offsets(evidence: Evidence, delivered: Mapping[Leadership, Ranges]) -> Ranges:
+    """Return the offsets at which a group fetched more than one record. No application gets a transaction's marker."""
+    seen, reused = Ranges(), Ranges()
+    if len(delivered) > 1:
+        for origin, fetched in delivered.items():
+            offsets = fetched - evidence.ledger.transactions.marker_offsets(origin)
+            reused |= seen & offsets
+            seen |= offsets
+    return reused
+
+
+def uncommitted(evidence: Evidence, origin: Leadership, done: Ranges) -> Iterator[tuple[LedgerBatch, range, bool]]:
+    """Yield the part of `done` whose transactions have not committed, with whether they were aborted."""
+    transactions = evidence.ledger.transactions
+    for batch in evidence.ledger.writes.transactional(origin):
+        offsets = done.within(batch.offsets.start, batch.offsets.stop)
+        if not offsets or transactions.is_visible(batch):
+            continue
+        is_aborted = transactions.absence(batch, is_final=evidence.read_back) == "aborted"
+        if is_aborted or transactions.is_undecided(batch):
+            yield from ((batch, span, is_aborted) for span in offsets)
+
+
+class ProcessedCopy(NamedTuple):
+    """A report, with the cursor that it belongs to."""
+
+    cursor: ReadCursor
+    report: Report
+
+
+def repeats_of_aborted(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, ProcessedCopy]]:
+    """Yield each aborted record that a group processed, with a later one that has its key and value.
+
+    A producer sends the records of an aborted transaction again, so such a group does their work twice.
+    """
+    groups = {one.records.group for one in evidence.consumption if one.records.aborted}
+    cursors = [cursor for cursor in reporting_cursors(evidence) if cursor.group in groups]
+    copies = [ProcessedCopy(cursor, report) for cursor in cursors for report in cursor.first_reports]
+    aborted: dict[tuple[object, ...], ProcessedCopy] = {}
+    for copy in sorted(copies, key=lambda one: one.report.time_us):
+        batch = evidence.ledger.writes.appended_by(copy.report.origin, copy.report.offset)
+        if batch is None or (record := record_at(evidence.records.get(batch, ()), copy.report.offset)) is None:
+            continue
+        message = copy.cursor.group, batch.event.topic, record.key, record.value
+        if message in aborted:
+            yield aborted[message], copy
+        elif evidence.ledger.transactions.absence(batch, is_final=evidence.read_back) == "aborted":
+            aborted[message] = copy
+
+
+def repeats_of_lost(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, ProcessedCopy]]:
+    """Yield each record that a group processed although the log lost it, with one from a retry or resend of its batch.
+
+    The log then has a single copy, so no check of duplicates shows that the work may have been done twice.
+    """
+    lost: dict[tuple[str, Attempt], ProcessedCopy] = {}
+    kept: list[tuple[LedgerBatch, ProcessedCopy]] = []
+    for cursor in reporting_cursors(evidence):
+        for report in cursor.first_reports:
+            batch = evidence.ledger.writes.appended_by(report.origin, report.offset)
+            if batch is not None and batch.survives:
+                kept.append((batch, ProcessedCopy(cursor, report)))
+            elif batch is not None:
+                for attempt in (batch, *batch.possible_retries):
+                    lost.setdefault((cursor.group, attempt), ProcessedCopy(cursor, report))
+    for batch, copy in kept if lost else ():
+        originals = (lost.get((copy.cursor.group, one)) for one in (batch, *batch.attempts, *batch.equals))
+        if original := next(filter(None, originals), None):
+            yield original, copy

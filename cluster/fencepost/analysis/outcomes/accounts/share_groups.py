@@ -1,0 +1,305 @@
+"""The outcome of each committed record for each share group, and the violations of delivery guarantees among them.
+
+An acknowledgement is the application's own statement that it has finished a record. If the group also reports its
+processing, a record that was accepted without a report counts as skipped.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from itertools import groupby
+
+from msgspec import Struct, field
+
+from fencepost.analysis.clients import remedies
+from fencepost.analysis.clients.cursor import TimedOffset
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.remedies import how_to_report
+from fencepost.analysis.clients.shares import ShareCursor, SharedRecords
+from fencepost.analysis.cluster.built_in import is_built_in
+from fencepost.analysis.cluster.ranges import END_OF_LOG, Ranges
+from fencepost.analysis.cluster.wording import span
+from fencepost.analysis.logs.timeline import Leadership
+from fencepost.analysis.outcomes.accounts.logs import compacted
+from fencepost.analysis.outcomes.accounts.processing import uncommitted
+from fencepost.analysis.outcomes.counts import ShareGroupRecords
+from fencepost.analysis.outcomes.evidence import Consumption, Evidence
+from fencepost.analysis.outcomes.explanations import Explain
+from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.progress import WHOLE_LOG, passed
+from fencepost.base.plain_text import shown
+
+_IGNORED = "when it was deleted. Brokers ignore a later acknowledgement, so the member's decision is not known"
+
+
+def account_for_share_groups(evidence: Evidence, explain: Explain) -> list[Consumption]:
+    """Return each share group's outcomes by partition, and add findings and doubts about them."""
+    ledger = evidence.ledger
+    shares, groups = ledger.shares, ledger.timeline.model.groups
+    current = shares.active | {name for name, group in groups.items() if group.members}
+    return [
+        _ShareAccount(evidence, explain, shares.cursor(group, log), subscribed_us).settle()
+        for (group, topic), subscribed_us in shares.subscribed_us.items()
+        if group in current
+        for key, logs in ledger.timeline.logs.items()
+        if key.topic == topic
+        for log in logs
+        if log.removal is None or log.removal.time_us >= max(evidence.since_us, subscribed_us)
+    ]
+
+
+class _ShareAccount(Struct):
+    """Counts the outcomes for one share group in one log."""
+
+    evidence: Evidence
+    explain: Explain
+    cursor: ShareCursor
+    subscribed_us: int
+    counts: Counter[str] = field(default_factory=Counter)
+
+    @property
+    def _clients(self) -> tuple[str, ...]:
+        return self.evidence.ledger.shares.names(self.cursor.group)
+
+    @property
+    def _is_built_in(self) -> bool:
+        """One member of the user's makes it the user's group, whatever else has joined it."""
+        ledger = self.evidence.ledger
+        return all(is_built_in(ledger.timeline.model, one) for one in ledger.shares.clients[self.cursor.group])
+
+    @property
+    def _is_reported(self) -> bool:
+        return self.cursor.group in self.evidence.ledger.shares.reporting
+
+    def settle(self) -> Consumption:
+        """Assign an outcome to each record, and return the totals."""
+        cursor = self.cursor
+        for origin in cursor.log.leaders:
+            seen = cursor.records[origin]
+            records = self._in_scope(origin, seen)
+            self._settle_finished(origin, seen, records)
+            self._settle_unfinished(origin, seen, records - seen.accepted - seen.rejected)
+            self._settle_repeats(origin, seen, records)
+            self._settle_aborted(origin, seen)
+        if cursor.undelivered_report is not None:
+            flaw = f"reported {cursor.log.key}@{cursor.undelivered_report} as processed, but no member had received it"
+            self._doubt("group-skip", flaw)
+            self._doubt("group-repeat", flaw)
+        if cursor.possible_repeat is not None:
+            place = f"{cursor.log.key}@{cursor.possible_repeat}"
+            self._doubt("group-repeat", f"processed {place} twice, or two records that had that offset")
+        totals = ShareGroupRecords(cursor.group, **self.counts, is_reported=self._is_reported)
+        times_us = cursor.deliveries_us or [(self.evidence.time_us, totals.done)]
+        is_filtered = not any(seen.unfiltered for seen in cursor.records.values())
+        return Consumption(cursor.log.key.topic, self._clients, totals, times_us, self._is_built_in, is_filtered)
+
+    def _in_scope(self, origin: Leadership, seen: SharedRecords) -> Ranges:
+        """Return the committed records, except those that the group may have finished before the mark."""
+        cursor = self.cursor
+        records = self.evidence.ledger.writes.consumable(cursor.log, origin, WHOLE_LOG)
+        recent = origin.end_before(self.evidence.since_us)
+        partition = self.evidence.ledger.timeline.model.partitions.get(cursor.log.key)
+        if partition is not None and not partition.markers and not partition.transactions.unstable:
+            # The batches from before a mark may be forgotten. Without transactions, each offset is a record.
+            records |= seen.acquired.below(recent) & cursor.log.surviving(origin)
+        if cursor.has_begun_before_mark:
+            return records.within(recent) | (records & seen.acquired)
+        return records
+
+    def _settle_finished(self, origin: Leadership, seen: SharedRecords, records: Ranges) -> None:
+        accepted = seen.accepted & records
+        unprocessed = accepted - seen.processed if self._is_reported else Ranges()
+        self.counts["accepted"] += len(accepted - unprocessed)
+        self.counts["rejected"] += len((seen.rejected & records) - accepted)
+        text = "accepted {} without processing it"
+        self._skip("share-unprocessed", origin, unprocessed, text, is_pending=self.evidence.is_running)
+
+    def _settle_unfinished(self, origin: Leadership, seen: SharedRecords, rest: Ranges) -> None:
+        cursor, evidence = self.cursor, self.evidence
+        start = self._start_offset(origin)
+        locked = cursor.locked(origin, evidence.time_us).within(start) & rest
+        undecided = (rest - locked) & self._deleted_while_locked(origin, seen)
+        archived = (rest - locked - undecided) & seen.last_attempt
+        rest = rest - locked - undecided - archived
+        rest -= self._compacted(rest)
+        before = (rest - seen.acquired).below(self._subscription_offset(origin))
+        rest -= before
+        removed = rest.below(self._removed_below(origin))
+        passed_over = Ranges() if self._may_have_lost_start_offset() else (rest - removed).below(start)
+        rest = rest - removed - passed_over
+        self.counts["delivered"] += len(locked)
+        self.counts["unknown"] += len(undecided)
+        self.counts["archived"] += len(archived)
+        self.counts["before_subscription"] += len(before)
+        self.counts["released"] += len(rest & seen.delivered)
+        self.counts["pending"] += len(rest - seen.delivered)
+        # A record that was processed, and whose acknowledgement failed, breaks no guarantee of the application.
+        unworked = archived - seen.processed
+        self._report("share-archived", origin, unworked, "never accepted {}, which reached the delivery limit")
+        self._skip("share-removed", origin, removed, "had not finished {} when it was deleted", done=seen.processed)
+        late = Ranges.of(one for offsets in passed_over for one in offsets if self._is_appended_late(origin, one))
+        moved = "moved its start offset past {}, which no member had finished"
+        self._skip("share-skip", origin, passed_over - late, moved)
+        self._skip("share-skip", origin, late, "never received {}, which was appended below its start offset")
+        if unreported := undecided - seen.processed:
+            self._doubt("group-skip", f"held {cursor.log.key}@{unreported.first} {_IGNORED}. {remedies.KEEP_RECORDS}")
+        # The start offset is from before a truncation. Only its next load shows whether it survived the failure too.
+        if cursor.starts and (behind := (rest - seen.acquired).below(cursor.starts[-1].offset)):
+            flaw = (
+                f"has not received {cursor.log.key}@{behind.first}, which is below its last known start offset. "
+                "Let a member poll again before the check"
+            )
+            self._doubt("group-skip", flaw, is_pending=True)
+        if before and not self._is_reported:
+            remedy = how_to_report(cursor.group)
+            self._doubt(
+                "group-skip",
+                f"started {cursor.log.key} after {len(before):,} earlier records. To accept that, {remedy}",
+            )
+
+    def _settle_repeats(self, origin: Leadership, seen: SharedRecords, records: Ranges) -> None:
+        key = self.cursor.log.key
+        verb = "processed" if self._is_reported else "accepted"
+        # The counts cover committed records. Work on an aborted or lost one is repeated all the same.
+        repeated, redelivered = Ranges.of(self._repeats_us(seen)), seen.redelivered
+        self.counts["redelivered"] += len(redelivered & records)
+        self.counts["repeated"] += len(repeated & records)
+        self.counts["processed"] += len((seen.processed & records) - repeated)
+        self._report("share-repeat", origin, repeated, f"{verb} {{}} again")
+        if redelivered and not self._is_reported:
+            remedy = f"Brokers cannot see processing: {how_to_report(self.cursor.group)}"
+            self._doubt("group-repeat", f"received {key}@{redelivered.first} twice. {remedy}")
+
+    def _settle_aborted(self, origin: Leadership, seen: SharedRecords) -> None:
+        done = seen.processed if self._is_reported else seen.accepted
+        verb = "processed" if self._is_reported else "accepted"
+        for _, offsets, is_aborted in uncommitted(self.evidence, origin, done):
+            if is_aborted:
+                self.counts["aborted"] += len(offsets)
+            # Like any built-in consumer, the group is exempt if its scenario gives it read_uncommitted.
+            checked = Ranges(offsets) - seen.unfiltered if self._is_built_in else Ranges(offsets)
+            if is_aborted:
+                self._report("share-aborted-read", origin, checked, f"{verb} {{}}, whose transaction was aborted")
+            elif checked:
+                place = f"{self.cursor.log.key}@{checked.first}"
+                self._doubt(
+                    "aborted-read",
+                    f"{verb} {place}, whose transaction is open. {remedies.END_TRANSACTION}",
+                    is_pending=True,
+                )
+        if not self._is_reported and not self._is_built_in:
+            held = self._deleted_while_locked(origin, seen) - done
+            for _, offsets, _ in uncommitted(self.evidence, origin, held):
+                self._doubt(
+                    "aborted-read",
+                    f"held the uncommitted {self.cursor.log.key}@{offsets.start} {_IGNORED}. {remedies.KEEP_RECORDS}",
+                )
+
+    def _deleted_while_locked(self, origin: Leadership, seen: SharedRecords) -> Ranges:
+        """Return the records that a member may have acknowledged after their deletion, which leaves no trace."""
+        locks = seen.unanswered.items()
+        return seen.delivered & Ranges.of(at for at, until_us in locks if at < self._removed_below(origin, until_us))
+
+    def _is_appended_late(self, origin: Leadership, offset: int) -> bool:
+        """Whether the start offset was already beyond a record when it was appended, as after a truncation."""
+        batch = self.evidence.ledger.writes.appended_by(origin, offset)
+        return batch is not None and self.cursor.passed_us(offset, batch.appended_us) == batch.appended_us
+
+    def _may_have_lost_start_offset(self) -> bool:
+        """Whether the log has been truncated below the last known start offset, which no leader has loaded since."""
+        log, last = self.cursor.log, self.cursor.starts[-1:]
+        return any(one.time_us < log.leaders[-1].began_us and log.was_truncated(one.offset - 1) for one in last)
+
+    def _start_offset(self, origin: Leadership) -> int:
+        """Return the offset below which the group never receives a leader's records."""
+        start = self.cursor.starts[-1] if self.cursor.starts else None
+        if start is not None and origin is self.cursor.log.leaders[-1] and origin.began_us <= start.time_us:
+            return start.offset  # after a truncation it may be beyond the log end, and passes later records too
+        return passed(origin, start)
+
+    def _subscription_offset(self, origin: Leadership) -> int:
+        """Return the offset below which records were written before the group subscribed, and were passed over."""
+        log = self.cursor.log
+        is_newer_partition = bool(log.versions) and log.versions[0].time_us > self.subscribed_us
+        return 0 if is_newer_partition else self.cursor.first_start or 0
+
+    def _removed_below(self, origin: Leadership, until_us: int = END_OF_LOG) -> int:
+        """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
+        log, end_us = self.cursor.log, min(until_us, self.evidence.ledger.reads.members.end_us or END_OF_LOG)
+        deletions = [one for one in filter(None, (*log.deletions, log.removal)) if one.time_us <= end_us]
+        start = self._start_offset(origin)  # the group does not return to records that an election brought back
+        bounds = (
+            TimedOffset(max(log.still_deleted_below(one), min(one.below, start)), one.time_us) for one in deletions
+        )
+        return max((passed(origin, one) for one in bounds), default=0)
+
+    def _compacted(self, unfinished: Ranges) -> Ranges:
+        """Return the records that compaction has replaced, which no member needs, or that it may have."""
+        log = self.cursor.log
+        candidates = unfinished.below(log.compacted_below)
+        replaced = compacted(self.evidence, log.key, candidates) if candidates and not log.removal else candidates
+        if replaced is None:
+            self.counts["unknown"] += len(candidates)
+            self._doubt(
+                "group-skip",
+                f"did not finish {log.key}@{candidates.first}, which compaction may have removed. "
+                f"{remedies.KEEP_RECORDS}",
+            )
+            return candidates
+        return replaced
+
+    def _skip(
+        self,
+        anomaly: str,
+        origin: Leadership,
+        records: Ranges,
+        text: str,
+        *,
+        done: Ranges | None = None,
+        is_pending: bool = False,
+    ) -> None:
+        self.counts["skipped"] += len(records)
+        self._report(anomaly, origin, records - (done or Ranges()), text, is_pending=is_pending)
+
+    def _report(
+        self, anomaly: str, origin: Leadership, records: Ranges, text: str, *, is_pending: bool = False
+    ) -> None:
+        """Add a finding for each range of consecutive records that have the same explanation."""
+        key, group = self.cursor.log.key, self.cursor.group
+        common = Finding(
+            anomaly, "", str(key), 0, "", "", 0, consumer_group=group, owners=self._clients, is_pending=is_pending
+        )
+        for offsets in records:
+            singles = (self._at(common, origin, offset) for offset in offsets)
+            for _, same in groupby(singles, self._reason):
+                first, *rest = same
+                place = f"{key}@{span(first.offset, first.offset + 1 + len(rest))}"
+                message = f"share group {shown(group)} {text.format(place)}"
+                self.evidence.findings.add(replace(first, message=message, count=1 + len(rest)))
+
+    def _at(self, finding: Finding, origin: Leadership, offset: int) -> Finding:
+        batch = self.evidence.ledger.writes.appended_by(origin, offset)
+        if finding.anomaly == "share-repeat":
+            time_us = self._repeats_us(self.cursor.records[origin])[offset]
+        else:
+            find_us = self._deleted_us if finding.anomaly == "share-removed" else self.cursor.passed_us
+            passed_us = find_us(offset, 0 if batch is None else batch.appended_us)
+            time_us = max(passed_us or self.evidence.time_us, self.evidence.since_us)
+        return replace(finding, offset=offset, time_us=time_us, batch=batch)
+
+    def _deleted_us(self, offset: int, appended_us: int) -> int | None:
+        deletions = filter(None, (*self.cursor.log.deletions, self.cursor.log.removal))
+        return next((one.time_us for one in deletions if one.below > offset and one.time_us >= appended_us), None)
+
+    def _reason(self, finding: Finding) -> str:
+        found = self.explain(finding)
+        return "" if found is None else found.reason
+
+    def _repeats_us(self, seen: SharedRecords) -> dict[int, int]:
+        return seen.processed_again if self._is_reported else seen.accepted_again
+
+    def _doubt(self, anomaly: str, reason: str, *, is_pending: bool = False) -> None:
+        group, topic = self.cursor.group, self.cursor.log.key.topic
+        doubt = Doubt(f"share group {shown(group)} {reason}", is_pending, topic, self._clients, group)
+        self.evidence.findings.doubt(anomaly, doubt)

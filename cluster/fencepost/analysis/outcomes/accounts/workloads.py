@@ -1,0 +1,165 @@
+"""The outcome of each record of a built-in workload.
+
+The ledger decides what became of a batch: whether it is stored, removed, blocked or lost. But it has only the brokers'
+word, and knows only the first record of each batch. A workload also reports every value that it sent and received, and
+comparing those shows what no broker can trace:
+
+    a value that the read-back lacks, or has twice, whatever the brokers claim
+    two values at one offset
+    the order in which a producer was given its records
+    what a consumer's library returned: an aborted record, a gap, or an earlier offset
+
+Apache Kafka's brokers are not traced. There the history checker finds every anomaly, and the configuration explains it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
+from fencepost.analysis.outcomes.accounts.logs import Counts, LogAccounts
+from fencepost.analysis.outcomes.counts import LogOutcome
+from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.analysis.outcomes.explanations import REMOVALS, Explain
+from fencepost.analysis.outcomes.history import Finding, Findings, HistoryOperation, HistoryReport, reads, writes
+from fencepost.analysis.outcomes.history.operations import FAIL, OK
+from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.base.ids import TopicPartition
+
+Versions = Mapping[str, KeyVersions]
+
+_MISSING = ("unseen", "vanished", "lost-write")
+_OUTCOMES: dict[str, LogOutcome] = {"unseen": "lost", "vanished": "lost", "removed": "removed", "blocked": "blocked"}
+_FATES: dict[LogOutcome, str] = {"removed": "was deleted later", "blocked": "is stored, but cannot be read"}
+
+
+def compare_reports(
+    evidence: Evidence, operations: list[HistoryOperation], versions: Versions, logs: LogAccounts
+) -> Iterator[Finding]:
+    """Yield where the values that workloads sent and received disagree. The ledger has a missing one's outcome."""
+    missing, others = Findings(), Findings()
+    writes.lost_writes(versions, missing)
+    if evidence.read_back or any(known.final_at for known in versions.values()):
+        writes.unseen(versions, missing)
+        writes.vanished(versions, missing)
+    for finding in missing.all():
+        yield from _with_outcome(finding, _outcome(evidence.ledger, versions, logs, finding))
+    writes.inconsistent_offsets(versions, others)
+    writes.duplicates(versions, others, needs_sender=True)
+    writes.aborted_reads(versions, operations, others)
+    reads.poll_orders(versions, operations, others)
+    writes.send_orders(versions, operations, others)
+    yield from (one for one in others.all() if not _is_order_across_deletion(evidence, one))
+
+
+def history_findings(history: HistoryReport, explain: Explain) -> Iterator[Finding]:
+    """Yield the findings of a run without a ledger. A missing record is lost, unless it was removed on purpose."""
+    for finding in history.findings.all():
+        cause = explain(finding) if finding.anomaly in _MISSING else None
+        yield from _with_outcome(finding, "removed" if cause is not None and cause.code in REMOVALS else "lost")
+
+
+def batches_of(ledger: Ledger, versions: Versions, finding: Finding, offset: int) -> list[LedgerBatch]:
+    """Return the batches that may have held a finding's record at an offset: one, if it was acknowledged there."""
+    found = ledger.writes.at(finding.partition, offset)
+    if finding.batch is not None:
+        return [finding.batch] if finding.batch in found else found[-1:]
+    known = versions[finding.key]
+    if known.final_at.get(offset) == finding.value:
+        found = [one for one in found if one.survives and one.log.removal is None]
+    sender = known.senders.get(finding.value)
+    if sender is None:
+        return found
+    found = [one for one in found if one.appended_us >= sender.invoked_us]
+    found = [one for one in found if one.event.client == sender.process] or found
+    acknowledged = [one for one in found if one.acknowledged_us is not None and one.appended_us <= sender.ended_us]
+    if acknowledged and (finding.key, finding.value, offset) in sender.sends:
+        return [max(acknowledged, key=lambda one: one.appended_us)]
+    return found
+
+
+def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounts, finding: Finding) -> LogOutcome:
+    """Return the ledger's outcome of a missing value, at the offset where it was acknowledged or else first seen."""
+    known = versions[finding.key]
+    sender = known.senders.get(finding.value)
+    offset = finding.offset if sender is None or sender.sends[0][2] < 0 else sender.sends[0][2]
+    batches = batches_of(ledger, versions, finding, offset) if offset >= 0 else []
+    if not batches or not batches[0].survives:  # any later batch at that offset has other records
+        return "lost"
+    batch = batches[0]
+    if logs.has_lost_marker(batch) or ledger.transactions.absence(batch, is_final=True) == "gone":
+        return "lost"
+    if not logs.is_removed(batch, offset):
+        return "blocked" if logs.is_blocked(batch) and ledger.transactions.is_visible(batch) else "lost"
+    others = (one for one in known.repeats.get(finding.value, ()) if one != offset)
+    copies = ((copy, one) for one in others for copy in batches_of(ledger, versions, finding, one)[:1])
+    lacks_copy = any(copy.survives and not logs.is_removed(copy, one) for copy, one in copies)
+    return "lost" if lacks_copy else "removed"
+
+
+def _with_outcome(finding: Finding, outcome: LogOutcome) -> Iterator[Finding]:
+    """Yield the finding for a missing record. One that is not lost matters only if it was acknowledged."""
+    if outcome == "lost":
+        yield finding
+    elif finding.acknowledged:
+        message = f"{finding.value} was acknowledged to {finding.process} and {_FATES[outcome]}"
+        yield replace(finding, anomaly=outcome, message=message)
+
+
+def _is_order_across_deletion(evidence: Evidence, finding: Finding) -> bool:
+    """Whether a record seems to overtake its predecessor only because its topic was created again, from offset 0."""
+    if finding.anomaly != "nonmonotonic-send":
+        return False
+    own, earlier = (
+        [
+            batch
+            for batch in evidence.ledger.writes.at(finding.partition, offset)
+            if batch.event.client == finding.process
+        ]
+        for offset in (finding.offset, finding.previous)
+    )
+    later = [batch for batch in own if batch.appended_us <= finding.time_us][-1:]
+    if not later or not any(one.log.removal and one.appended_us < later[0].appended_us for one in earlier):
+        return False
+    sent_ms = later[0].event.first_timestamp
+    return not any(one.log is later[0].log and one.event.first_timestamp <= sent_ms for one in earlier)
+
+
+def count_workloads(evidence: Evidence, by_key: Versions, counts: Counts) -> None:
+    """Count the records that workloads sent."""
+    missing = {
+        (one.key, one.value): outcome
+        for anomaly, outcome in _OUTCOMES.items()
+        for one in evidence.findings.kept.get(anomaly, ())
+        if one.batch is None and one.acknowledged
+    }
+    for key, versions in by_key.items():
+        partition = TopicPartition.parse(key)
+        unread = versions.senders.keys() - versions.read_finally.keys()
+        topic = counts[partition.topic]
+        topic["stored"] += len(versions.senders) - len(unread)
+        for value in unread:
+            topic[missing.get((key, value)) or _unread(evidence, partition, versions.senders[value])] += 1
+    for finding in evidence.findings.kept.get("duplicate", ()):
+        if finding.batch is None:
+            is_read = finding.again_at in by_key[finding.key].final_at
+            counts[finding.partition.topic]["stored" if is_read else "removed"] += 1
+
+
+def _unread(evidence: Evidence, partition: TopicPartition, send: HistoryOperation) -> LogOutcome:
+    """Return the outcome of a record that the read-back did not return, and that no finding concerns."""
+    is_transactional = evidence.setting.client(send.process).transactional
+    if send.outcome == FAIL:
+        return "aborted" if is_transactional else "rejected"
+    timeline = evidence.ledger.timeline
+    if not evidence.read_back and partition not in evidence.stable_offsets:
+        return "blocked" if send.outcome == OK and timeline.model.leader(partition) is None else "unknown"
+    if send.outcome == OK:
+        return "removed" if evidence.read_back else "unknown"  # only compaction leaves no finding
+    logs = timeline.logs.get(partition, ())
+    was_cleaned = any(log.deletions or log.removal or log.compacted_below for log in logs)
+    is_blocked = evidence.stable_offsets.get(partition, 0) < evidence.high_watermarks.get(partition, 0)
+    if was_cleaned or is_blocked:
+        return "unknown"
+    return "aborted" if is_transactional else "dropped"

@@ -1,0 +1,149 @@
+"""Record counts by outcome. Each record has exactly one outcome in its topic, and one for each consumer group."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal, get_args
+
+from fencepost.analysis.cluster.wording import count
+from fencepost.base.plain_text import shown
+
+LogOutcome = Literal["stored", "blocked", "aborted", "removed", "lost", "rejected", "dropped", "unknown"]
+GroupOutcome = Literal[
+    "processed", "delivered", "skipped", "repeated", "pending", "before_subscription", "aborted", "unknown"
+]
+
+LOG_OUTCOMES: tuple[LogOutcome, ...] = get_args(LogOutcome)
+GROUP_OUTCOMES: tuple[GroupOutcome, ...] = get_args(GroupOutcome)
+SHARE_OUTCOMES = (
+    "accepted",
+    "rejected",
+    "archived",
+    "released",
+    "delivered",
+    "skipped",
+    "pending",
+    "before_subscription",
+    "aborted",
+    "unknown",
+)
+
+
+@dataclass(frozen=True, slots=True)
+class TopicRecords:
+    """The outcomes of the records sent to a topic. `duplicates` are extra copies, which are also counted by outcome."""
+
+    topic: str
+    stored: int = 0
+    blocked: int = 0
+    aborted: int = 0
+    removed: int = 0
+    lost: int = 0
+    rejected: int = 0
+    dropped: int = 0
+    unknown: int = 0
+    duplicates: int = 0
+
+    def __str__(self) -> str:
+        counts = {name: getattr(self, name) for name in LOG_OUTCOMES}
+        parts = [f"{n:,} {name}" for name, n in counts.items() if n or name in ("stored", "lost")]
+        copies = f"; {count(self.duplicates, 'duplicate')} in all" if self.duplicates else ""
+        return f"{self.topic}: {', '.join(parts)}{copies}"
+
+
+@dataclass(frozen=True, slots=True)
+class GroupRecords:
+    """The outcomes of the committed records in a group's partitions. Without `is_reported`, at best `delivered`.
+
+    `aborted` counts records of aborted transactions that the group processed although it should not have.
+    """
+
+    group: str
+    processed: int = 0
+    repeated: int = 0
+    delivered: int = 0
+    pending: int = 0
+    skipped: int = 0
+    before_subscription: int = 0
+    unknown: int = 0
+    is_reported: bool = False
+    aborted: int = 0
+
+    @property
+    def done(self) -> int:
+        """The committed records that the group finished, as far as the evidence shows."""
+        return self.processed + self.repeated + self.delivered
+
+    @property
+    def missed(self) -> int:
+        """The committed records that the group is known not to have finished."""
+        return self.pending + self.skipped + self.before_subscription
+
+    @property
+    def total(self) -> int:
+        """The committed records in the group's partitions."""
+        return self.done + self.missed + self.unknown
+
+    @property
+    def shortfall(self) -> str:
+        """Describe a group that missed most of its records. It is empty for any other."""
+        if 2 * self.missed <= self.total:
+            return ""
+        finished = f"only {self.done:,}" if self.done else "none"
+        return f"group {shown(self.group)} {self.verb} {finished} of {count(self.total, 'record')}"
+
+    @property
+    def verb(self) -> str:
+        """What the group did with the records that are `done`."""
+        return "processed" if self.is_reported else "received"
+
+    def __str__(self) -> str:
+        always = ("skipped", "pending", *(("processed", "repeated") if self.is_reported else ("delivered",)))
+        return f"{shown(self.group)}: {self._listed(GROUP_OUTCOMES, always, {})}"
+
+    def _listed(self, outcomes: Sequence[str], always: Collection[str], labels: Mapping[str, str]) -> str:
+        labels = {"before_subscription": "before it subscribed", "aborted": "aborted but processed", **labels}
+        counts = {name: getattr(self, name) for name in outcomes}
+        return ", ".join(f"{n:,} {labels.get(name, name)}" for name, n in counts.items() if n or name in always)
+
+
+@dataclass(frozen=True, slots=True)
+class ShareGroupRecords(GroupRecords):
+    """The outcomes for a share group. `delivered` records are locked by a member, and `pending` ones were never.
+
+    `redelivered`, `processed` and `repeated` are not outcomes here: each such record also has one of the others.
+    """
+
+    accepted: int = 0
+    rejected: int = 0
+    released: int = 0
+    archived: int = 0
+    redelivered: int = 0
+
+    @property
+    def done(self) -> int:
+        """The committed records that a member accepted or rejected."""
+        return self.accepted + self.rejected
+
+    @property
+    def missed(self) -> int:
+        """The committed records that no member has finished, and that none is working on."""
+        return self.pending + self.skipped + self.before_subscription + self.released + self.archived
+
+    @property
+    def total(self) -> int:
+        """The committed records in the group's partitions."""
+        return self.done + self.missed + self.delivered + self.unknown
+
+    @property
+    def verb(self) -> str:
+        """What the group did with the records that are `done`."""
+        return "finished"
+
+    def __str__(self) -> str:
+        labels = {"archived": "archived at the delivery limit", "delivered": "locked", "pending": "never delivered"}
+        labels["before_subscription"] = "before its first start offset"  # it is set seconds after a member has joined
+        outcomes = self._listed(SHARE_OUTCOMES, ("accepted", "skipped", "pending"), labels)
+        again = self._listed(("redelivered", "repeated"), (), {"repeated": "processed again"})
+        return f"{shown(self.group)}: {outcomes}" + (f" ({again})" if again else "")

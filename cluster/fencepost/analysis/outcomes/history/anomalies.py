@@ -1,0 +1,134 @@
+"""The anomalies of a history, named as in Jepsen's Kafka tests, and the findings that report them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
+
+from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.histories import Send
+from fencepost.analysis.logs.attempts import Repetition
+from fencepost.analysis.logs.batch import LedgerBatch
+from fencepost.analysis.logs.timeline import Leadership
+from fencepost.analysis.outcomes.history.operations import Value
+from fencepost.base.ids import TopicPartition
+
+ANOMALIES: Mapping[str, str] = {
+    "lost-write": "an acknowledged value was never read although later ones of its key were",
+    "unseen": "an acknowledged value was in no poll by the end of the final read",
+    "vanished": "a value that was read once is missing from the final read, which went past its offset",
+    "inconsistent-offsets": "one offset of a key was seen with two values",
+    "duplicate": "one value is stored at two offsets of its key",
+    "moved": "one value was seen at two offsets of its key, and remains at one of them",
+    "aborted-read": "a value whose send or transaction failed was read (G1a)",
+    "precommitted-read": "a transaction read a value that it had itself sent",
+    "int-poll-skip": "one poll skips values that another consumer received",
+    "int-nonmonotonic-poll": "within one poll, the offsets of a key decrease",
+    "poll-skip": "between two polls, a consumer skips values that another consumer received",
+    "nonmonotonic-poll": "a poll starts before the end of the consumer's previous poll",
+    "group-skip": "no member of a consumer group processed a value, though some processed later ones",
+    "group-repeat": "members of a consumer group processed a value more than once",
+    "int-send-skip": "values of others are stored between two sends of one transaction to a key",
+    "int-nonmonotonic-send": "of two sends of one transaction to a key, the later has the lower offset",
+    "nonmonotonic-send": "of two sends of one client to a key, the later has the lower offset",
+    "g0": "transactions overwrite each other in a cycle (only write order)",
+    "g1c-with-ww": "transactions read from and overwrite each other in a cycle",
+    "g1c": "transactions read from each other in a cycle (no write order needed)",
+}
+"""Every anomaly and its definition."""
+
+UNREADABLE = ("removed", "blocked")
+"""The classifications of a missing record if the cluster's trace shows that it is not lost."""
+
+SHARE_ANOMALIES = (
+    "share-archived",
+    "share-skip",
+    "share-removed",
+    "share-unprocessed",
+    "share-repeat",
+    "share-aborted-read",
+)
+"""The anomalies of share groups. Only the brokers' trace shows them, so a history has none."""
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """One occurrence of an anomaly, with its position, its time in microseconds, and the affected client.
+
+    - `process`: the client whose guarantee was broken, such as the sender of a lost value or the consumer that skipped.
+    - `subscribed`: a group protocol assigned the consumer's partitions.
+    - `again_at`: the value's other offset or, after a skip, the offset at which the group resumed.
+    - `acknowledged`: the value's sender received an acknowledgement.
+    """
+
+    anomaly: str
+    message: str
+    key: str
+    offset: int
+    value: Value
+    process: str
+    time_us: int
+    subscribed: bool = False
+    again_at: int = -1
+    acknowledged: bool = False
+    previous: int = -1
+    """The offset of the record that the client sent, or received, before this one."""
+
+    consumer_group: str = ""
+    count: int = 1
+    """The number of records, which is more than one for a batch that only the brokers report."""
+
+    batch: LedgerBatch | None = field(default=None, compare=False)
+    """The batch that held the record, if the finding comes from the ledger. A history knows only values."""
+
+    origin: Leadership | None = field(default=None, compare=False)
+    """The leader that appended the records that a group skipped or repeated. Several may have used an offset."""
+
+    appended_us: int = 0
+    """When a record that a group skipped was appended. Its batch may be older than the trace."""
+
+    owners: tuple[str, ...] = ()
+    """Other names of `process`: its machine, and its program."""
+
+    is_pending: bool = False
+    """A client that is still running may still disprove it."""
+
+    committed_only: bool = False
+    """Whether a user's consumer fetched the record with isolation.level=read_committed."""
+
+    repetition: Repetition | None = field(default=None, compare=False)
+    """For a duplicate or a late record of a user's client: who sent it again, as the ledger decided."""
+
+    send: Send | None = field(default=None, compare=False)
+    """For a late record of a client with a history: the call that gives it its place in the order."""
+
+    @property
+    def partition(self) -> TopicPartition:
+        """The partition that `key` names. Keys in history files need not be partitions."""
+        return TopicPartition.parse(self.key)
+
+
+class Findings:
+    """All findings and doubts, by anomaly. None is dropped, because each needs its own explanation."""
+
+    def __init__(self, findings: Iterable[Finding] = ()) -> None:
+        self.kept: dict[str, list[Finding]] = {}
+        self.counts: dict[str, int] = {}
+        self.doubts: dict[str, list[Doubt]] = {}
+        for finding in findings:
+            self.add(finding)
+
+    def add(self, finding: Finding) -> None:
+        assert finding.anomaly in ANOMALIES or finding.anomaly in (*UNREADABLE, *SHARE_ANOMALIES), finding.anomaly
+        self.counts[finding.anomaly] = self.counts.get(finding.anomaly, 0) + finding.count
+        self.kept.setdefault(finding.anomaly, []).append(finding)
+
+    def doubt(self, anomaly: str, doubt: Doubt) -> None:
+        """Record why an anomaly cannot be ruled out. The first reason for each topic, client and group is enough."""
+        doubts = self.doubts.setdefault(anomaly, [])
+        if all(replace(one, reason=doubt.reason) != doubt for one in doubts):
+            doubts.append(doubt)
+
+    def all(self) -> list[Finding]:
+        """Return every finding, grouped by anomaly."""
+        return [finding for findings in self.kept.values() for finding in findings]

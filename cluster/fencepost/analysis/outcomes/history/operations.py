@@ -1,0 +1,311 @@
+"""Read and write client histories, one JSON object per line. docs/history.md describes the format."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from difflib import get_close_matches
+from operator import attrgetter
+from typing import Any
+
+import msgspec
+
+from fencepost.base.json_text import JsonError, read_json
+from fencepost.base.plain_text import shown
+
+Value = str | int
+"""A record's value, which is unique within its key.
+
+A number and its string are the same value, because a producer may log a counter and a consumer the text that it read.
+"""
+
+INVOKE = "invoke"
+OK = "ok"
+FAIL = "fail"
+UNKNOWN = "unknown"
+SETTING = "setting"
+
+_OUTCOMES = {OK: OK, FAIL: FAIL, UNKNOWN: UNKNOWN, "info": UNKNOWN}
+"""The outcomes of an operation. Jepsen's `info` is our `unknown`."""
+
+_OPERATIONS = ("send", "poll", "txn", "assign", "subscribe")
+
+_encode = msgspec.json.Encoder().encode
+_POLL = re.compile(r'"poll"\s*:')
+_FIELDS = dict.fromkeys(("time_us", "process", "type", "operation", "id", "send", "poll", "rebalanced", "final")).keys()
+
+
+class HistoryError(ValueError):
+    """A line of a history is invalid. `line` is its 1-based number."""
+
+    def __init__(self, line: int, problem: str) -> None:
+        super().__init__(f"line {line}: {problem}")
+        self.line = line
+        self.problem = problem
+
+
+class HistoryOperation(msgspec.Struct, gc=False):
+    """One operation, from invocation to completion. Times are microseconds on one clock.
+
+    - `number` orders operations by invocation.
+    - `sends` are (key, value, offset), with offset -1 if the client received none. A key is a partition, such as
+      `orders-0`.
+    - `polls` are (key, records), with each record as (offset, value), in the order of delivery.
+    - `final` marks the read-back at the end of the run.
+    - `record_keys` are the Kafka record keys, parallel to `sends`, or empty.
+    - `tombstones` are the values that only name a record, whose value in the log is null.
+    """
+
+    number: int
+    process: str
+    name: str
+    outcome: str
+    invoked_us: int
+    ended_us: int
+    sends: tuple[tuple[str, Value, int], ...] = ()
+    polls: tuple[tuple[str, tuple[tuple[int, Value], ...]], ...] = ()
+    rebalanced: tuple[str, ...] = ()
+    final: bool = False
+    is_open: bool = False
+    record_keys: tuple[str | None, ...] = ()
+    tombstones: tuple[Value, ...] = ()
+
+
+class HistoryReader:
+    """Parses lines in order, and pairs each invocation with its completion.
+
+    `setting` holds the line of type `setting`, if there is one. It has the configs of the cluster and the clients,
+    which `fencepost.analysis.causes.contract` uses.
+    """
+
+    def __init__(self) -> None:
+        self.setting: dict[str, Any] | None = None
+        self.setting_line = 0
+        self.line = 0
+        self._open: dict[tuple[str, object], HistoryOperation] = {}
+        self._number = 0
+
+    def read(self, lines: Iterable[str]) -> Iterator[HistoryOperation]:
+        """Yield each operation as it completes. Incomplete ones come last, as unknown. Raises HistoryError."""
+        for line in lines:
+            self.line += 1
+            if line.isspace() or not line:
+                continue
+            ended = self._take(line)
+            if ended is not None:
+                yield ended
+        for left in self._open.values():
+            left.is_open = True
+            yield left
+        self._open.clear()
+
+    def _take(self, line: str) -> HistoryOperation | None:
+        try:
+            # A duplicate partition key in a poll would silently drop records, so polls use the slower, strict parser.
+            row = read_json(line) if _POLL.search(line) else json.loads(line)
+        except ValueError as error:
+            if line.strip() in ("{", "[") or line.lstrip().startswith("[{"):
+                raise self._wrong("is not JSON: a history has one object per line, and no list around them") from None
+            raise self._wrong(f"is not JSON: {_reason(line) or error}") from None
+        except RecursionError:
+            raise self._wrong("is not a history: it is nested too deeply") from None
+        if not isinstance(row, dict):
+            raise self._wrong("must be an object, such as {...}: a history has one object per line")
+        kind = row.get("type")
+        if kind == SETTING:
+            if self.setting is not None:
+                raise self._wrong("a history may have only one setting line")
+            self.setting, self.setting_line = row, self.line
+            return None
+        if not row.keys() <= _FIELDS:
+            self._check_fields(row)
+        process = self._process(row)
+        key = (process, row.get("id"))
+        if kind == INVOKE:
+            self._begin(row, key, process)
+            return None
+        if kind not in _OUTCOMES:
+            raise self._wrong(f"'type' must be invoke, ok, fail, unknown or setting, not {_shown(kind)}")
+        operation = self._open.pop(key, None)
+        if operation is None:
+            raise self._wrong(f"{_who(key)} ends an operation that it did not begin")
+        if row.get("operation", operation.name) != operation.name:
+            raise self._wrong(f"{_who(key)} began {operation.name!r} and ends {row['operation']!r}")
+        operation.outcome = _OUTCOMES[kind]
+        operation.ended_us = self._time(row)
+        if "send" in row:
+            operation.sends = self._sent(operation, self._sends(row["send"]))
+        if "poll" in row:
+            operation.polls = self._polls(row["poll"])
+        operation.final = self._final(row) or operation.final
+        if "rebalanced" in row:
+            operation.rebalanced = self._keys(row["rebalanced"])
+        return operation
+
+    def _begin(self, row: dict[str, Any], key: tuple[str, object], process: str) -> None:
+        name = row.get("operation")
+        if name not in _OPERATIONS:
+            raise self._wrong(f"'operation' must be one of {', '.join(_OPERATIONS)}, not {_shown(name)}")
+        if key in self._open:
+            raise self._wrong(f"{_who(key)} begins an operation before its last one ended; give each an 'id'")
+        time_us = self._time(row)
+        sends = self._sends(row["send"]) if "send" in row else ()
+        if name == "send" and not sends:
+            raise self._wrong('a send needs "send": [[key, value]]')
+        final = self._final(row)
+        self._number += 1
+        begun = self._open[key] = HistoryOperation(
+            self._number, process, name, UNKNOWN, time_us, time_us, sends, final=final
+        )
+        if "record_keys" in row:
+            begun.record_keys = self._record_keys(row["record_keys"], len(sends))
+        if "tombstones" in row:
+            begun.tombstones = self._tombstones(row["tombstones"])
+
+    # --- fields ------------------------------------------------------------------------------------
+
+    def _check_fields(self, row: dict[str, Any]) -> None:
+        """Reject likely misspellings of field names, which would be ignored. Other tools' fields are allowed."""
+        for name in [name for name in row if name not in _FIELDS]:
+            near = get_close_matches(name, _FIELDS, n=1, cutoff=0.75)
+            if near:
+                raise self._wrong(f"unknown field {name!r}; did you mean {near[0]}?")
+
+    def _final(self, row: dict[str, Any]) -> bool:
+        final = row.get("final", False)
+        if isinstance(final, bool):
+            return final
+        raise self._wrong(f"'final' must be true or false, not {_shown(final)}")
+
+    def _sent(
+        self, operation: HistoryOperation, sends: tuple[tuple[str, Value, int], ...]
+    ) -> tuple[tuple[str, Value, int], ...]:
+        """Return a completion's sends, which must be among those of the invocation, if it listed any."""
+        if operation.sends:
+            begun = [(key, value) for key, value, _ in operation.sends]
+            for key, value, _ in sends:
+                if (key, value) not in begun:
+                    raise self._wrong(f"{operation.process} did not begin to send {value!r} to {key}")
+        return sends
+
+    def _process(self, row: dict[str, Any]) -> str:
+        process = row.get("process")
+        if isinstance(process, str):
+            return process
+        if isinstance(process, int) and not isinstance(process, bool):
+            return str(process)
+        raise self._wrong(f"'process' must name the client, not {_shown(process)}")
+
+    def _time(self, row: dict[str, Any]) -> int:
+        time_us = row.get("time_us")
+        if type(time_us) is int:
+            return time_us
+        raise self._wrong(f"'time_us' must be a whole number of microseconds, not {_shown(time_us)}")
+
+    def _sends(self, given: object) -> tuple[tuple[str, Value, int], ...]:
+        if not isinstance(given, list):
+            raise self._wrong("'send' must be a list of [key, value] or [key, value, offset]")
+        return tuple([self._send(one) for one in given])
+
+    def _send(self, one: object) -> tuple[str, Value, int]:
+        match one:
+            case [str(key), str() | int() as value]:
+                return key, str(value), -1
+            case [str(key), str() | int() as value, None]:
+                return key, str(value), -1
+            case [str(key), str() | int() as value, int(offset)]:
+                return key, str(value), offset
+        raise self._wrong(f"a send is [key, value] or [key, value, offset], not {json.dumps(one)}")
+
+    def _polls(self, given: object) -> tuple[tuple[str, tuple[tuple[int, Value], ...]], ...]:
+        if not isinstance(given, dict):
+            raise self._wrong("'poll' must be an object: {key: [[offset, value], ...]}")
+        return tuple([(key, self._records(key, records)) for key, records in given.items()])
+
+    def _records(self, key: str, given: object) -> tuple[tuple[int, Value], ...]:
+        if not isinstance(given, list):
+            raise self._wrong(f"the poll of {key} must be a list of [offset, value]")
+        return tuple([self._record(key, one) for one in given])
+
+    def _record(self, key: str, one: object) -> tuple[int, Value]:
+        match one:
+            case [int(offset), str() | int() as value] if offset >= 0:
+                return offset, str(value)
+        raise self._wrong(f"a record of {key} is [offset, value], not {json.dumps(one)}")
+
+    def _record_keys(self, given: object, count: int) -> tuple[str | None, ...]:
+        if (
+            isinstance(given, list)
+            and len(given) == count
+            and all(one is None or isinstance(one, str) for one in given)
+        ):
+            return tuple(given)
+        raise self._wrong("'record_keys' must be a list with a key, or null, for each record of 'send'")
+
+    def _tombstones(self, given: object) -> tuple[Value, ...]:
+        if isinstance(given, list) and all(type(one) in (str, int) for one in given):
+            return tuple(map(str, given))
+        raise self._wrong("'tombstones' must be a list of values")
+
+    def _keys(self, given: object) -> tuple[str, ...]:
+        if isinstance(given, list) and all(isinstance(one, str) for one in given):
+            return tuple(given)
+        raise self._wrong("'rebalanced' must be a list of keys")
+
+    def _wrong(self, problem: str) -> HistoryError:
+        return HistoryError(self.line, problem)
+
+
+def _reason(line: str) -> str | None:
+    """Return a readable explanation of why a line is not valid JSON."""
+    try:
+        read_json(line)
+    except JsonError as error:
+        return str(error)
+    return None
+
+
+def _shown(value: object) -> str:
+    """Format a value as JSON for an error message."""
+    return shown(json.dumps(value, ensure_ascii=False))
+
+
+def _who(key: tuple[str, object]) -> str:
+    process, identity = key
+    return process if identity is None else f"{process} (id {identity})"
+
+
+class _Line(msgspec.Struct, omit_defaults=True, gc=False):
+    time_us: int
+    process: str
+    type: str
+    operation: str | None = None
+    id: int | None = None
+    send: Any = None
+    record_keys: Any = None
+    tombstones: Any = None
+    final: bool = False
+    poll: Any = None
+    rebalanced: Any = None
+
+
+def to_lines(operations: Sequence[HistoryOperation]) -> Iterator[str]:
+    """Serialize operations as lines for `HistoryReader`, with invocations and completions in time order."""
+    numbered = sorted(operations, key=attrgetter("number"))
+    unended = sorted((one for one in numbered if not one.is_open), key=attrgetter("ended_us"))[::-1]
+    for one in sorted(numbered, key=attrgetter("invoked_us")):
+        while unended and unended[-1].ended_us < one.invoked_us:
+            yield _ended(unended.pop())
+        sends = [send[:2] for send in one.sends] or None
+        keys, tombstones = one.record_keys or None, one.tombstones or None
+        line = _Line(one.invoked_us, one.process, INVOKE, one.name, one.number, sends, keys, tombstones, one.final)
+        yield _encode(line).decode()
+    yield from map(_ended, reversed(unended))
+
+
+def _ended(operation: HistoryOperation) -> str:
+    sends = [send[:2] if send[2] < 0 else send for send in operation.sends] or None
+    line = _Line(operation.ended_us, operation.process, operation.outcome, None, operation.number, sends)
+    line.poll, line.rebalanced = dict(operation.polls) or None, operation.rebalanced or None
+    return _encode(line).decode()

@@ -1,0 +1,94 @@
+"""Find every anomaly of a history, in time linear in the number of records."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from msgspec import Struct
+
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.analysis.outcomes.history.anomalies import Findings
+from fencepost.analysis.outcomes.history.cycles import cycles
+from fencepost.analysis.outcomes.history.groups import group_deliveries
+from fencepost.analysis.outcomes.history.operations import FAIL, OK, HistoryOperation
+from fencepost.analysis.outcomes.history.reads import poll_orders, worst_realtime_lag_us
+from fencepost.analysis.outcomes.history.versions import KeyVersions, version_orders
+from fencepost.analysis.outcomes.history.writes import (
+    aborted_reads,
+    duplicates,
+    inconsistent_offsets,
+    lost_writes,
+    send_orders,
+    unseen,
+    vanished,
+)
+
+
+class HistoryReport(Struct, frozen=True):
+    """The findings and record counts of a history. `unseen` is only checked if it `has_final_reading`."""
+
+    findings: Findings
+    operations: int
+    sent: int
+    acked: int
+    failed: int
+    unknown: int
+    read: int
+    has_final_reading: bool
+    history: list[HistoryOperation]
+    versions: Mapping[str, KeyVersions]
+    end_us: int
+
+    @property
+    def worst_realtime_lag_us(self) -> int:
+        """The maximum staleness of any poll. Only `fencepost check` shows it."""
+        return worst_realtime_lag_us(self.versions, self.history)
+
+
+def check_history(
+    operations: Iterable[HistoryOperation],
+    setting: Setting | None = None,
+    read_us: int | None = None,
+) -> HistoryReport:
+    """Find all anomalies. `setting` determines which records may be absent, and which consumers see aborted ones.
+
+    `read_us` is the time by which every key had been read back from start to end. Without it, a final read proves
+    nothing about offsets before its first record.
+    """
+    history = list(operations)
+    versions = version_orders(history, setting or Setting(), read_us)
+    findings = Findings()
+    has_final_reading = read_us is not None or any(
+        one.final and one.outcome == OK and one.name in ("poll", "txn") for one in history
+    )
+    lost_writes(versions, findings)
+    if has_final_reading:
+        unseen(versions, findings)
+        vanished(versions, findings)
+    inconsistent_offsets(versions, findings)
+    duplicates(versions, findings, needs_sender=False)
+    aborted_reads(versions, history, findings)
+    poll_orders(versions, history, findings)
+    group_deliveries(versions, history, setting or Setting(), findings)
+    send_orders(versions, history, findings)
+    cycles(versions, history, findings)
+    outcomes = {OK: 0, FAIL: 0}
+    sent = 0
+    for operation in history:
+        count = len(operation.sends)
+        sent += count
+        if operation.outcome in outcomes:
+            outcomes[operation.outcome] += count
+    return HistoryReport(
+        findings=findings,
+        operations=len(history),
+        sent=sent,
+        acked=outcomes[OK],
+        failed=outcomes[FAIL],
+        unknown=sent - outcomes[OK] - outcomes[FAIL],
+        read=sum(len(records) for one in history if one.outcome == OK for _, records in one.polls),
+        has_final_reading=has_final_reading,
+        history=history,
+        versions=versions,
+        end_us=max([read_us or 0, *(one.ended_us for one in history)]),
+    )

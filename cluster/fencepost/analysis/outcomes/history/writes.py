@@ -1,0 +1,174 @@
+"""Find sent values that were lost, duplicated, reordered, or read although they failed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from itertools import filterfalse
+from operator import attrgetter
+
+from fencepost.analysis.outcomes.history.anomalies import Finding, Findings
+from fencepost.analysis.outcomes.history.operations import FAIL, OK, UNKNOWN, HistoryOperation
+from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.base.own_clients import probe_value
+
+Versions = Mapping[str, KeyVersions]
+
+
+def lost_writes(versions: Versions, findings: Findings) -> None:
+    """Find values that no consumer ever read, below the highest offset that was read.
+
+    A consumer does not return to offsets that it has passed, so no final read is needed. A transaction with an unknown
+    outcome counts as committed if a read_committed consumer received any of its values.
+    """
+    for key, known in versions.items():
+        unread = list(filterfalse(known.read.__contains__, known.senders))
+        highest = max(map(known.first_index, known.read), default=-1) if unread else -1
+        for value in unread:
+            operation, index = known.senders[value], known.last_index(value)
+            if not 0 <= index <= highest or not _is_committed(versions, operation):
+                continue
+            if known.may_be_compacted(value):
+                continue
+            offset = known.sorted_offsets[index]
+            message = f"{value} was acknowledged to {operation.process} at {key}@{offset} and never read"
+            time_us = operation.ended_us
+            findings.add(Finding("lost-write", message, key, offset, value, operation.process, time_us))
+
+
+def _is_committed(versions: Versions, operation: HistoryOperation) -> bool:
+    if operation.outcome == OK:
+        return True
+    return operation.outcome == UNKNOWN and any(value in versions[key].proven for key, value, _ in operation.sends)
+
+
+def unseen(versions: Versions, findings: Findings) -> None:
+    """Find acknowledged values that no consumer had read by the end. The history must have a final read."""
+    for key, known in versions.items():
+        for value in filterfalse(known.read.__contains__, known.senders):
+            operation = known.senders[value]
+            if operation.outcome == OK and not known.may_be_compacted(value):
+                offset = known.offsets.get(value, -1)
+                message = f"{value} was acknowledged to {operation.process} at {key}@{offset} and is gone"
+                if offset < 0:  # with acks=0, no broker has acknowledged it
+                    message = f"{operation.process} counted {value} as delivered, and it is not in {key}"
+                time_us = operation.ended_us
+                process = operation.process
+                findings.add(Finding("unseen", message, key, offset, value, process, time_us, acknowledged=True))
+
+
+def vanished(versions: Versions, findings: Findings) -> None:
+    """Find values that a consumer read but that are missing from the final read, although it started below them."""
+    for key, known in versions.items():
+        if known.final_from < 0:
+            continue
+        for value in filterfalse(known.read_finally.__contains__, known.offsets):
+            offset = known.offsets[value]
+            if value not in known.read or offset < known.final_from:
+                continue
+            if known.may_be_compacted(value):
+                continue
+            if known.may_have_failed(value):
+                continue  # an aborted record must be absent; reading it is reported as aborted-read
+            sender = known.senders.get(value)
+            process = "" if sender is None else sender.process
+            time_us = 0 if sender is None else sender.ended_us
+            is_acked = sender is not None and sender.outcome == OK
+            message = f"{value} was read at {key}@{offset} and is gone"
+            if is_acked:
+                message = f"{value} was acknowledged to {process} at {key}@{offset}, was read, and is gone"
+            findings.add(Finding("vanished", message, key, offset, value, process, time_us, acknowledged=is_acked))
+
+
+def inconsistent_offsets(versions: Versions, findings: Findings) -> None:
+    """Find offsets at which two values were seen."""
+    for key, known in versions.items():
+        for offset, others in known.others.items():
+            for value, process in others.items():
+                if value == probe_value(key):
+                    continue  # the run wrote it after its clients had stopped
+                first = known.at[offset]
+                message = f"{key}@{offset} was {first}, and {process} was shown {value}"
+                # Attribute the anomaly to the sender of the value that was overwritten.
+                gone = first if value in known.read_finally else value
+                sender = known.senders.get(gone)
+                owner, time_us = (process, 0) if sender is None else (sender.process, sender.ended_us)
+                findings.add(Finding("inconsistent-offsets", message, key, offset, gone, owner, time_us))
+
+
+def duplicates(versions: Versions, findings: Findings, *, needs_sender: bool) -> None:
+    """Find values that are stored at several offsets (duplicate), or were seen at several but remain at one (moved).
+
+    A moved value was lost in a truncation and sent again. Without a final read, a value counts as stored at every
+    offset at which it was seen. With `needs_sender`, values that the history did not send are left out.
+    """
+    for key, known in versions.items():
+        for value, offsets in known.repeats.items():
+            operation = known.senders.get(value)
+            if operation is None and needs_sender:
+                continue
+            process = "" if operation is None else operation.process
+            time_us = 0 if operation is None else operation.ended_us
+            seen = sorted(offsets)
+            first, *rest = [offset for offset in seen if known.is_stored_at(offset, value)] or [-1]
+            for offset in rest:
+                message = f"{value} is at {key}@{first} and again at @{offset}"
+                findings.add(Finding("duplicate", message, key, first, value, process, time_us, again_at=offset))
+            if first >= 0 and not rest:
+                before = next(offset for offset in seen if offset != first)
+                message = f"{value} was at {key}@{before} and is at @{first}"
+                findings.add(Finding("moved", message, key, before, value, process, time_us, again_at=first))
+
+
+def aborted_reads(versions: Versions, operations: list[HistoryOperation], findings: Findings) -> None:
+    """Find polls that returned failed writes (Adya's G1a), and transactions that read their own writes."""
+    any_failed = FAIL in map(attrgetter("outcome"), operations)
+    for operation in filter(attrgetter("polls"), operations):
+        if operation.outcome != OK or not (any_failed or operation.sends):
+            continue
+        for key, records in operation.polls:
+            senders = versions[key].senders
+            for offset, value in records:
+                sender = senders.get(value)
+                if sender is None:
+                    continue
+                if sender is operation:
+                    message = f"{operation.process} read {value}, which it had sent in the same transaction"
+                    anomaly = "precommitted-read"
+                elif sender.outcome == FAIL:
+                    message = f"{operation.process} read {value} at {key}@{offset}, which had failed"
+                    anomaly = "aborted-read"
+                else:
+                    continue
+                process, time_us = operation.process, operation.ended_us
+                findings.add(Finding(anomaly, message, key, offset, value, process, time_us))
+
+
+def send_orders(versions: Versions, operations: list[HistoryOperation], findings: Findings) -> None:
+    """Find sends of one client that are stored out of order.
+
+    The order of sending is the invocation order, because a producer may have many sends in flight. A value whose sender
+    received no offset may still be located by a read. For a value at several offsets, the first counts.
+    """
+    last: dict[tuple[str, str], int] = {}
+    in_order = sorted((one for one in operations if one.sends and one.outcome != FAIL), key=attrgetter("number"))
+    for operation in in_order:
+        process, time_us = operation.process, operation.ended_us
+        within: set[str] = set()
+        for key, value, _ in operation.sends:
+            known = versions[key]
+            index = known.first_index(value)
+            if index < 0:
+                continue
+            before, last[process, key] = last.get((process, key), -1), index
+            if key in within and index != before + 1:
+                offset = known.sorted_offsets[index]
+                anomaly = "int-nonmonotonic-send" if index <= before else "int-send-skip"
+                message = f"{process} sent {value} after another record of its transaction, to {key}@{offset}"
+                findings.add(Finding(anomaly, message, key, offset, value, process, time_us))
+            elif index <= before:
+                offset, previous = known.sorted_offsets[index], known.sorted_offsets[before]
+                message = f"{value} at {key}@{offset} overtook a record that {process} sent earlier"
+                findings.add(
+                    Finding("nonmonotonic-send", message, key, offset, value, process, time_us, previous=previous)
+                )
+            within.add(key)

@@ -1,0 +1,174 @@
+"""Track the keyed records of workloads: which is the latest of its key, and which compaction may have removed.
+
+A record may be gone if a later record with its key is, or may be, in the log. Offsets define the order. A record that
+was sent, did not fail and has no known offset may be at any offset that its producer's ordering allows. A tombstone may
+also be gone once `delete.retention.ms` has passed since it was sent (brokers start counting later).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import Struct, field
+
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.cluster.setting import Setting
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import (
+    RecordAcknowledged,
+    RecordConsumed,
+    RecordFailed,
+    RecordSent,
+    StepFired,
+    Traced,
+)
+
+_US_PER_MS = 1000
+
+
+class KeyedRecord(Struct):
+    """One sent record. `number` is its index among all sends. Offsets are -1 until they are known.
+
+    `offset` is where it was acknowledged or first read, and `last_offset` its highest offset if it is duplicated.
+    """
+
+    partition: TopicPartition
+    key: str
+    value: str
+    tombstone: bool
+    producer: str
+    number: int
+    sent_us: int
+    offset: int = -1
+    last_offset: int = -1
+    is_acknowledged: bool = False
+
+
+class KeyHistory(Struct):
+    """All records of one key, in the order of sending. `last` is the one with the highest known offset.
+
+    `unplaced` are those that were sent, did not fail, and have no known offset.
+    """
+
+    records: list[KeyedRecord] = field(default_factory=list)
+    unplaced: dict[str, KeyedRecord] = field(default_factory=dict)
+    last: KeyedRecord | None = None
+
+
+class KeyedRecords:
+    """An index of keyed records."""
+
+    def __init__(self, setting: Setting) -> None:
+        self._setting = setting
+        self._records: dict[str, KeyedRecord] = {}
+        self._keys: dict[tuple[TopicPartition, str], KeyHistory] = {}
+        self._acknowledged: dict[TopicPartition, dict[int, KeyedRecord]] = {}
+        self._clocks_lie = False
+
+    # --- queries -----------------------------------------------------------------------------------
+
+    def record(self, value: str) -> KeyedRecord | None:
+        """Return the keyed record with this name, or None."""
+        return self._records.get(value)
+
+    def history(self, partition: TopicPartition, key: str) -> KeyHistory | None:
+        """Return the records that were sent to a partition with a key."""
+        return self._keys.get((partition, key))
+
+    def last_records(self, partition: TopicPartition) -> Iterator[KeyedRecord]:
+        """The last known record of every key of a partition, keys in the order of their first records."""
+        for (where, _), known in self._keys.items():
+            if where == partition and known.last is not None:
+                yield known.last
+
+    @property
+    def partitions(self) -> tuple[TopicPartition, ...]:
+        """The partitions that records with keys were sent to."""
+        return tuple(dict.fromkeys(partition for partition, _ in self._keys))
+
+    def acknowledged(self, partition: TopicPartition) -> dict[int, KeyedRecord]:
+        """A partition's acknowledged records by their offsets."""
+        return self._acknowledged.get(partition, {})
+
+    def may_be_removed(self, record: KeyedRecord, time_us: int) -> bool:
+        """Whether a record may be missing from a read at `time_us`, given what is known so far."""
+        known = self._keys[(record.partition, record.key)]
+        if known.last is not None and known.last.last_offset > record.offset:
+            return True
+        return not self.is_last(record) or (record.tombstone and self._is_old(record, time_us))
+
+    def is_last(self, record: KeyedRecord) -> bool:
+        """Whether no record of the same key with an unknown offset can come after this one."""
+        known = self._keys[(record.partition, record.key)]
+        return all(self._must_precede(other, record) for other in known.unplaced.values())
+
+    def was_superseded(self, record: KeyedRecord, time_us: int) -> bool:
+        """Whether a later record of its key had been sent by `time_us`. Call it at the end, when offsets are known."""
+        known = self._keys[(record.partition, record.key)]
+        return any(other.sent_us <= time_us and other.last_offset > record.offset for other in known.records)
+
+    def _must_precede(self, other: KeyedRecord, record: KeyedRecord) -> bool:
+        """Whether a record with an unknown offset must precede another, as it does for an idempotent producer."""
+        is_ordered = self._setting.client(record.producer).idempotence and other.producer == record.producer
+        return other is record or (is_ordered and other.number < record.number)
+
+    def _is_old(self, record: KeyedRecord, time_us: int) -> bool:
+        retention_us = self._setting.topic(record.partition.topic).delete_retention_ms * _US_PER_MS
+        return self._clocks_lie or time_us - record.sent_us >= retention_us
+
+    # --- events ------------------------------------------------------------------------------------
+
+    @property
+    def handlers(self) -> Handlers:
+        """They fill the index."""
+        return {
+            RecordSent.kind: self._on_sent,
+            RecordAcknowledged.kind: self._on_acknowledged,
+            RecordFailed.kind: self._on_failed,
+            RecordConsumed.kind: self.on_consumed,
+            StepFired.kind: self._on_step,
+        }
+
+    def on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        """Note an offset at which a record was read."""
+        record = self._records.get(event.value) if event.key else None
+        if record is not None:
+            self._on_offset_known(record, event.offset)
+
+    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        record = self._records.get(event.value)
+        if record is not None:
+            record.is_acknowledged = True
+            self._on_offset_known(record, event.offset)
+            self._acknowledged.setdefault(record.partition, {}).setdefault(event.offset, record)
+
+    def _on_failed(self, traced: Traced, event: RecordFailed) -> None:
+        record = self._records.get(event.value)
+        if record is not None:
+            self._keys[(record.partition, record.key)].unplaced.pop(record.value, None)
+
+    def _on_step(self, traced: Traced, event: StepFired) -> None:
+        self._clocks_lie |= event.action == "clock"
+
+    def _on_sent(self, traced: Traced, event: RecordSent) -> None:
+        if not event.key:
+            return
+        partition = TopicPartition(event.topic, event.partition)
+        record = KeyedRecord(
+            partition, event.key, event.value, event.tombstone, traced.node, len(self._records), traced.time_us
+        )
+        self._records[event.value] = record
+        known = self._keys.setdefault((partition, event.key), KeyHistory())
+        known.records.append(record)
+        known.unplaced[event.value] = record
+
+    def _on_offset_known(self, record: KeyedRecord, offset: int) -> None:
+        if offset < 0:
+            return  # acks=0: stored at an unknown offset
+        known = self._keys[(record.partition, record.key)]
+        known.unplaced.pop(record.value, None)
+        if record.offset < 0:
+            record.offset = offset
+        record.last_offset = max(record.last_offset, offset)
+        if known.last is None or offset > known.last.last_offset or record is known.last:
+            known.last = record

@@ -1,0 +1,299 @@
+"""The outcome of each committed record for a group that consumes its partition. Checks and the web UI share this."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from itertools import takewhile
+
+from msgspec import Struct
+
+from fencepost.analysis.clients.cursor import Move, ReadCursor, TimedOffset, offsets_of
+from fencepost.analysis.clients.ledger import Ledger
+from fencepost.analysis.cluster.ranges import END_OF_LOG, Ranges
+from fencepost.analysis.logs.timeline import Leadership, PartitionLog
+from fencepost.base.trace.histories import EARLIEST
+from fencepost.base.units import US_PER_SECOND
+
+WHOLE_LOG = range(END_OF_LOG)
+
+_ASSIGNMENT_SPREAD_US = US_PER_SECOND
+"""The maximum time between the members of a group receiving their parts of one assignment."""
+
+
+Compaction = Callable[[PartitionLog, Ranges], tuple[Ranges, Ranges]]
+"""Given records that may have been compacted, returns those that were, and those for which it is not known."""
+
+
+class Outcomes(Struct, frozen=True):
+    """One leader's records by their outcome for one group.
+
+    `done` records were processed or, if the group does not report that, delivered. `repeated` is a part of them.
+    Some kinds of `unknown` records are also listed apart:
+
+        overtaken       They precede a processed record, and may still be in a queue.
+        ambiguous       Another reader with the same client ID may have fetched them.
+        behind_commit   They depend on a committed offset that is invalid: expired, lost, or not in the log.
+        behind_move     A consumer has, or may have, moved past them, and has not committed that.
+    """
+
+    done: Ranges
+    repeated: Ranges
+    skipped: Ranges
+    pending: Ranges
+    before_subscription: Ranges
+    unknown: Ranges
+    overtaken: Ranges
+    ambiguous: Ranges
+    behind_commit: Ranges
+    behind_move: Ranges
+
+
+def passed(origin: Leadership, position: TimedOffset | None) -> int:
+    """Return the offset below which a position has passed a leader's records."""
+    return 0 if position is None else min(position.offset, origin.end_before(position.time_us + 1))
+
+
+def _unknown_compaction(_log: PartitionLog, candidates: Ranges) -> tuple[Ranges, Ranges]:
+    return Ranges(), candidates
+
+
+class GroupProgress:
+    """One group in one partition, at the ledger's current time. `since_us` is the time of the last mark."""
+
+    def __init__(self, ledger: Ledger, cursor: ReadCursor, since_us: int) -> None:
+        self._ledger = ledger
+        self._cursor = cursor
+        self._since_us = since_us
+        reads = ledger.reads
+        self.is_built_in = reads.has_reporting_workload(cursor)
+        self.is_reported = self.is_built_in or cursor.group in reads.reporting
+        self.is_running = reads.members.is_running(cursor)
+        self.moves = cursor.moves if cursor.is_recorded else reads.moves(cursor)
+        self._first_move = cursor.first_move or next(iter(self.moves), None)
+        self._possible_reset = None if cursor.is_recorded else reads.possible_reset(cursor)
+        others = () if cursor.is_recorded else reads.readers(cursor.key)
+        self.namesakes = [one for one in others if one is not cursor and one.clients.keys() & cursor.clients]
+        """The readers with the same client ID, whose fetches may have been mistaken for this group's."""
+
+    def origins(self) -> Iterator[tuple[PartitionLog, Leadership]]:
+        """Yield the leaders whose records concern the group."""
+        for log in self._ledger.timeline.logs.get(self._cursor.key, ()):
+            if log.removal is None or log.removal.time_us >= max(self._since_us, self._subscribed_us(log)):
+                yield from ((log, origin) for origin in log.leaders)
+
+    def outcomes(
+        self,
+        log: PartitionLog,
+        origin: Leadership,
+        offsets: range = WHOLE_LOG,
+        compaction: Compaction = _unknown_compaction,
+    ) -> Outcomes:
+        """Return the outcomes of the records that a leader appended at some offsets."""
+        cursor = self._cursor
+        delivered = cursor.delivered.get(origin, Ranges())
+        done = cursor.processed.get(origin, Ranges()) if self.is_reported else delivered
+        done_end = self._last_done(log, origin, done) + 1
+        delivered, done = delivered.within(offsets.start, offsets.stop), done.within(offsets.start, offsets.stop)
+        records = self._in_scope(log, origin, offsets, done)
+        rest = records - done
+        done &= records
+
+        committed = self._committed(log, origin)
+        candidates = rest.below(log.compacted_below)
+        if candidates:  # a later compaction does not excuse a record that the group received and committed
+            candidates -= (delivered - cursor.fetched_compacted).below(committed)
+        superseded, unknown = compaction(log, candidates) if candidates and not log.removal else (candidates, Ranges())
+        rest = rest - superseded - unknown
+        before = rest.below(self._subscription_offset(log, origin))
+        if cursor.is_recorded:  # the application went back for the records that it polled
+            before -= delivered
+        rest -= before
+
+        unfetched = (rest - (delivered - cursor.abandoned)).below(passed(origin, self._position(log)))
+        behind_seek = unfetched.within(self._abandoned_seek())
+        moved_past = (unfetched - behind_seek) | rest.below(self._reset_offset(origin))
+        moved_past -= self._restored(log)
+        skipped = rest.below(committed) | moved_past
+        removed = (rest - delivered if self.is_running else rest).below(self._removed_below(log, origin))
+        behind_lost = (rest - removed) & self._unsettled_offsets(log, origin)
+        skipped = (skipped - behind_lost) | removed
+        overtaken = (rest - skipped).below(done_end)
+        if self.is_built_in:  # a workload processes its records in order
+            skipped, overtaken = skipped | overtaken, Ranges()
+        elif not self.is_running and cursor.commit is not None:  # the next member fetches them again
+            overtaken = Ranges()
+        if cursor.is_shared:  # only reports, commits and deletions are sure to concern the group
+            fetched = Ranges() if self.is_reported else done
+            ambiguous = ((rest & delivered) | moved_past) - rest.below(committed) - removed | fetched
+        else:
+            ambiguous = Ranges() if self.is_reported else self._ambiguous(origin, skipped, done.below(committed))
+        unknown, skipped, done = unknown | overtaken | ambiguous, skipped - ambiguous, done - ambiguous
+
+        behind_commit = behind_lost | (rest - skipped).below(self._outdated_commit(log))
+        behind_move = (behind_seek | rest.below(passed(origin, self._possible_reset))) - skipped
+        unknown |= behind_commit | behind_move
+
+        repeated = offsets_of(cursor.repeats, origin, offsets) & done
+        pending = rest - skipped - unknown
+        return Outcomes(
+            done, repeated, skipped, pending, before, unknown, overtaken, ambiguous, behind_commit, behind_move
+        )
+
+    # --- which records count -----------------------------------------------------------------------
+
+    def _in_scope(self, log: PartitionLog, origin: Leadership, offsets: range, done: Ranges) -> Ranges:
+        """Return the records that were written since the mark, and the older ones from the group's position on."""
+        writes, recent = self._ledger.writes, origin.end_before(self._since_us)
+        records, surviving = writes.consumable(log, origin, offsets), log.surviving(origin)
+        surviving = surviving.within(max(offsets.start, origin.inherited.end), offsets.stop)
+        start = self._cursor.start if self._cursor.start is not None else next((m.offset for m in self.moves), recent)
+        partition = self._ledger.timeline.model.partitions.get(log.key)
+        if partition is not None and not partition.markers and not partition.transactions.unstable:
+            # The batches from before a mark may be forgotten. Without transactions, each offset is a record.
+            records |= surviving.below(recent if writes.is_traced else origin.end)
+        elif not writes.is_traced:
+            records |= done & surviving
+        return records.within(recent) | records.within(start, recent) | (done.below(recent) & log.surviving(origin))
+
+    def _last_done(self, log: PartitionLog, origin: Leadership, done: Ranges) -> int:
+        """Return the highest offset of `done` that holds a record in scope, or -1."""
+        for span in reversed(done):
+            if records := self._in_scope(log, origin, span, Ranges(span)):
+                return records.end - 1
+        return -1
+
+    def _subscribed_us(self, log: PartitionLog) -> int:
+        """Return when the group subscribed: the time of its first position, unless the partition was created later."""
+        cursor, members = self._cursor, self._ledger.reads.members
+        key = cursor.group, cursor.key.topic
+        if key in members.assigned_us:
+            if log.versions and log.versions[0].time_us > members.joined_us[key]:
+                return members.joined_us[key]
+            if (cursor.first_assigned_us or 0) > members.assigned_us[key] + _ASSIGNMENT_SPREAD_US:
+                return members.assigned_us[key]
+        return members.assigned_us.get(key, 0) if self._first_move is None else self._first_move.time_us
+
+    def _subscription_offset(self, log: PartitionLog, origin: Leadership) -> int:
+        """Return the offset below which records were written before the group subscribed, and were passed over."""
+        subscribed_us = self._subscribed_us(log)
+        deleted = max((one.below for one in log.deletions if one.time_us <= subscribed_us), default=0)
+        move, processed = self._first_move, self._cursor.processed.values()
+        if move is None and not self._ledger.writes.is_traced and any(processed):  # an old trace has no fetches
+            return min(one.first for one in processed if one)
+        # A seek to an offset that was not looked up skips records. Without reports, any late start is a doubt.
+        is_seek = move is not None and move.cause == "seek" and not self._was_listed(move)
+        is_skip = is_seek and self.is_reported and not self.is_built_in
+        start = deleted if move is None or is_skip else move.offset
+        rewinds = (one.offset for one in self.moves if one.cause == "operator-reset")  # they ask for older records
+        return passed(origin, TimedOffset(min([start, *rewinds]), subscribed_us))
+
+    def _was_listed(self, move: Move) -> bool:
+        return move.offset in self._ledger.reads.listed[move.client, self._cursor.key]
+
+    # --- how far the group has moved ---------------------------------------------------------------
+
+    def _committed(self, log: PartitionLog, origin: Leadership) -> int:
+        """Return the offset below which the committed offset has passed a leader's records."""
+        commit = self._cursor.committed.get(log)
+        if commit is None or self._cursor.commit is None or self.is_running:
+            return passed(origin, commit)
+        # An offset that was committed beyond the log end is valid once the log has grown, and the next member uses it.
+        is_valid = origin is log.leaders[-1] and origin.began_us <= commit.time_us and commit.offset <= origin.end
+        return commit.offset if is_valid else passed(origin, commit)
+
+    def _outdated_commit(self, log: PartitionLog) -> int:
+        """Return the offset below which an invalid commit leaves records undecided.
+
+        If it is from before a truncation, the next member skips the records below it, unless it detects that (KIP-320).
+        If it is below the log's start, all records depend on that member's auto.offset.reset.
+        """
+        commit = self._cursor.committed.get(log)
+        if commit is None or self._cursor.commit is None or log.removal is not None:
+            return 0
+        is_truncated = log.was_truncated(commit.offset - 1)
+        if self.is_running:
+            return commit.offset if is_truncated and self._is_unaware_of_leader(log) else 0
+        stored = commit.offset if self._cursor.loaded is None else self._cursor.loaded
+        if any(0 <= stored < self._removed_below(log, one) for one in log.leaders):
+            return END_OF_LOG
+        return commit.offset if is_truncated and commit.time_us < log.leaders[-1].began_us else 0
+
+    def _is_unaware_of_leader(self, log: PartitionLog) -> bool:
+        """Whether the histories have no move since the last election. A killed member may look like that."""
+        return self._cursor.is_recorded and all(one.time_us < log.leaders[-1].began_us for one in self.moves)
+
+    def _unsettled_offsets(self, log: PartitionLog, origin: Leadership) -> Ranges:
+        """Return the offsets that the group may or may not get again, because its last commit no longer holds."""
+        cursor, last = self._cursor, self._cursor.committed.get(log)
+        if last is None or log.removal is not None:
+            return Ranges()
+        committed = self._committed(log, origin)
+        later = [one for one in self.moves if one.time_us > last.time_us]
+        if later and later[-1].time_us >= log.leaders[-1].began_us and later[-1].offset > log.leaders[-1].end:
+            return Ranges(range(later[-1].offset))  # its first fetch from there will be rejected
+        if any(one.cause in ("offset-lost", "offset-expired") for one in later):
+            return Ranges(range(min(one.offset for one in later), committed))
+        is_beyond_end = log.was_truncated(last.offset - 1) and last.offset > log.leaders[-1].end
+        is_lost = cursor.loaded is not None and cursor.loaded != last.offset
+        if self.is_running and is_beyond_end and not later:  # its member has yet to reset it
+            return Ranges(range(committed))
+        if self.is_running and not (is_lost and cursor.is_recorded):
+            return Ranges()
+        if cursor.removal is not None:
+            return Ranges(range(committed if cursor.removal[0] == "expired" else 0))
+        if is_beyond_end:  # the next member resets it
+            return Ranges(range(committed))
+        if cursor.loaded is None or not is_lost:
+            return Ranges()
+        return Ranges(range(max(0, min(cursor.loaded, last.offset)), max(cursor.loaded, last.offset)))
+
+    def _abandoned_seek(self) -> int:
+        """Return where the latest moves began, if they were seeks of a member that has been killed or stopped since."""
+        moves = (one for one in reversed(self.moves) if one.cause != "refetch")
+        starts = [one.previous for one in takewhile(lambda one: one.cause == "seek", moves) if one.previous >= 0]
+        if not starts or self.is_built_in:
+            return END_OF_LOG
+        was_interrupted = self._ledger.reads.members.was_interrupted(self._cursor, self._cursor.fetched_us)
+        return min(starts) if was_interrupted else END_OF_LOG
+
+    def _position(self, log: PartitionLog) -> TimedOffset | None:
+        position = self._cursor.positions.get(log)
+        if log.removal is None:
+            for move in self.moves[-1:]:
+                if position is None or move.time_us > position.time_us:
+                    return TimedOffset(move.offset, move.time_us)
+        return position
+
+    def _reset_offset(self, origin: Leadership) -> int:
+        """Return how far the latest move has jumped, if it abandoned the records that had been fetched."""
+        for move in reversed(self.moves):
+            if move.cause != "refetch":
+                is_reset = move.lookup is not None and move.cause != "seek"
+                return passed(origin, TimedOffset(move.offset, move.time_us)) if is_reset else 0
+        return 0
+
+    def _restored(self, log: PartitionLog) -> Ranges:
+        """Return the offsets that were deleted when a member reset to the earliest one, but that its successor gets."""
+        if not log.restored_from or self.is_running or log.removal is not None:
+            return Ranges()
+        starts = (one.offset for one in self.moves if one.lookup == EARLIEST and one.cause != "seek")
+        return Ranges(range(log.start_offset, max(starts, default=0)))
+
+    def _removed_below(self, log: PartitionLog, origin: Leadership) -> int:
+        """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
+        end_us = self._ledger.reads.members.end_us or END_OF_LOG
+        deletions = [one for one in filter(None, (*log.deletions, log.removal)) if one.time_us <= end_us]
+        bounds = (TimedOffset(log.still_deleted_below(one), one.time_us) for one in deletions)
+        return max((passed(origin, one) for one in bounds), default=0)
+
+    def _ambiguous(self, origin: Leadership, skipped: Ranges, committed: Ranges) -> Ranges:
+        """Return the records whose outcome depends on which of several readers with one client ID is the group's."""
+        cursor, found = self._cursor, Ranges()
+        for other in self.namesakes:
+            theirs, began = other.delivered.get(origin, Ranges()), other.deliveries[0]
+            before_mark = min(other.start or 0, origin.end_before(self._since_us))
+            found |= (skipped & theirs) | skipped.below(before_mark)
+            is_concurrent = (cursor.first_assigned_us or 0) <= began.time_us <= (cursor.first_commit_us or END_OF_LOG)
+            if is_concurrent and any(move.offset == began.first for move in self.moves):
+                found |= committed - theirs
+        return found

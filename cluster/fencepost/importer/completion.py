@@ -1,0 +1,132 @@
+"""Fills in the settings that the sources omit, and records each assumption."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from itertools import count
+from random import Random
+
+from fencepost.base.config.configs import Configs
+from fencepost.base.ids import NodeId
+from fencepost.importer.inventory import Inventory
+from fencepost.importer.survival.classes import INTERNAL_TOPICS
+from fencepost.server.controller.placement import UsableBroker, place_replicas
+from fencepost.tools.errors import usage
+
+
+def number_nodes(inventory: Inventory) -> None:
+    """Give an ID to each node without one, preferring IDs that replica lists or the quorum mention."""
+    for node in sorted(inventory.unnumbered, key=lambda node: not node.is_broker):
+        mentioned = (
+            number
+            for number, other in sorted(inventory.nodes.items())
+            if not other.is_described
+            and all(other is not each for each in inventory.unnumbered)
+            and (other.is_broker == node.is_broker or (other.is_controller and node.is_controller))
+        )
+        number = next(mentioned, None)
+        if number is not None and node.rack:
+            inventory.notes.add("Matched racks to broker IDs in order; correct them with --rack")
+        inventory.nodes[_free_id(inventory) if number is None else number] = node
+    inventory.unnumbered.clear()
+
+
+def internal_topic_configs(inventory: Inventory) -> dict[str, str]:
+    """Return the broker configs that match Kafka's internal topics. Those with a known placement stay, as the last."""
+    config = {}
+    for name, prefix in INTERNAL_TOPICS.items():
+        topic = inventory.topics.pop(name, None)
+        if topic is None:
+            continue
+        if topic.replicas:
+            inventory.topics[name] = topic
+            topic.config.setdefault("cleanup.policy", "delete" if name == "__share_group_state" else "compact")
+        if factor := min(map(len, topic.replicas.values()), default=topic.replication_factor):
+            config[f"{prefix}.replication.factor"] = str(factor)
+        if name != "__consumer_offsets" and "min.insync.replicas" in topic.config:
+            config[f"{prefix}.min.isr"] = topic.config["min.insync.replicas"]
+    return config
+
+
+def brokers_needed(inventory: Inventory, config: Mapping[str, str]) -> int:
+    """Return the largest replication factor in use."""
+    factors = [int(value) for name, value in config.items() if name.endswith(".replication.factor")]
+    factors += [topic.replication_factor for topic in inventory.topics.values() if not topic.replicas]
+    return max([1, *factors])
+
+
+def complete_nodes(inventory: Inventory, config: Mapping[str, str], racks: Mapping[int, str]) -> None:
+    """Add the brokers and controllers that the sources imply, and apply `--rack`. Raises LabError."""
+    nodes, notes = inventory.nodes, inventory.notes
+    known = len(inventory.brokers)
+    _add_implied_voters(inventory)
+    while len(inventory.brokers) < max(brokers_needed(inventory, config), 1 if known else 3):
+        inventory.node(next((number for number in racks if number not in nodes), _free_id(inventory))).is_broker = True
+    if len(inventory.brokers) != known:
+        notes.add(f"Assumed {len(inventory.brokers)} brokers; the input describes {known}")
+    has_racks = _apply_racks(inventory, racks)
+    if not any(node.is_controller for node in nodes.values()):
+        for _ in range(inventory.zookeepers or 3):
+            inventory.node(max(nodes) + 1).is_controller = True
+        notes.add(
+            "Replaced ZooKeeper with KRaft controllers that use its session timeout"
+            if inventory.zookeepers
+            else "Assumed 3 dedicated controllers"
+        )
+    if has_racks and not all(node.rack for node in nodes.values()):
+        notes.add("Assumed that the controllers survive the loss of any rack, because their racks are unknown")
+
+
+def _add_implied_voters(inventory: Inventory) -> None:
+    nodes = inventory.nodes
+    for _ in range(inventory.voters - sum(node.is_controller for node in nodes.values())):
+        is_combined = any(node.is_broker and node.is_controller for node in nodes.values())
+        undescribed = (
+            key for key, node in nodes.items() if is_combined and not (node.is_described or node.is_controller)
+        )
+        inventory.node(next(undescribed, _free_id(inventory))).is_controller = True
+    described = [node for node in nodes.values() if node.is_described and node.is_controller]
+    if described and all(node.is_broker for node in described):
+        for node in nodes.values():
+            node.is_broker = True
+
+
+def _apply_racks(inventory: Inventory, racks: Mapping[int, str]) -> bool:
+    """Return whether every broker has a rack. If not, all racks are removed."""
+    nodes, notes = inventory.nodes, inventory.notes
+    for number, rack in racks.items():
+        if number not in nodes:
+            raise usage(f"--rack names the unknown node {number}.", f"The IDs are {', '.join(map(str, nodes))}.")
+        nodes[number].rack = rack
+    unplaced = [str(number) for number, node in inventory.brokers.items() if not node.rack]
+    if unplaced and len(unplaced) < len(inventory.brokers):
+        notes.add("Left out all racks, because these brokers have none (see --rack)", *unplaced)
+    if unplaced:
+        for node in nodes.values():
+            node.rack = ""
+    return not unplaced
+
+
+def complete_topics(inventory: Inventory, config: Mapping[str, str]) -> None:
+    """Give every topic a placement, as the controller would."""
+    defaults = Configs(config)
+    if not inventory.user_topics:
+        inventory.topic("example")
+        inventory.notes.add("Added the topic example with the brokers' defaults, because the input has no topics")
+    brokers = [UsableBroker(NodeId(number), node.rack, False) for number, node in inventory.brokers.items()]
+    for name, topic in inventory.topics.items():
+        if not topic.replicas:
+            partitions = topic.partitions or defaults.integer("num.partitions")
+            factor = topic.replication_factor or defaults.integer("default.replication.factor")
+            topic.replicas = dict(enumerate(place_replicas(brokers, partitions, factor, Random(name))))
+            topic.is_placement_assumed = True
+            inventory.notes.add("Assumed Kafka's default replica placement", name)
+        if defaults.for_topic(topic.config).integer("min.insync.replicas") > min(map(len, topic.replicas.values())):
+            inventory.notes.add(
+                "min.insync.replicas exceeds the replication factor; Kafka 4 caps it, older releases reject acks=all",
+                name,
+            )
+
+
+def _free_id(inventory: Inventory) -> int:
+    return next(number for number in count(min(inventory.brokers, default=0)) if number not in inventory.nodes)

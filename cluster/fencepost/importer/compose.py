@@ -1,0 +1,127 @@
+"""Finds the Kafka nodes among the services of a Compose project."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from pathlib import PurePosixPath
+
+from fencepost.importer.compose_project import ComposeFile, Service, resolve_services
+from fencepost.importer.images import UNKNOWN, Image, image_of
+from fencepost.importer.inventory import Inventory
+from fencepost.importer.properties import add_node
+from fencepost.importer.yaml_values import count
+from fencepost.lab.text_files import read_text
+from fencepost.tools.errors import usage
+from fencepost.tools.property_files import parse_properties
+
+_NODE_KEYS = {"process.roles", "listeners", "advertised.listeners", "advertised.host.name", "node.id", "broker.id"}
+_CLUSTER_ID_VARIABLES = ("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID")
+_KAFKA_IMAGE = re.compile(r"(?:^|/)(?:kafka|kafka-native|cp-kafka|cp-server)(?:[:@]|$)")
+
+
+def read_compose(inventory: Inventory, files: Sequence[ComposeFile]) -> bool:
+    """Add the Kafka services of the Compose files. Return False if they have none. Raises LabError."""
+    found = False
+    for service in resolve_services(files, inventory.notes):
+        if _is_node(service):
+            _add_service(inventory, service)
+            found = True
+        else:
+            inventory.notes.omit("services that are not Kafka nodes", service.name)
+    return found
+
+
+def _is_node(service: Service) -> bool:
+    # Setup jobs use the broker's image with a command of their own, and often with placeholder settings.
+    config, _ = UNKNOWN.properties(service.environment)
+    has_settings = any(config.get(key, "ignored") != "ignored" for key in _NODE_KEYS)
+    has_image = image_of(service.image) is not UNKNOWN or _KAFKA_IMAGE.search(service.image) is not None
+    return has_settings or (has_image and not service.has_command)
+
+
+def _add_service(inventory: Inventory, service: Service) -> None:
+    image, notes = image_of(service.image), inventory.notes
+    environment = dict(service.environment)
+    if image is UNKNOWN:
+        notes.add("Assumed that the image of these services applies all KAFKA_ and KAFKA_CFG_ variables", service.name)
+    if service.has_command:
+        notes.omit("settings made by a service's command", service.name)
+    for variable in environment:
+        if variable.endswith("_COMMAND"):
+            notes.omit("variables that run a command", variable)
+    if topics := environment.pop("KAFKA_CREATE_TOPICS", ""):
+        if image.creates_topics:
+            _add_topics(inventory, topics)
+        else:
+            notes.omit("variables that the image ignores", "KAFKA_CREATE_TOPICS")
+    cluster_ids = [environment.pop(name) for name in _CLUSTER_ID_VARIABLES if name in environment]
+    if cluster_ids:
+        inventory.require_same_cluster("cluster IDs", {cluster_ids[0]}, service.source)
+    if version := image.kafka_version(service.image):
+        inventory.set_version(version)
+    config = _server_properties(inventory, service, image, environment)
+    for _ in range(service.replicas):
+        node = add_node(inventory, config, service.source)
+        node.is_ephemeral = _is_ephemeral(inventory, service, image, config)
+        node.grace_ms = service.grace_ms
+
+
+def _server_properties(
+    inventory: Inventory, service: Service, image: Image, environment: Mapping[str, str]
+) -> dict[str, str]:
+    config, ignored = image.properties(environment)
+    for variable in ignored:
+        inventory.notes.omit("variables that the image ignores", variable)
+    for target in service.mounts:
+        if target.name in ("server.properties", "kafka.properties") and str(target) != image.properties_file:
+            inventory.notes.omit("mounted properties; give the file instead if the node reads it", service.name)
+    mounted = _mounted_properties(service, image)
+    if mounted is not None and image.file_disables_variables:
+        for name in config:
+            inventory.notes.omit("variables that the image ignores, because server.properties is mounted", name)
+        return mounted
+    return {**image.defaults, **(mounted or {}), **config} or dict(image.fallback)
+
+
+def _mounted_properties(service: Service, image: Image) -> dict[str, str] | None:
+    found = service.mount_of(image.properties_file) if image.properties_file else None
+    if found is None:
+        return None
+    target, mount = found
+    text, inside = mount.content, PurePosixPath(image.properties_file)
+    if mount.source is not None and (path := mount.source / inside.relative_to(target)).is_file():
+        text = read_text(path, or_latin_1=True)
+    is_config_mount = target in (inside, inside.parent)
+    if text is None and is_config_mount and not (mount.source and mount.source.is_dir()):
+        raise usage(
+            f"{service.source} mounts its configuration at {target}, but the mount's source cannot be read.",
+            "Run the import beside the mounted files, or give the node's server.properties instead.",
+        )
+    return None if text is None else {name: value.strip() for name, value in parse_properties(text).items()}
+
+
+def _is_ephemeral(inventory: Inventory, service: Service, image: Image, config: Mapping[str, str]) -> bool:
+    directories = config.get("log.dirs") or config.get("log.dir") or image.log_dir
+    metadata = config.get("metadata.log.dir")
+    if metadata and "controller" in (roles := config.get("process.roles", "")):  # a broker can fetch its metadata again
+        directories = f"{directories},{metadata}" if "broker" in roles else metadata
+    mounts = [service.mount_of(directory.strip()) for directory in directories.split(",")]
+    if None in mounts:
+        inventory.notes.add(
+            "Assumed that containers are restarted and not recreated, which would erase their storage, "
+            "because the log directory is not on a volume",
+            service.name,
+        )
+    return any(found is not None and found[1].is_tmpfs for found in mounts)
+
+
+def _add_topics(inventory: Inventory, text: str) -> None:
+    """Read KAFKA_CREATE_TOPICS: name:partitions:replicas[:cleanup.policy],..."""
+    for entry in text.strip("\"'").replace(",", " ").split():
+        name, partitions, factor, policy, *_ = *entry.split(":"), "", "", ""
+        topic = inventory.topic(name)
+        topic.partitions = count(partitions or 0, f"The partition count of {name}", 1_000_000)
+        topic.replication_factor = count(factor or 0, f"The replication factor of {name}")
+        if policy:
+            topic.config["cleanup.policy"] = policy

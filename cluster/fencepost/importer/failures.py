@@ -1,0 +1,122 @@
+"""The failures of an imported cluster. Each becomes a variant."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from math import ceil
+from typing import Any
+
+from fencepost.base.config.configs import Configs
+from fencepost.base.log_dirs import LogDirs
+from fencepost.importer.inventory import ImportedNode, Inventory, broker_names
+from fencepost.importer.survival.classes import Hits
+from fencepost.scenario.language.keys.imported import FailureKind
+
+SETTLE_S = 6
+
+_FAULT_AT_S = 3
+_RESTART_S = 5
+_LAG_S = 2
+_LAG = {"id": "lag", "hold": "brokers -> brokers", "for": "2100ms", "optional": True}
+_TURN = {"down": f"{_RESTART_S}s", "up": "1s", "rejoin": "10m"}
+
+
+@dataclass(frozen=True)
+class Failure:
+    """The steps of one failure, which last until `end_s` or longer."""
+
+    kind: FailureKind
+    hits: Hits
+    steps: Sequence[Mapping[str, Any]]
+    end_s: int
+
+    def variant(self, changes: Mapping[str, Any] | None = None) -> dict[str, Any]:
+        """Return the variant, with other changes to the scenario."""
+        patch = {"duration": f"{self.end_s + SETTLE_S}s", "steps": self.steps, **(changes or {})}
+        return {"patch": patch} | ({"verdicts": {"durable": "any"}} if self.kind == "power" else {})
+
+
+def fault_time_s(config: Configs, *, has_groups: bool) -> int:
+    """Return when the failures begin, which is after the groups have formed.
+
+    A member whose coordinator loses power during JoinGroup waits for `max.poll.interval.ms`, as Java's consumer does.
+    """
+    return _FAULT_AT_S + (ceil(config.integer("group.initial.rebalance.delay.ms") / 1000) if has_groups else 0)
+
+
+def named_nodes(inventory: Inventory) -> dict[str, ImportedNode]:
+    """Return the nodes by their names in the scenario."""
+    voters = [node for _, node in sorted(inventory.nodes.items()) if node.is_controller]
+    dedicated = [] if all(node.is_broker for node in voters) else voters
+    brokers = {f"b{number}": node for number, node in inventory.brokers.items()}
+    return brokers | {f"c{index}": node for index, node in enumerate(dedicated, 1)}
+
+
+def node_failures(inventory: Inventory, at_s: int, outage_s: int, *, lags: bool) -> dict[str, Failure]:
+    """Return the failures by the names of their variants. With `lags`, replication stalls before each crash."""
+    nodes, brokers = named_nodes(inventory), broker_names(list(inventory.brokers))
+    ephemeral = [name for name, node in nodes.items() if node.is_ephemeral]
+
+    def loss(kind: FailureKind, selector: str, lost: Sequence[str]) -> Failure:
+        erased = [name for name in lost if name in ephemeral]
+        kept = [name for name in lost if name not in erased]
+        steps: list[dict[str, Any]] = [dict(_LAG, at=f"{at_s - _LAG_S}s", apis=["Fetch"])] if lags else []
+        if erased:
+            steps.append({**_fault(at_s), "id": "erase" if kept else "fault", "wipe": erased, "for": f"{outage_s}s"})
+        if kept:
+            steps.append({**_fault(at_s), "kill": kept if erased else selector, "for": f"{outage_s}s"})
+        return Failure(kind, {name: "wipe" if name in erased else "kill" for name in lost}, steps, at_s + outage_s)
+
+    failures = {
+        f"lose-{name}": loss("broker" if name in brokers else "controller", name, [name])
+        for name, node in nodes.items()
+        if node.is_broker or node.is_ephemeral
+    }
+    for rack in sorted({node.rack for node in nodes.values() if node.rack}):
+        members = [name for name, node in nodes.items() if node.rack == rack]
+        failures[f"lose-rack-{rack}"] = loss("rack", f"rack({rack})", members)
+    if ephemeral:
+        inventory.notes.add(
+            "Ephemeral storage is erased when a node is lost or restarted; power-loss shows the case that it survives",
+            *ephemeral,
+        )
+    power_off = {**_fault(at_s), "power-off": "nodes", "for": f"{_RESTART_S}s"}
+    return failures | {
+        "rolling-restart": _roll(brokers, [name for name in brokers if name in ephemeral], at_s),
+        "power-loss": Failure("power", dict.fromkeys(nodes, "power-off"), [power_off], at_s + _RESTART_S + outage_s),
+    }
+
+
+def disk_failure(inventory: Inventory, directories: LogDirs, at_s: int, outage_s: int, lag_ms: int) -> Failure:
+    """Fail a disk of the fullest broker: one that gets a replica, and if possible not the one with the metadata."""
+    load = Counter(name for topic in inventory.user_topics.values() for each in topic.placement for name in each)
+    ((broker, replicas),) = load.most_common(1)
+    used = directories.paths[:replicas]
+    directory = next((path for path in used if path != directories.metadata_path), used[0])
+    step = {**_fault(at_s), "disk-error": broker, "directory": directory}  # offline until the final restart
+    # A follower on that disk leaves the ISR at once. But its broker is not fenced, so the high watermark waits for it
+    # until replica.lag.time.max.ms has passed (Kafka: `Partition.maybeIncrementLeaderHW`).
+    return Failure("disk", {broker: "disk-error"}, [step], at_s + lag_ms // 1000 + outage_s)
+
+
+def _fault(at_s: int) -> dict[str, str]:
+    return {"id": "fault", "at": f"{at_s}s"}
+
+
+def _roll(brokers: Sequence[str], erased: Sequence[str], at_s: int) -> Failure:
+    steps: list[dict[str, Any]] = []
+    if erased:
+        trigger = {"at": f"{at_s}s"}
+        for name in brokers:
+            steps.append({"id": f"stop-{name}", **trigger, "rolling-restart": name, **_TURN})
+            if name in erased:
+                steps.append(
+                    {"id": f"erase-{name}", "after": f"stop-{name} + {_RESTART_S - 1}s", "wipe": name, "for": "1s"}
+                )
+            trigger = {"after": f"stop-{name}.end"}
+    else:
+        steps.append({**_fault(at_s), "rolling-restart": "brokers", **_TURN})
+    hits = {name: "wipe" if name in erased else "rolling-restart" for name in brokers}
+    return Failure("restart", hits, steps, at_s + (_RESTART_S + 1) * len(brokers))

@@ -1,0 +1,177 @@
+"""A format-independent description of the imported cluster."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+
+from fencepost.importer.survival.classes import INTERNAL_TOPICS
+from fencepost.tools.errors import usage
+
+ELR_FEATURE = "eligible.leader.replicas.version"
+TRANSACTION_FEATURE = "transaction.version"
+
+_TOPIC_NAME = re.compile(r"[A-Za-z0-9._-]{1,249}")
+_LISTED_MAX = 40
+
+
+@dataclass(slots=True)
+class ImportedNode:
+    """A broker, a KRaft controller, or both."""
+
+    is_broker: bool = False
+    is_controller: bool = False
+    rack: str = ""
+    config: dict[str, str] = field(default_factory=dict)
+    is_described: bool = False
+    """Whether a source gives its configs. Other nodes are known only from replica lists or the quorum."""
+
+    is_ephemeral: bool = False
+    """Whether a restart erases its storage."""
+
+    grace_ms: int | None = None
+    """How long its platform waits for it to stop before it is killed. None if no source says how it is run."""
+
+
+@dataclass(slots=True)
+class ImportedTopic:
+    """A topic. A count of 0 means the broker default, and `replicas` is empty if the placement is unknown."""
+
+    partitions: int = 0
+    replication_factor: int = 0
+    replicas: dict[int, tuple[int, ...]] = field(default_factory=dict)
+    config: dict[str, str] = field(default_factory=dict)
+    is_placement_assumed: bool = False
+    """Whether `replicas` is a guess, or omits some. No reassignment can be based on it."""
+
+    in_sync: dict[int, tuple[int, ...]] = field(default_factory=dict)
+    """The ISR of each under-replicated partition. It is empty for one without a leader."""
+
+    @property
+    def placement(self) -> list[tuple[str, ...]]:
+        """The brokers of each partition, by their names in the scenario."""
+        return [broker_names(each) for _, each in sorted(self.replicas.items())]
+
+
+class Notes:
+    """Omissions and assumptions, grouped by reason. They hold config names but never values, which may be secret."""
+
+    def __init__(self) -> None:
+        self._subjects: dict[str, dict[str, None]] = {}
+
+    def add(self, text: str, *subjects: str) -> None:
+        """Record a note, and what it applies to."""
+        self._subjects.setdefault(text, {}).update(dict.fromkeys(subjects))
+
+    def omit(self, reason: str, subject: str) -> None:
+        """Record that something is not in the scenario."""
+        self.add(f"Left out ({reason})", subject)
+
+    def __iter__(self) -> Iterator[str]:
+        for text, subjects in sorted(self._subjects.items()):
+            line = f"{text}: {listed(list(subjects))}" if subjects else f"{text}."
+            yield "".join(character if character.isprintable() else "?" for character in line)
+
+
+@dataclass(slots=True)
+class Inventory:
+    """Nodes by ID, topics by name, and client configs by source."""
+
+    nodes: dict[int, ImportedNode] = field(default_factory=dict)
+    unnumbered: list[ImportedNode] = field(default_factory=list)
+    """Nodes whose source does not give their ID."""
+
+    assumed_ids: set[int] = field(default_factory=set)
+    """The broker IDs that the import chose, which the real cluster may not have."""
+
+    zookeepers: int = 0
+    voters: int = 0
+    """The size of a dynamic quorum, which is configured by addresses instead of IDs."""
+
+    has_dynamic_quorum: bool = False
+    is_running: bool = False
+    """Whether the brokers' configs were read from a running cluster."""
+
+    identities: dict[str, tuple[str, set[str]]] = field(default_factory=dict)
+    """For each property that identifies a cluster, the first source that gave it and the values so far."""
+
+    features: dict[str, int] = field(default_factory=dict)
+    topics: dict[str, ImportedTopic] = field(default_factory=dict)
+    producers: dict[str, dict[str, str]] = field(default_factory=dict)
+    consumers: dict[str, dict[str, str]] = field(default_factory=dict)
+    notes: Notes = field(default_factory=Notes)
+
+    @property
+    def brokers(self) -> dict[int, ImportedNode]:
+        """The brokers, in order of ID."""
+        return {number: node for number, node in sorted(self.nodes.items()) if node.is_broker}
+
+    @property
+    def user_topics(self) -> dict[str, ImportedTopic]:
+        """The topics without Kafka's internal ones."""
+        return {name: topic for name, topic in self.topics.items() if name not in INTERNAL_TOPICS}
+
+    @property
+    def has_described_nodes(self) -> bool:
+        """Whether a source has given the configs of a node."""
+        return any(node.is_described for node in (*self.nodes.values(), *self.unnumbered))
+
+    @property
+    def has_elr(self) -> bool:
+        """Whether the cluster has eligible leader replicas, as new ones do unless a source shows otherwise."""
+        return not self.zookeepers and self.features.get(ELR_FEATURE) != 0
+
+    def set_version(self, version: tuple[int, int]) -> None:
+        """Record the Kafka release of a node, or the cluster's metadata version."""
+        if version < (4, 0):
+            self.features[TRANSACTION_FEATURE] = 0
+        if version < (4, 1) and ELR_FEATURE not in self.features:
+            self.features[ELR_FEATURE] = 0
+            self.notes.add(
+                "Simulated Kafka 4.2 without eligible leader replicas, because the cluster is older than 4.1"
+            )
+
+    def require_same_cluster(self, what: str, values: set[str], source: str) -> None:
+        """Raise LabError if a source has none of the values, such as quorum addresses, that earlier ones gave."""
+        first, known = self.identities.setdefault(what, (source, set()))
+        if known and values and known.isdisjoint(values):
+            raise usage(
+                f"{first} and {source} belong to different clusters: their {what} differ.",
+                "Import one cluster at a time. `docker compose config SERVICE...` prints only the given services.",
+            )
+        known |= values
+
+    def node(self, number: int) -> ImportedNode:
+        """Return a node, adding it if it is new."""
+        return self.nodes.setdefault(number, ImportedNode())
+
+    def topic(self, name: str) -> ImportedTopic:
+        """Return a topic, adding it if it is new. Raises LabError for an invalid name."""
+        if not _TOPIC_NAME.fullmatch(name):
+            raise usage(f"{name!r} is not a valid topic name.", "If the file is a template, render it first.")
+        return self.topics.setdefault(name, ImportedTopic())
+
+    def add_partition(self, name: str, index: int, replicas: Sequence[int], isr: Sequence[int]) -> None:
+        """Record where a partition is placed. Raises LabError if another source disagrees."""
+        if self.topic(name).replicas.setdefault(index, tuple(replicas)) != tuple(replicas):
+            raise usage(f"{name}-{index} is listed twice with different replicas.", "Import one cluster at a time.")
+        for number in replicas:
+            self.node(number).is_broker = True
+        if set(replicas) - set(isr):
+            self.topic(name).in_sync[index] = tuple(number for number in replicas if number in isr)
+            self.notes.add(
+                "Currently under-replicated; the findings count that, but the simulated copy starts in sync",
+                f"{name}-{index}",
+            )
+
+
+def broker_names(numbers: Sequence[int]) -> tuple[str, ...]:
+    """Return the names that brokers have in the scenario."""
+    return tuple(f"b{number}" for number in numbers)
+
+
+def listed(names: Sequence[str]) -> str:
+    """Join names, truncating a long list."""
+    more = f" and {len(names) - _LISTED_MAX:,} more" if len(names) > _LISTED_MAX else ""
+    return ", ".join(names[:_LISTED_MAX]) + more

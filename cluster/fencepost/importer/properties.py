@@ -1,0 +1,97 @@
+"""Reads broker, producer and consumer properties. The keys decide which of them a file holds."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container, Mapping
+from pathlib import PurePath
+
+from fencepost.base.config.configs import DEFINITIONS
+from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.producer.config import ProducerConfig
+from fencepost.importer.inventory import ImportedNode, Inventory
+from fencepost.tools.errors import usage
+from fencepost.tools.property_files import parse_properties
+
+_BROKER_KEYS = {"broker.id", "node.id", "process.roles", "log.dirs", "log.dir", "advertised.listeners"}
+_PRODUCER_KEYS = {"acks", "batch.size", "enable.idempotence", "linger.ms", "retries", "value.serializer"}
+_CONSUMER_KEYS = {"group.id", "auto.offset.reset", "enable.auto.commit", "isolation.level", "value.deserializer"}
+_PRODUCER_ONLY = _PRODUCER_KEYS | set(ProducerConfig.names()) - set(ConsumerConfig.names())
+_CONSUMER_ONLY = _CONSUMER_KEYS | set(ConsumerConfig.names()) - set(ProducerConfig.names())
+
+
+def read_properties(inventory: Inventory, text: str, source: str) -> bool:
+    """Add a broker or a client. Return False if the text configures neither."""
+    config = {name: value.strip() for name, value in parse_properties(text).items()}
+    broker_configs = DEFINITIONS.keys() & config.keys()
+    if broker_configs - {*ProducerConfig.names(), *ConsumerConfig.names()}:  # brokers often have stray client configs
+        decisive = config.keys() & (_PRODUCER_KEYS | _CONSUMER_KEYS)
+    else:
+        decisive = config.keys() - broker_configs
+    is_producer, is_consumer = bool(_PRODUCER_ONLY & decisive), bool(_CONSUMER_ONLY & decisive)
+    is_client = is_producer or is_consumer or "bootstrap.servers" in config
+    if not is_producer and not is_consumer:
+        is_producer, is_consumer = (role in PurePath(source).name.lower() for role in ("producer", "consumer"))
+    if _BROKER_KEYS & config.keys():
+        add_node(inventory, config, source)
+    elif is_producer or is_consumer:
+        if is_producer:
+            inventory.producers[source] = _without(config, _CONSUMER_ONLY if is_consumer else ())
+        if is_consumer:
+            inventory.consumers[source] = _without(config, _PRODUCER_ONLY if is_producer else ())
+    elif is_client:
+        inventory.notes.omit("no producer or consumer settings", source)
+    elif broker_configs or "zookeeper.connect" in config:
+        add_node(inventory, config, source)
+    else:
+        return False
+    return True
+
+
+def _without(config: Mapping[str, str], names: Container[str]) -> dict[str, str]:
+    return {name: value for name, value in config.items() if name not in names}
+
+
+def add_node(inventory: Inventory, properties: Mapping[str, str], source: str) -> ImportedNode:
+    """Add the node that server properties describe, and the quorum that they name. Raises LabError."""
+    config = dict(properties)
+    _require_same_quorum(inventory, config, source)
+    roles = config.pop("process.roles", "") or "broker"
+    number = config.pop("node.id", config.pop("broker.id", ""))
+    if number.isdecimal():
+        node = inventory.node(int(number))
+        if node.is_described:
+            raise usage(f"{source} configures node {number} a second time.", "Give one file per node of one cluster.")
+    else:
+        node = ImportedNode()
+        inventory.unnumbered.append(node)
+    node.is_broker |= "broker" in roles
+    node.is_controller |= "controller" in roles
+    node.rack = config.pop("broker.rack", node.rack)
+    for voter in re.findall(r"(\d+)@", config.pop("controller.quorum.voters", "")):
+        inventory.node(int(voter)).is_controller = True
+    if quorum := config.pop("controller.quorum.bootstrap.servers", ""):
+        inventory.voters = max(inventory.voters, len(quorum.split(",")))
+        inventory.has_dynamic_quorum |= not properties.get("controller.quorum.voters")
+    if ensemble := config.pop("zookeeper.connect", ""):
+        inventory.zookeepers = max(inventory.zookeepers, len(ensemble.split(",")))
+    node.config, node.is_described = config, True
+    return node
+
+
+def _require_same_quorum(inventory: Inventory, config: Mapping[str, str], source: str) -> None:
+    voters = config.get("controller.quorum.voters", "")
+    if voter_ids := sorted(re.findall(r"(\d+)@", voters)):
+        inventory.require_same_cluster("quorum voters", {",".join(voter_ids)}, source)
+    ensemble, _, chroot = config.get("zookeeper.connect", "").partition("/")
+    if ensemble:
+        inventory.require_same_cluster("ZooKeeper paths", {chroot}, source)
+    controllers = f"{voters},{config.get('controller.quorum.bootstrap.servers', '')}"
+    inventory.require_same_cluster("controller addresses", _hosts(controllers), source)
+    inventory.require_same_cluster("ZooKeeper addresses", _hosts(ensemble), source)
+
+
+def _hosts(addresses: str) -> set[str]:
+    """Return the short host names, ignoring IP addresses and `localhost`, which may differ between nodes."""
+    hosts = (address.strip().rpartition("@")[2].partition(":")[0].lower() for address in addresses.split(","))
+    return {host.partition(".")[0] for host in hosts if host[:1].isalpha() and host != "localhost"}

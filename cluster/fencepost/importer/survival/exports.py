@@ -1,0 +1,106 @@
+"""The findings as JSON, as a reassignment plan, and as a section of the report."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import asdict
+from importlib.resources import files
+from math import ceil
+from typing import Any
+
+from fencepost.analysis.report import RunResult, TopicResult
+from fencepost.importer.survival.classes import INTERNAL_TOPICS
+from fencepost.importer.survival.findings import Finding, Survey
+from fencepost.importer.survival.matrix import Column
+from fencepost.importer.survival.observation import EFFECTS, Impact, worst
+from fencepost.importer.survival.summary import Summary
+
+
+def run_json(survey: Survey, result: RunResult, column: Column) -> dict[str, Any]:
+    """Return a run's JSON with every real topic. Only a simulated topic has counts of records."""
+    measured = {each.topic: each for each in result.topics}
+    rows = {name: asdict(each) for name, each in measured.items()}
+    for name, impact in column.topics.items():
+        if name in INTERNAL_TOPICS:
+            continue
+        is_inferred = not survey.cluster.topics[name].is_simulated or name not in rows or impact.is_out_of_sync
+        row = asdict(_inferred(name, impact, measured.get(name))) if is_inferred else rows[name]
+        partitions = list(column.harmed.get(name, ()))
+        rows[name] = row | {"effect": impact.effect, "harmed_partitions": partitions, "inferred": is_inferred}
+    return result.to_json() | {"topics": list(rows.values())}
+
+
+def _inferred(name: str, impact: Impact, measured: TopicResult | None) -> TopicResult:
+    counted = (measured.lost or None) if measured else None
+    return TopicResult(
+        name,
+        writable=not (impact.unwritable_s or impact.stays_unwritable or impact.is_unknown),
+        readable=not (impact.unreadable_s or impact.stays_unreadable or impact.is_unknown),
+        unwritable_s=impact.unwritable_s,
+        unreadable_s=impact.unreadable_s,
+        acked=measured.acked if measured else 0,
+        lost=counted if impact.loses_records or impact.is_unknown else 0,
+        unwritable_until_healed=impact.stays_unwritable,
+        unreadable_until_healed=impact.stays_unreadable,
+    )
+
+
+def findings_json(survey: Survey, findings: Sequence[Finding]) -> dict[str, Any]:
+    """Return the findings, and the effect of each failure on each topic."""
+    return {
+        "findings": [
+            {
+                "effect": each.effect,
+                "cause": each.cause.code,
+                "topics": each.topics,
+                "configs": {
+                    name: {"min.insync.replicas": cure.min_isr} for name, cure in each.cures.items() if cure.min_isr
+                },
+                "uncured": each.uncured,
+            }
+            for each in findings
+        ],
+        "failures": {each.name: {"kind": each.kind, "variant": each.variant} for each in survey.columns},
+        "not_run": survey.missing,
+        "topics": {
+            name: {each.name: each.topics[name].effect for each in survey.columns} for name in survey.cluster.topics
+        },
+    }
+
+
+def reassignment_json(survey: Survey, findings: Sequence[Finding]) -> dict[str, Any] | None:
+    """Return the plan for `kafka-reassign-partitions`, or None if no topic with a known placement needs one."""
+    ids = {name: name.removeprefix("b") for name in survey.cluster.racks}
+    if not all(each.isdecimal() for each in ids.values()):  # the user has added or renamed a broker
+        return None
+    cures = {name: cure for each in findings for name, cure in each.cures.items() if survey.can_plan(name, cure)}
+    partitions = [
+        {"topic": name, "partition": index, "replicas": [int(ids[broker]) for broker in replicas]}
+        for name in sorted(cures)
+        for index, replicas in cures[name].moved.items()
+    ]
+    return {"version": 1, "partitions": partitions} if partitions else None
+
+
+def findings_html(survey: Survey, summary: Summary) -> str:
+    """Return the summary and the matrix, whose worst topics come first. All names are escaped."""
+    import jinja2  # noqa: PLC0415 - only a saved run needs it
+
+    def rank(name: str) -> int:
+        return -EFFECTS.index(
+            worst(each.topics[name] for each in survey.columns if each.kind not in ("power", "disk")).effect
+        )
+
+    cells: dict[Impact, int] = {}  # few cells differ, so the rows refer to them by number
+    rows = [
+        [name, [cells.setdefault(each.topics[name], len(cells)) for each in survey.columns]]
+        for name in sorted(survey.cluster.topics, key=rank)
+    ]
+    matrix = {
+        "failures": [{"name": each.name, "kind": each.kind, "variant": each.variant} for each in survey.columns],
+        "cells": [{"effect": each.effect, "seconds": ceil(each.unwritable_s)} for each in cells],
+        "rows": rows,
+    }
+    source = files(__package__).joinpath("findings.html").read_text(encoding="utf-8")
+    environment = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined, trim_blocks=True)
+    return environment.from_string(source).render(summary=summary, matrix=matrix)

@@ -1,0 +1,162 @@
+"""Groups the topics that do not survive by what happens to them and why, and finds their cures."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple
+
+from fencepost.importer.survival.classes import INTERNAL_TOPICS
+from fencepost.importer.survival.cures import Cure, CurePlanner, Weakness, weakness_of
+from fencepost.importer.survival.matrix import Column, columns_of
+from fencepost.importer.survival.observation import EFFECTS, Effect, Observation
+from fencepost.importer.survival.real_cluster import RealCluster, RealTopic
+from fencepost.scenario.language.planning.plan import Plan
+
+
+class Cause(NamedTuple):
+    """Why partitions do not survive. The counts are set only where they are part of the reason."""
+
+    code: Weakness | Literal["out-of-sync", "no-controller", "ephemeral-storage", "acks", "unknown"]
+    replicas: int = 0
+    min_isr: int = 0
+
+
+@dataclass
+class Finding:
+    """Topics with the same effect and cause. `topics` has the partitions that each failure takes down."""
+
+    effect: Effect
+    cause: Cause
+    is_internal: bool
+    topics: dict[str, dict[str, list[int]]] = field(default_factory=dict)
+    cures: dict[str, Cure] = field(default_factory=dict)
+    """For the topics that a config or a reassignment cures."""
+
+    uncured: list[str] = field(default_factory=list)
+    """The failures that one of those topics still does not survive."""
+
+
+class Survey:
+    """Collects the runs of an imported scenario. `plan` is the first of them. Raises ScenarioError."""
+
+    def __init__(self, plan: Plan) -> None:
+        assert plan.scenario.imported is not None
+        self.cluster = RealCluster(plan, plan.scenario.imported)
+        self.columns: list[Column] = []
+        self.fixes: dict[str, bool] = {}
+        """For each variant with the cures, whether all its topics survived."""
+        self._has_unsafe_acks = any(str(client.acks) in ("0", "1") for client in plan.clients.values())
+
+    def add(self, variant: str, seen: Observation) -> Column | None:
+        """Add a run, and return its column if it is one of the failures."""
+        if variant in self.cluster.imported.fixes:
+            impacts = (each for own in seen.by_topic.values() for each in own)
+            self.fixes[variant] = not any(each.harms or each.is_unknown for each in impacts)
+        if variant not in self.cluster.imported.failures:
+            return None
+        columns = columns_of(self.cluster, variant, seen)
+        self.columns += columns
+        return columns[0]
+
+    @property
+    def missing(self) -> list[str]:
+        """The failures that have not run."""
+        done = {column.variant for column in self.columns}
+        return [variant for variant in self.cluster.imported.failures if variant not in done]
+
+    def of_kind(self, *kinds: str) -> list[Column]:
+        """Return some of the failures."""
+        return [column for column in self.columns if column.kind in kinds]
+
+    def findings(self) -> list[Finding]:
+        """Return the findings, worst first. A larger failure is listed only if no single broker has that effect."""
+        found: dict[tuple[Effect, Cause, bool], Finding] = {}
+        by_broker: set[tuple[str, Effect, bool]] = set()
+        for column in (*self.of_kind("broker"), *self.of_kind("controller", "rack", "disk", "restart", "power")):
+            for topic, index, effect in _harms(column):
+                # A replica that is out of sync today must not hide a lasting weakness.
+                harm = (topic, effect, column.harmed[topic][index].is_out_of_sync)
+                if column.kind == "broker":
+                    by_broker.add(harm)
+                elif harm in by_broker:
+                    continue
+                key = (effect, self._cause(column, effect, topic, index), topic in INTERNAL_TOPICS)
+                failures = found.setdefault(key, Finding(*key)).topics.setdefault(topic, {})
+                failures.setdefault(column.name, []).append(index)
+        findings = sorted(
+            found.values(), key=lambda each: (-EFFECTS.index(each.effect), not each.is_internal, -len(each.topics))
+        )
+        self._add_cures([each for each in findings if each.cause.replicas])
+        return findings
+
+    def can_plan(self, topic: str, cure: Cure) -> bool:
+        """Whether a cure's reassignment is valid in the real cluster, because it rests on no assumption."""
+        brokers = {broker for replicas in cure.moved.values() for broker in replicas}
+        return topic not in self.cluster.assumed and brokers.isdisjoint(self.cluster.imported.assumed_brokers)
+
+    def _cause(self, column: Column, effect: Effect, topic: str, index: int) -> Cause:
+        replicas, min_isr = self.cluster.topics[topic].partitions[index], self.cluster.topics[topic].min_isr
+        if not replicas:
+            return Cause("unknown")
+        if effect == "loses-records":
+            is_at_once = column.kind != "restart" or len(replicas) == 1
+            if is_at_once and all(column.hits.get(broker) == "wipe" for broker in replicas):
+                return Cause("ephemeral-storage")
+            return Cause("acks" if self._has_unsafe_acks and not column.hits.keys().isdisjoint(replicas) else "unknown")
+        if column.kind in ("restart", "power"):
+            return Cause("unknown")
+        if column.harmed[topic][index].is_out_of_sync:
+            return Cause("out-of-sync")
+        has_replica = any(broker not in column.hits for broker in replicas)
+        weakness = weakness_of(replicas, min_isr, column.hits)
+        if weakness == "one-replica":
+            return Cause(weakness, 1)
+        if not has_replica:
+            return Cause("shared-rack", len(replicas))
+        if weakness is not None and effect == "unwritable":
+            return Cause(weakness, len(replicas), min_isr)
+        return Cause("no-controller" if column.observation.has_lost_quorum else "unknown")
+
+    def _add_cures(self, findings: Sequence[Finding]) -> None:
+        topics, hits = self.cluster.topics, {column.name: column.hits for column in self.columns}
+        lagging = (each for topic in topics.values() for each in topic.out_of_sync.values())
+        avoided = set(self.cluster.imported.assumed_brokers).union(*lagging)
+        partitions = (each for topic in topics.values() for each in topic.partitions)
+        planner = CurePlanner(self.cluster.racks, partitions, avoided)
+        names = sorted({name for finding in findings for name in finding.topics})
+        cures = {name: planner.cure(topics[name].partitions, topics[name].min_isr) for name in names}
+        for finding in findings:
+            for name, failures in finding.topics.items():
+                real = topics[name]
+                if all(
+                    cures[name].cures(index, real.partitions[index], real.min_isr, hits[failure])
+                    for failure, indexes in failures.items()
+                    for index in indexes
+                ):
+                    finding.cures[name] = cures[name]
+            finding.uncured = [
+                column.name
+                for column in self.of_kind("broker", "rack")
+                if not all(_survives(column, topics[name], cure) for name, cure in finding.cures.items())
+            ]
+
+
+def _survives(column: Column, real: RealTopic, cure: Cure) -> bool:
+    """Whether a cured topic survives. Without a controller, a lost replica never leaves the ISR."""
+    for index, replicas in enumerate(real.partitions):
+        if column.hits.keys().isdisjoint(cure.moved.get(index, replicas)):
+            continue
+        lost = {*column.hits, *real.out_of_sync.get(index, ())}
+        if column.observation.has_lost_quorum or not cure.cures(index, replicas, real.min_isr, lost):
+            return False
+    return True
+
+
+def _harms(column: Column) -> Iterator[tuple[str, int, Effect]]:
+    """Records that a power loss takes are no finding: Kafka does not promise to keep them."""
+    for topic, partitions in column.harmed.items():
+        for index, impact in partitions.items():
+            yield from (
+                (topic, index, each) for each in impact.harms if (column.kind, each) != ("power", "loses-records")
+            )

@@ -1,0 +1,137 @@
+"""What one run's failure did to each simulated partition."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Literal, NamedTuple, get_args
+
+from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage
+from fencepost.analysis.report.run_clock import RunClock
+from fencepost.base.fault_catalogue import kind_of
+from fencepost.base.trace.events import StepEnded, StepFired
+from fencepost.base.trace.selection import select
+from fencepost.importer.survival.classes import INTERNAL_TOPICS, Hits, PartitionClass, class_of, settings_of
+from fencepost.scenario.language.keys.imported import FailureKind
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.run.runner import Run
+
+Effect = Literal["unaffected", "recovers", "unknown", "unwritable", "unreadable", "loses-records"]
+"""From best to worst. A partition is unwritable or unreadable if it has not recovered when the failure ends."""
+
+EFFECTS: tuple[Effect, ...] = get_args(Effect)
+HARMS = EFFECTS[EFFECTS.index("unwritable") :]
+
+_LAST_MOMENT_S = 0.5
+"""The state this long before a failure ends is its final one. The nodes of a rack return one after another."""
+
+
+class Impact(NamedTuple):
+    """What happened to a partition, or the worst of that for several. The times are those of the longest outage."""
+
+    unwritable_s: float = 0.0
+    unreadable_s: float = 0.0
+    stays_unwritable: bool = False
+    stays_unreadable: bool = False
+    loses_records: bool = False
+    is_unknown: bool = False
+    is_out_of_sync: bool = False
+    """Whether it stays down only because of replicas that were out of sync at the import."""
+
+    @property
+    def harms(self) -> list[Effect]:
+        """Its harmful effects, worst first."""
+        harms: list[Effect] = ["loses-records"] if self.loses_records else []
+        if self.stays_unwritable:
+            harms.append("unreadable" if self.stays_unreadable else "unwritable")
+        return harms
+
+    @property
+    def effect(self) -> Effect:
+        """Its worst effect."""
+        if harms := self.harms:
+            return harms[0]
+        if self.is_unknown:
+            return "unknown"
+        return "recovers" if self.unwritable_s else "unaffected"
+
+
+UNAFFECTED, UNKNOWN = Impact(), Impact(is_unknown=True)
+
+
+def worst(impacts: Iterable[Impact]) -> Impact:
+    """Combine the impacts on several partitions."""
+    return Impact(*map(max, zip(UNAFFECTED, *impacts, strict=True)))
+
+
+@dataclass(frozen=True)
+class Observation:
+    """The part of a run that findings need."""
+
+    hits: Hits
+    by_topic: Mapping[str, list[Impact]]
+    by_class: Mapping[PartitionClass, Impact]
+    has_lost_quorum: bool
+    has_stalled_clients: bool
+    """Whether a client had not recovered when the failure ended, although its partitions had."""
+
+
+def observe(plan: Plan, run: Run, kind: FailureKind | None) -> Observation:
+    """Read a run. The nodes that were hit come from its trace, because the user may have changed the steps."""
+    clock, result = RunClock.of(run.trace), run.result
+    steps = {
+        each.event.step: each.event
+        for each in select(run.trace, StepFired)
+        if kind_of(each.event.action).interrupts_process or kind_of(each.event.action).group == "disk"
+    }
+    hits = {target: step.action for step in steps.values() for target in step.targets}
+    # In a restart or a power loss, nodes return at once. Only an outage that outlasts them is a finding.
+    ends = (
+        []
+        if kind in ("restart", "power")
+        else [each for each in select(run.trace, StepEnded) if each.event.step in steps]
+    )
+    last_s = clock.seconds(min([clock.heal_us, *(each.time_us for each in ends)])) - _LAST_MOMENT_S
+
+    def stays(outage: Outage) -> bool:
+        return outage.ended == "never" or (kind not in ("restart", "power") and outage.start_s <= last_s < outage.end_s)
+
+    impacts: defaultdict[str, list[Impact]] = defaultdict(list)
+    for outage in result.outages:
+        if outage.kind == "partition" and outage.problem == "unreadable":
+            impacts[outage.name].append(Impact(outage.duration_s, outage.duration_s, stays(outage), stays(outage)))
+        elif outage.kind == "partition" and outage.problem == "unwritable":
+            impacts[outage.name].append(Impact(outage.duration_s, stays_unwritable=stays(outage)))
+    for each in result.topics:
+        for index in each.lost_partitions:
+            impacts[f"{each.topic}-{index}"].append(Impact(loses_records=True))
+    checked = {each.topic for each in result.topics if each.lost is not None}
+    if kind != "power":  # internal topics are not read back, and a power loss can take their records too
+        checked.update(INTERNAL_TOPICS)
+
+    by_topic: dict[str, list[Impact]] = {}
+    by_class: dict[PartitionClass, Impact] = {}
+    parts = plan.scenario.imported.parts if plan.scenario.imported else {}
+    for topic in plan.cluster.topics:
+        settings = settings_of(parts.get(topic.name, topic.name), topic.configs)
+        doubt = Impact(is_unknown=result.verdict == "inconclusive" or topic.name not in checked)
+        by_topic[topic.name] = [worst([doubt, *impacts[f"{topic.name}-{index}"]]) for index in range(topic.partitions)]
+        for replicas, impact in zip(topic.placement, by_topic[topic.name], strict=False):
+            if (key := class_of(settings, replicas, hits)) is not None:
+                by_class[key] = worst([impact, by_class.get(key, UNAFFECTED)])
+    lasting = list(filter(stays, result.outages))
+    down = {each.name for each in lasting if each.kind == "partition" and each.problem != "blocked"}
+    return Observation(
+        hits,
+        by_topic,
+        _with_shared_losses(by_class) if kind == "power" else by_class,
+        has_lost_quorum=any(each.kind == "controllers" for each in lasting),
+        has_stalled_clients=any(each.kind in CLIENT_KINDS and down.isdisjoint(each.partitions) for each in lasting),
+    )
+
+
+def _with_shared_losses(by_class: Mapping[PartitionClass, Impact]) -> dict[PartitionClass, Impact]:
+    """Unsynced records survive a power loss by chance. A partition that kept them must not clear its whole class."""
+    unsafe = {key.flush_settings for key, impact in by_class.items() if impact.loses_records}
+    return {key: impact._replace(loses_records=key.flush_settings in unsafe) for key, impact in by_class.items()}

@@ -1,0 +1,79 @@
+"""The cluster that an imported scenario stands for."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs, check_config
+from fencepost.base.errors import KafkaError
+from fencepost.importer.survival.classes import Replicas, Settings, settings_of
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.keys.imported import Imported
+from fencepost.scenario.language.planning.plan import Plan
+
+
+@dataclass(frozen=True)
+class RealTopic:
+    """A topic with its real partitions. One that the user added without `replicas` has empty ones."""
+
+    partitions: list[Replicas]
+    settings: Settings
+    min_isr: int
+    is_simulated: bool
+    """Whether the scenario has exactly these partitions."""
+
+    out_of_sync: dict[int, set[str]]
+    """For each partition that was under-replicated at the import, the replicas outside its ISR."""
+
+
+class RealCluster:
+    """Joins a scenario's `cluster` and `imported` sections. Raises ScenarioError if they do not fit together.
+
+    A simulated topic has the configs of the `cluster` section. If the user changes them, it stands for no other topic.
+    """
+
+    def __init__(self, plan: Plan, imported: Imported) -> None:
+        self.imported = imported
+        self.config = Configs(plan.scenario.cluster.config)
+        self.assumed = set(imported.assumed_placement.split())
+        racks = {broker.name: broker.rack for broker in plan.cluster.brokers}
+        self.racks = racks | {name: racks.get(stand_in, "") for name, stand_in in imported.stand_ins.items()}
+        simulated = plan.scenario.cluster.topics
+        topics = {
+            name: self._topic(
+                name, [*map(tuple, each.replicas)] or [()] * each.partitions, each.config, is_simulated=True
+            )
+            for name, each in simulated.items()
+            if name not in imported.parts
+        }
+        for group in imported.topics:
+            _check_configs(group.config)
+            for name, partitions in group.replicas().items():
+                if unknown := {broker for each in partitions for broker in each} - self.racks.keys():
+                    raise ScenarioError(
+                        [f"imported/topics: {name} is on the unknown broker {min(unknown)}: import again"]
+                    )
+                config = simulated[name].config if name in simulated else group.config
+                topics[name] = self._topic(name, partitions, config, is_simulated=False)
+        self.topics = dict(sorted(topics.items()))
+
+    def represented_by(self, node: str) -> list[str]:
+        """Return a simulated node, and the real brokers that it stands for."""
+        return [node, *(name for name, stand_in in self.imported.stand_ins.items() if stand_in == node)]
+
+    def _topic(self, name: str, partitions: list[Replicas], config: dict[str, str], *, is_simulated: bool) -> RealTopic:
+        min_isr = self.config.for_topic(config).integer("min.insync.replicas")
+        out_of_sync = {
+            index: set(replicas) - set(isr)
+            for index, replicas in enumerate(partitions)
+            if (isr := self.imported.in_sync.get(f"{name}-{index}")) is not None
+        }
+        return RealTopic(partitions, settings_of(name, config), min_isr, is_simulated, out_of_sync)
+
+
+def _check_configs(config: dict[str, str]) -> None:
+    for name, value in config.items():
+        try:
+            check_config(TOPIC_DEFINITIONS, name, value)
+        except KafkaError as error:
+            raise ScenarioError([f"imported/topics: {error.message}"]) from None

@@ -1,0 +1,265 @@
+"""Puts the findings into words, once for the terminal and the report."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from math import ceil
+
+from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.plurals import noun_for
+from fencepost.analysis.report.terminal import wrapped
+from fencepost.importer.survival.classes import INTERNAL_TOPICS
+from fencepost.importer.survival.cures import weakness_of
+from fencepost.importer.survival.findings import Finding, Survey
+from fencepost.importer.survival.matrix import Column
+from fencepost.importer.survival.real_cluster import RealTopic
+
+_VERBS = {
+    "loses-records": ("loses acknowledged records", "lose acknowledged records"),
+    "unreadable": ("becomes unreadable", "become unreadable"),
+    "unwritable": ("rejects writes", "reject writes"),
+}
+_CAUSES = {
+    "one-replica": "{they_have} 1 replica",
+    "no-spare-replica": "{they_have} {replicas} replicas, and min.insync.replicas={min_isr}",
+    "shared-rack": "too many of a partition's {replicas} replicas are in one rack",
+    "out-of-sync": "replicas were out of sync at the import",
+    "no-controller": "the controllers lose their quorum, so nothing fails over",
+    "ephemeral-storage": "every replica of a partition is erased with its ephemeral storage",
+    "acks": "producers do not use acks=all",
+    "unknown": "Fencepost found no cause",
+}
+_ADVICE = {
+    "out-of-sync": "Fix: bring them back in sync. This follows from the ISR, not from a run.",
+    "no-controller": "Fix: place the controllers so that a majority remains.",
+    "ephemeral-storage": "Fix: use persistent volumes.",
+    "acks": "Fix: set acks=all.",
+    "unknown": "Run the failure's variant for its events.",
+}
+_DEPENDENTS = {
+    "__consumer_offsets": "consumer groups",
+    "__transaction_state": "transactions",
+    "__share_group_state": "share groups",
+}
+_PARTITIONS_NAMED_MAX = 5
+_ALL_TOPICS_NAMED_MAX = 20
+_NO_BREAK = "\0"
+
+
+@dataclass(frozen=True)
+class Paragraph:
+    """One finding."""
+
+    heading: str
+    topics: list[str]
+    fix: str
+
+
+@dataclass(frozen=True)
+class Summary:
+    """The answer, its findings, and what else the runs showed."""
+
+    headline: str
+    paragraphs: list[Paragraph]
+    remarks: list[str]
+
+    def text(self) -> str:
+        """Return the summary for a terminal. A topic stays on one line with its brokers if they fit."""
+        lines = [*wrapped(self.headline, 0, 0), *([""] if self.paragraphs else [])]
+        for each in self.paragraphs:
+            topics = ", ".join(
+                one.replace(" ", _NO_BREAK) if len(wrapped(f"{one},")) == 1 else one for one in each.topics
+            )
+            lines += [*wrapped(each.heading, 0, 4), *wrapped(topics, 2, 2), *wrapped(each.fix)]
+        lines += ["", *(line for remark in self.remarks for line in wrapped(remark, 0, 2))]
+        return "\n".join(lines).replace(_NO_BREAK, " ").strip()
+
+
+def summarize(survey: Survey, findings: Sequence[Finding]) -> Summary:
+    """Describe the failures that have run."""
+    weak = {name for finding in findings for name in finding.topics}
+    remarks = [*_cluster_remarks(survey), *_other_topics(survey, weak), *_restart(survey, weak), *_power_loss(survey)]
+    for has_worked, share in ((True, "all"), (False, "not all")):
+        if variants := [name for name, outcome in survey.fixes.items() if outcome == has_worked]:
+            remarks.append(f"With the fixes, {share} simulated topics survive {listed(variants)}.")
+    if weak & survey.cluster.assumed:
+        remarks.append(
+            "The placement of topics with a * is assumed. For their real brokers and a "
+            "reassignment plan, also import the output of kafka-topics --describe."
+        )
+    unplanned = {name for each in findings for name, cure in each.cures.items() if not survey.can_plan(name, cure)}
+    if unplanned := unplanned - survey.cluster.assumed:
+        remarks.append(
+            f"No reassignment is planned for {_topics(len(unplanned))}, because the input lacks the ID of a broker. "
+            "Import the server.properties of each broker too."
+        )
+    if survey.missing:
+        remarks.append(f"{count(len(survey.missing), 'other failure')} did not run. --all-variants runs them all.")
+    return Summary(_headline(survey, findings), [_paragraph(survey, each) for each in findings], remarks)
+
+
+def _headline(survey: Survey, findings: Sequence[Finding]) -> str:
+    total = len(_user_topics(survey.cluster.topics))
+    sentences: list[str] = []
+    counted: set[str] = set()
+    for kind, what in (("broker", "one broker"), ("rack", "a rack")):
+        columns = survey.of_kind(kind)
+        if not columns:
+            continue
+        is_complete = all(survey.cluster.imported.failures[each] != kind for each in survey.missing)
+        is_as_imported = kind == "rack" or all(len(column.hits) == 1 for column in columns)
+        loss = f"the loss of {what if is_complete and is_as_imported else ' or '.join(each.name for each in columns)}"
+        harmed = _user_topics(name for column in columns for name in column.harmed) - counted
+        unknown = _unknown(columns) - harmed - counted
+        if harmed:
+            subject = f"{len(harmed):,} more" if counted else f"{len(harmed):,} of {_topics(total)}"
+            sentences.append(f"{subject} {noun_for(len(harmed), 'does', 'do')} not survive {loss}.")
+        elif not counted:
+            safe = total - len(unknown)
+            sentences.append(f"{safe:,} of {_topics(total)} {noun_for(safe, 'survives', 'survive')} {loss}.")
+        counted |= harmed
+    if internal := sorted({_DEPENDENTS[name] for each in findings if each.is_internal for name in each.topics}):
+        sentences.append(
+            f"Some {listed(internal)} {'fail too' if counted else 'fail, because an internal topic does'}."
+        )
+    return " ".join(sentences)
+
+
+def _paragraph(survey: Survey, finding: Finding) -> Paragraph:
+    size, names = len(finding.topics), sorted(finding.topics)
+    effect = noun_for(size, *_VERBS[finding.effect])
+    cause = _CAUSES[finding.cause.code].format(
+        they_have=noun_for(size, "it has", "they have"), **finding.cause._asdict()
+    )
+    if finding.is_internal:
+        heading = (
+            f"{count(size, 'internal topic')} {effect}, which stops {listed([_DEPENDENTS[each] for each in names])}"
+        )
+    else:
+        heading = f"{_topics(size)} {effect}"
+    if size > _ALL_TOPICS_NAMED_MAX and size == len(_user_topics(survey.cluster.topics)):
+        topics = ["All topics. The report and --json have the brokers of each."]
+    else:
+        topics = [f"{name}{'*' if name in survey.cluster.assumed else ''} ({_where(finding, name)})" for name in names]
+    return Paragraph(f"{heading}: {cause}", topics, _ADVICE.get(finding.cause.code) or _fix(finding))
+
+
+def _where(finding: Finding, topic: str) -> str:
+    failures = dict(sorted(finding.topics[topic].items(), key=lambda pair: (len(pair[0]), pair[0])))
+    if finding.cause.code != "shared-rack":
+        return ", ".join(failures)
+    return "; ".join(f"{name}: {_partitions(indexes)}" for name, indexes in failures.items())
+
+
+def _partitions(indexes: Sequence[int]) -> str:
+    if len(indexes) > _PARTITIONS_NAMED_MAX:
+        return count(len(indexes), "partition")
+    return f"{noun_for(len(indexes), 'partition')} {', '.join(map(str, indexes))}"
+
+
+def _fix(finding: Finding) -> str:
+    is_placement, cures = finding.cause.code == "shared-rack", finding.cures.values()
+    changes = [f"set min.insync.replicas={value}" for value in sorted({each.min_isr for each in cures if each.min_isr})]
+    if moved := [replicas for cure in cures for replicas in cure.moved.values()]:
+        size = max(map(len, moved))
+        where = f"to {size} replicas" if size > finding.cause.replicas else "across the racks"
+        changes.append(f"reassign {count(len(moved), 'partition')} {where}")
+    if len(cures) < len(finding.topics):
+        changes.append(f"add a {'rack' if is_placement else 'broker'}, and put replicas there")
+    limit = f" That is not enough for the loss of {' or '.join(finding.uncured)}." if finding.uncured else ""
+    return f"Fix: {listed(changes)}.{limit}"
+
+
+def _cluster_remarks(survey: Survey) -> Iterator[str]:
+    if names := [each.name for each in survey.columns if each.observation.has_lost_quorum]:
+        yield f"No controller is active in these failures: {', '.join(names)}."
+    if names := list(dict.fromkeys(each.variant for each in survey.columns if each.observation.has_stalled_clients)):
+        yield f"Clients stay stalled although their partitions are available. See the variants {', '.join(names)}."
+    if names := [name for name, real in survey.cluster.topics.items() if _was_down(real)]:
+        yield f"These topics had too few replicas in sync for acks=all even at the import: {', '.join(names)}."
+    config = survey.cluster.config
+    for name, prefix in INTERNAL_TOPICS.items():
+        factor = config.integer(f"{prefix}.replication.factor")
+        needed = config.integer("min.insync.replicas" if name == "__consumer_offsets" else f"{prefix}.min.isr")
+        if name not in survey.cluster.topics and factor <= needed:
+            replicas = "1 replica" if factor == 1 else f"{factor} replicas and needs them all"
+            yield f"{name} has {replicas}, so the loss of a broker can stop {_DEPENDENTS[name]}."
+
+
+def _was_down(real: RealTopic) -> bool:
+    return any(weakness_of(real.partitions[index], real.min_isr, own) for index, own in real.out_of_sync.items())
+
+
+def _other_topics(survey: Survey, weak: set[str]) -> Iterator[str]:
+    losses = survey.of_kind("broker", "controller", "rack")
+    checked = [*losses, *survey.of_kind("restart")]
+    if unknown := _unknown(checked) - weak:
+        yield (
+            f"The result of {_topics(len(unknown))} is unknown: a run was inconclusive, or wrote to no partition like "
+            "theirs. After a change to a topic that stands for others, change the input and import it again."
+        )
+    others = _user_topics(survey.cluster.topics) - weak - unknown
+    if losses and others:
+        longest_s = max(column.topics[name].unwritable_s for column in losses for name in others)
+        article = "The other" if _user_topics(weak) or unknown else "The"
+        subject = f"{article} {'topic' if len(others) == 1 else _topics(len(others))}"
+        if longest_s:
+            yield f"{subject} {noun_for(len(others), 'recovers', 'recover')} within {ceil(longest_s)} s."
+        else:
+            yield f"{subject} {noun_for(len(others), 'stays', 'stay')} available."
+    has_loss = any(
+        each.loses_records for column in (*checked, *survey.of_kind("disk")) for each in column.topics.values()
+    )
+    if checked and not has_loss and not _unknown(checked):
+        has_exception = any(
+            each.loses_records or each.is_unknown
+            for column in survey.of_kind("power")
+            for each in column.topics.values()
+        )
+        yield f"No acknowledged record was lost{' while the cluster had power' if has_exception else ''}."
+    if any(each.is_out_of_sync and each.stays_unreadable for column in losses for each in column.topics.values()):
+        yield "An unclean election of a replica that is out of sync would lose records."
+    for column in survey.of_kind("disk"):
+        harmed = sum(any(each.harms for each in own) for own in column.observation.by_topic.values())
+        impacts = (each for own in column.observation.by_topic.values() for each in own)
+        longest_s = max((each.unwritable_s for each in impacts if not each.harms), default=0)
+        outcome = f"takes down {count(harmed, 'simulated topic') if harmed else 'no simulated topic'}"
+        outcome += f". Partitions that recover take up to {ceil(longest_s)} s" if longest_s else ""
+        yield f"Losing {column.name} {outcome}. The real disk may hold other replicas."
+
+
+def _restart(survey: Survey, weak: set[str]) -> Iterator[str]:
+    roll = f"{'Once all replicas are in sync, a' if survey.cluster.imported.in_sync else 'A'} rolling restart"
+    for column in survey.of_kind("restart"):
+        down = {name: each.unwritable_s for name, each in column.topics.items() if each.unwritable_s}
+        known, others = down.keys() & weak, sorted(down.keys() - weak)
+        names = [f"{len(known):,} of the topics above"] if known else []
+        is_every_topic = len(others) > _ALL_TOPICS_NAMED_MAX and len(down) == len(column.topics)
+        if down:
+            which = "all topics" if is_every_topic else listed(names + others)
+            yield f"{roll} interrupts {which}, for up to {ceil(max(down.values()))} s at a time."
+        elif not _unknown([column]):
+            yield f"{roll} interrupts no topic."
+
+
+def _power_loss(survey: Survey) -> Iterator[str]:
+    for column in survey.of_kind("power"):
+        if any(each.loses_records for each in column.topics.values()):
+            yield "If all nodes lose power, acknowledged records that are not on disk yet are lost."
+        elif _unknown([column]):
+            yield "Whether a power loss of all nodes loses records is unknown."
+        else:
+            yield "A power loss of all nodes lost no acknowledged record in this run."
+
+
+def _unknown(columns: Iterable[Column]) -> set[str]:
+    return _user_topics(name for column in columns for name, each in column.topics.items() if each.is_unknown)
+
+
+def _user_topics(names: Iterable[str]) -> set[str]:
+    return set(names) - INTERNAL_TOPICS.keys()
+
+
+def _topics(number: int) -> str:
+    return f"{number:,} {noun_for(number, 'topic')}"

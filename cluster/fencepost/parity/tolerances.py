@@ -1,0 +1,176 @@
+"""Finds the differences between an outcome on Apache Kafka and a simulated one. These are all the tolerances."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby, pairwise
+from math import inf
+from typing import Literal, NamedTuple
+
+from fencepost.parity.outcome import (
+    MISSED,
+    ONCE,
+    REPEATED,
+    UNACKNOWLEDGED,
+    OtherCounts,
+    Outcome,
+    ProducerOutcome,
+    Timeline,
+)
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.planning.plan import Plan
+
+TOLERANCE_S = 2.5
+"""How much earlier or later a state may begin. A shorter state may therefore be missing, but no leader may be.
+
+Counts may differ by the records that are sent in this time, up to a third of all records.
+"""
+
+_Periods = Sequence[tuple[float, float]]
+_Count = Literal["acknowledged", "lost", "duplicates"]
+
+
+class Finding(NamedTuple):
+    """One difference between a run on Kafka and a simulated one."""
+
+    subject: str
+    text: str
+
+    def __str__(self) -> str:
+        return f"{self.subject}: {self.text}"
+
+
+def loss_differences(plan: Plan, kafka: Outcome, simulated: Outcome) -> list[str]:
+    """Compare only lost and duplicated records, which decide verdicts."""
+    return [
+        f"{name}: {difference}"
+        for name, theirs in kafka["producers"].items()
+        for difference in _count_differences(
+            plan.clients[name], theirs, simulated["producers"][name], ("lost", "duplicates")
+        )
+    ]
+
+
+def differences(plan: Plan, kafka: Outcome, simulated: Outcome) -> list[str]:
+    """Return a sentence for each difference between Kafka's outcome of a plan and the simulator's."""
+    return list(map(str, outcome_findings(plan, kafka, simulated)))
+
+
+def outcome_findings(plan: Plan, kafka: Outcome, simulated: Outcome) -> Iterator[Finding]:
+    """Compare the partitions, the producers and the groups."""
+    for partition in sorted({*kafka["partitions"], *simulated["partitions"]}):
+        theirs, ours = (outcome["partitions"].get(partition, []) for outcome in (kafka, simulated))
+        if _leaders(theirs) != _leaders(ours):
+            yield Finding(partition, f"leaders are {_leaders(theirs)} on Kafka and {_leaders(ours)} in the simulator")
+        yield from (Finding(partition, f"only Kafka has {state}") for state in _unmatched(theirs, ours))
+        yield from (Finding(partition, f"only the simulator has {state}") for state in _unmatched(ours, theirs))
+    for name, records in kafka["producers"].items():
+        for text in _record_differences(plan.clients[name], records, simulated["producers"][name]):
+            yield Finding(name, text)
+    for group in sorted({*kafka.get("groups", {}), *simulated.get("groups", {})}):
+        yield from group_differences(plan, group, kafka, simulated)
+
+
+def is_covered(periods: _Periods, others: _Periods) -> bool:
+    """Whether the sorted `others` overlap all of some periods, except for parts within the tolerance."""
+    return _longest_uncovered_s(periods, others) <= TOLERANCE_S
+
+
+def _longest_uncovered_s(periods: _Periods, others: _Periods) -> float:
+    """Return the longest part of a period that none of the sorted `others` overlaps."""
+    longest_s = 0.0
+    for start_s, end_s in periods:
+        covered_s = start_s
+        for other_start_s, other_end_s in (*others, (inf, inf)):
+            if covered_s >= end_s:
+                break
+            longest_s = max(longest_s, min(other_start_s, end_s) - covered_s)
+            covered_s = max(covered_s, other_end_s)
+    return longest_s
+
+
+def group_differences(plan: Plan, group: str, kafka: Outcome, simulated: Outcome) -> list[Finding]:
+    """Compare each record's outcome for a group. Records that one run did not acknowledge or send are left out."""
+    theirs, ours = (outcome.get("groups", {}).get(group, {}) for outcome in (kafka, simulated))
+    found = []
+    for producer in sorted(theirs.keys() & ours.keys()):
+        pairs = [pair for pair in zip(theirs[producer], ours[producer], strict=False) if UNACKNOWLEDGED not in pair]
+        changed = [pair for pair in pairs if pair[0] != pair[1]]
+        slack = _slack(plan.clients.get(producer), max(len(theirs[producer]), len(ours[producer])))
+        is_copier = group in plan.clients and plan.clients[group].transact is not None
+        breaks_guarantee = is_copier and any(REPEATED in pair for pair in changed)
+        if len(changed) > slack or breaks_guarantee:
+            on_kafka, in_simulator = (_summary([pair[side] for pair in pairs]) for side in (0, 1))
+            count = f"{len(changed)} of {len(pairs)} records of {producer} have another outcome"
+            found.append(Finding(group, f"{count}: {on_kafka} on Kafka; {in_simulator} in the simulator"))
+    return found
+
+
+def count_findings(plan: Plan, kafka: OtherCounts, simulated: OtherCounts) -> Iterator[Finding]:
+    """Compare the counts that an outcome does not have."""
+    for key in sorted({*kafka.counts, *simulated.counts}):
+        (subject, writer, what), theirs, ours = key, kafka.counts[key], simulated.counts[key]
+        if abs(theirs - ours) > _slack(plan.clients.get(writer), max(kafka.sent[writer], simulated.sent[writer])):
+            yield Finding(subject, f"records of {writer} {what}: {theirs} on Kafka; {ours} in the simulator")
+
+
+def _slack(client: Client | None, sent: int) -> float:
+    """Return by how much a count may differ. A step's or a topic's records are written at once, and must match."""
+    return 0 if client is None else min(client.rate * TOLERANCE_S, sent / 3)
+
+
+def _sent(records: ProducerOutcome) -> int:
+    return records["acknowledged"] + sum(records["errors"].values())
+
+
+def _summary(outcomes: Sequence[str]) -> str:
+    words = {ONCE: "processed once", REPEATED: "repeated", MISSED: "not processed"}
+    return ", ".join(f"{outcomes.count(outcome)} {word}" for outcome, word in words.items() if outcome in outcomes)
+
+
+def _leaders(timeline: Timeline) -> str:
+    leaders = (state.partition(",")[0].removeprefix("leader ") for _, state in timeline)
+    return " ".join(leader for leader, _ in groupby(leader for leader in leaders if leader != "none"))
+
+
+def _unmatched(timeline: Timeline, other: Timeline) -> Iterator[str]:
+    """Yield the lasting states of a timeline that the other does not enter in the same order and at about that time.
+
+    A state that returns after a short interruption is not entered again, because the other may lack the interruption.
+    """
+    position, last_state, last_ended_s = 0, "", -inf
+    for (began_s, state), (ended_s, _) in pairwise([*timeline, [inf, ""]]):
+        if ended_s - began_s < TOLERANCE_S:
+            continue
+        continues = state == last_state and began_s - last_ended_s < TOLERANCE_S
+        last_state, last_ended_s = state, ended_s
+        if continues:
+            continue
+        for index in range(position, len(other)):
+            if other[index][1] == state and abs(other[index][0] - began_s) <= TOLERANCE_S:
+                position = index + 1
+                break
+        else:
+            yield f"'{state}' from {began_s} s"
+
+
+def _count_differences(
+    client: Client, kafka: ProducerOutcome, simulated: ProducerOutcome, counts: Sequence[_Count]
+) -> Iterator[str]:
+    slack = _slack(client, max(map(_sent, (kafka, simulated))))
+    # These two decide verdicts, so that none and one are different. With acks=1, or with retries that are not
+    # idempotent, a single record in flight during a failover decides whether the count is zero.
+    is_guaranteed = {"lost": client.acks == "all", "duplicates": client.is_idempotent}
+    for count in counts:
+        changes_verdict = is_guaranteed.get(count) and bool(kafka[count]) != bool(simulated[count])
+        if changes_verdict or abs(kafka[count] - simulated[count]) > slack:
+            yield f"{count} is {kafka[count]} on Kafka and {simulated[count]} in the simulator"
+
+
+def _record_differences(client: Client, kafka: ProducerOutcome, simulated: ProducerOutcome) -> Iterator[str]:
+    yield from _count_differences(client, kafka, simulated, ("acknowledged", "lost", "duplicates"))
+    slack = _slack(client, max(map(_sent, (kafka, simulated))))
+    for error in sorted({*kafka["errors"], *simulated["errors"]}):
+        theirs, ours = kafka["errors"].get(error, 0), simulated["errors"].get(error, 0)
+        if min(theirs, ours) == 0 and max(theirs, ours) > slack:
+            yield f"{error} failed {theirs} records on Kafka and {ours} in the simulator"

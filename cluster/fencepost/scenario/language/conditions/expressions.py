@@ -1,0 +1,578 @@
+"""Parses a condition, such as `isr(orders-0).size == 3`, into a function of the cluster state.
+
+    expression := value [ OPERATOR value ]        OPERATOR: == != < <= > >= in
+    value := NUMBER | none | NAME | $NAME[.SIDE] | FUNCTION(arguments) | rate(value) | view(NODE).value,  then [.size]
+
+A condition on something missing (no leader, an unbound `$name`) is not true yet, except `== none`.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+
+from fencepost.analysis.cluster import client_values
+from fencepost.analysis.cluster.meters import RATE_WINDOW_US, TIMER_WINDOW_US_MAX
+from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, LatencyMetric
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.logs.acknowledgements import Acknowledgements
+from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.outages.tracker import Longest, OutageTracker
+from fencepost.base.log_dirs import LogDirs
+from fencepost.base.units import US_PER_SECOND
+from fencepost.lab.faults.api_names import kafka_names
+from fencepost.lab.quantities import parse_duration_us
+from fencepost.lab.selectors import (
+    Bindings,
+    SelectorError,
+    check_coordinated,
+    check_partition,
+    did_you_mean,
+)
+from fencepost.scenario.language.conditions.comparisons import COMPARISONS, Value, is_missing, size_of
+from fencepost.scenario.language.conditions.metric_arguments import ERROR_NAMES, parse_metric, parse_quantile
+from fencepost.scenario.language.conditions.values import (
+    COUNTERS,
+    LOST_CHANGES,
+    QUORUM_VALUES,
+    STATES,
+    TOTALS,
+    VALUES_OF,
+    Argument,
+    ValueDefinition,
+)
+from fencepost.scenario.language.programs.program import PROGRAM_VALUES
+
+__all__ = ["RATE_WINDOW_US", "Expression", "ExtraValue", "Scope", "Vocabulary", "parse_expression"]
+
+
+@dataclass(slots=True)
+class Scope:
+    """The context in which an expression is evaluated. `totals` has the end-of-run counts `lost` and `duplicates`.
+
+    Clients started at `began_us`. Rates are undefined until a full window has passed since then.
+    """
+
+    view: ClusterState
+    bindings: Bindings
+    now_us: int = 0
+    began_us: int = 0
+    totals: Mapping[str, int] = field(default_factory=dict)
+    program_value: Callable[[str, str], int] | None = None
+    """Reads one of `PROGRAM_VALUES`, given its name and the program's."""
+    acknowledgements: Acknowledgements | None = None
+    """The source of `lost` until the run ends."""
+    outages: OutageTracker | None = None
+    assumes_worst: bool = False
+    """Whether an outage counts as endless if it may have been longer than what was measured."""
+
+
+@dataclass(frozen=True, slots=True)
+class ExtraValue:
+    """A value that the parser's caller defines. The caller also decides when to evaluate it."""
+
+    read: Callable[[], Value]
+    is_number: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class Vocabulary:
+    """The names that expressions and steps may use in one scenario.
+
+    `is_secured` is set if its clients authenticate, and `uses_tls` if its nodes have certificates.
+    """
+
+    nodes: tuple[str, ...]
+    clients: tuple[str, ...]
+    topics: Mapping[str, int]
+    racks: tuple[str, ...] = ()
+    is_secured: bool = False
+    uses_tls: bool = False
+    programs: tuple[str, ...] = ()
+    log_dirs: LogDirs = field(default_factory=LogDirs)
+    any_client: bool = False
+    """The user's own clients may appear at any time, so every client ID is accepted, and `lost` is known throughout."""
+    extra_values: Mapping[str, ExtraValue] = field(default_factory=dict)
+    """More values, by their whole text, such as `waiting(p1)`."""
+    dynamic_controllers: tuple[str, ...] = ()
+    """The controllers, if their quorum is dynamic."""
+    dedicated_controllers: tuple[str, ...] = ()
+    """The nodes that are not brokers."""
+
+
+@dataclass(frozen=True, slots=True)
+class Expression:
+    """A parsed condition.
+
+    - `kinds`: the events that can change it.
+    - `is_sampled`: it also changes with time alone.
+    - `at_end_only`: it can only be evaluated after the read-back.
+    - `of_running_clients`: it can only be evaluated while clients are running.
+    - `needs_insight`: it depends on node internals, which not every backend exposes.
+    - `numbers`: a getter for each numeric term, which returns None while the term has no value.
+    - `values`: the text and getter of each term that is not a constant.
+    """
+
+    text: str
+    is_true: Callable[[Scope], bool]
+    kinds: frozenset[str]
+    is_sampled: bool
+    at_end_only: bool
+    of_running_clients: bool
+    variables: tuple[str, ...]
+    needs_insight: bool = False
+    numbers: tuple[Callable[[Scope], Value], ...] = ()
+    values: tuple[tuple[str, Callable[[Scope], Value]], ...] = ()
+    has_rate: bool = False
+    tests_absence: bool = False
+    names: tuple[Callable[[Scope], Value], ...] = ()
+    """A getter for each term that refers to a variable, group or transactional ID, which may never exist."""
+    basis: tuple[Callable[[Scope], Value], ...] = ()
+    """Getters for record counts, of which at least one must be positive for the condition to be meaningful."""
+    counts_losses: bool = False
+    outages: tuple[Callable[[Scope], Longest], ...] = ()
+    timed_clients: tuple[str, ...] = ()
+    """The clients whose latency it reads."""
+    durations: frozenset[str] = frozenset()
+    """The texts of the terms that are in milliseconds."""
+
+    def outage_doubt(self, scope: Scope) -> Longest | None:
+        """Return an outage that may have been longer than measured, if that would change the condition."""
+        doubted = [one for read in self.outages if (one := read(scope)).doubt]
+        is_decided = not doubted or self.is_true(scope) == self.is_true(replace(scope, assumes_worst=True))
+        return None if is_decided else min(doubted, key=lambda one: one.is_open)
+
+    def is_vacuous(self, scope: Scope) -> bool:
+        """Whether the condition counts record outcomes, as `failed == 0` does, and there were no records."""
+        return bool(self.basis) and not any(read(scope) for read in self.basis)
+
+
+@dataclass(slots=True)
+class _Operand:
+    """A parsed value and its dependencies. `text` is its source text, or empty for a constant."""
+
+    value: Callable[[Scope], Value]
+    kinds: tuple[str, ...] = ()
+    is_sampled: bool = False
+    at_end_only: bool = False
+    of_running_clients: bool = False
+    variables: tuple[str, ...] = ()
+    is_none: bool = False
+    is_number: bool = False
+    needs_insight: bool = False
+    is_rate: bool = False
+    in_ms: bool = False
+    counts_losses: bool = False
+    per_second: Callable[[Scope], Value] | None = None  # the getter for rate() of this value
+    text: str = ""
+    outage: Callable[[Scope], Longest] | None = None
+    timed_client: str = ""
+    constant: float | None = None
+    definition: ValueDefinition | None = None
+    sent: Callable[[Scope], Value] | None = None  # for a counter, the records that the same clients sent
+
+
+_LENGTH_MAX = 2000
+_BRACKETS_MAX = 50
+
+_OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>|in(?=\s))\s*")
+_WORD = re.compile(r"\s*(\$?[A-Za-z_][A-Za-z0-9_-]*|-?\d+(?:\.\d+)?)")
+_TERM = re.compile(r"\s*([a-z][a-z-]*(?:\([^()]*\))?)(?![\w(-])")
+_DURATION_UNIT = re.compile(r"(ms|s|m)\b")
+_UNIT_MS = {"ms": 1, "s": 1000, "m": 60_000}
+_SIDE = re.compile(r"\.(?!size\b)([a-z][a-z0-9-]*)")
+
+_CONSTANTS: Mapping[str, Value] = {"none": None, "true": 1, "false": 0}
+_CALLED = (Argument.PARTITION, Argument.KEY, Argument.RACK, Argument.CLIENT)
+_FUNCTIONS = (
+    *(name for argument in _CALLED for name in VALUES_OF[argument]),
+    "latency",
+    "outage",
+    "metric",
+    "rate",
+    "view",
+)
+
+
+def parse_expression(text: str, vocabulary: Vocabulary) -> Expression:
+    """Parse a condition. Raises SelectorError if it is malformed or uses an unknown name."""
+    if len(text) > _LENGTH_MAX or text.count("(") > _BRACKETS_MAX:
+        raise SelectorError(f"{text[:40]!r}... has more than {_LENGTH_MAX} characters or {_BRACKETS_MAX} brackets")
+    parser = _Parser(text, vocabulary)
+    left = parser.value()
+    operator = _OPERATOR.match(text, parser.position)
+    if operator is None:
+        parser.expect_end()
+        return _expression(text, [left], lambda scope: bool(left.value(scope)))
+    parser.position = operator.end()
+    right = parser.value()
+    parser.expect_end()
+    if right.is_none and operator[1] in ("==", "!="):
+        wanted = operator[1] == "=="
+        expression = _expression(text, [left], lambda scope: is_missing(left.value(scope)) is wanted)
+        return replace(expression, tests_absence=True)
+    _check_comparable(text, left, operator[1], right)
+    compare = COMPARISONS[operator[1]]
+    return _expression(text, [left, right], lambda scope: compare(left.value(scope), right.value(scope)))
+
+
+def _check_comparable(text: str, left: _Operand, operator: str, right: _Operand) -> None:
+    """Raise SelectorError for a comparison that can never be true, such as an ISR with a number."""
+    if left.is_number != right.is_number:
+        raise SelectorError(f"{text!r} compares names with a number: .size counts names, and an empty set is none")
+    if any(one.in_ms and not one.text and not other.in_ms for one, other in ((left, right), (right, left))):
+        raise SelectorError(f"{text!r} compares a duration with a value that is not a latency or an outage")
+    if any(
+        one.outage and 0 < (other.constant or 0) * 1000 < OUTAGE_US for one, other in ((left, right), (right, left))
+    ):
+        raise SelectorError(f"{text!r}: an outage lasts at least 1s. Write a limit such as 10s, or use latency()")
+    if operator == "in" and left.is_number:
+        raise SelectorError(f"{text!r}: `in` needs names, not numbers")
+    if operator[0] in "<>" and not left.is_number:
+        raise SelectorError(f"{text!r}: names have no order; .size counts them")
+
+
+def _check_error_filter(names: tuple[str, ...]) -> None:
+    """Raise SelectorError for a filter of `errors()` that could never match."""
+    apis = [name for name in names if name not in ERROR_NAMES]
+    for name in apis:
+        if name not in kafka_names():
+            raise SelectorError(f"unknown error or API {name!r}{did_you_mean(name, (*ERROR_NAMES, *kafka_names()))}")
+    if len(apis) > 1 or len(names) - len(apis) > 1:
+        raise SelectorError("errors() takes a client, and at most one error and one API")
+
+
+def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
+    """Return an entry of the value table, bound to its parsed arguments."""
+    read = definition.read
+    return _Operand(
+        lambda scope: read(scope.view, *arguments),
+        definition.kinds,
+        is_number=definition.is_number,
+        needs_insight=definition.needs_insight,
+        of_running_clients=definition.of_running_clients,
+        definition=definition,
+    )
+
+
+def _lost(scope: Scope) -> Value:
+    if "lost" in scope.totals:
+        return scope.totals["lost"]
+    return None if scope.acknowledgements is None else scope.acknowledgements.lost_total()
+
+
+def _expression(text: str, parts: list[_Operand], is_true: Callable[[Scope], bool]) -> Expression:
+    return Expression(
+        text=text,
+        is_true=is_true,
+        kinds=frozenset(kind for part in parts for kind in part.kinds),
+        is_sampled=any(part.is_sampled for part in parts),
+        at_end_only=any(part.at_end_only for part in parts),
+        of_running_clients=any(part.of_running_clients for part in parts),
+        variables=tuple(name for part in parts for name in part.variables),
+        needs_insight=any(part.needs_insight for part in parts),
+        numbers=tuple(part.value for part in parts if part.is_number),
+        values=tuple((part.text, part.value) for part in parts if part.text),
+        has_rate=any(part.is_rate for part in parts),
+        names=tuple(
+            part.value for part in parts if part.variables or part.definition in VALUES_OF[Argument.KEY].values()
+        ),
+        basis=_basis(parts),
+        counts_losses=any(part.counts_losses for part in parts),
+        outages=tuple(part.outage for part in parts if part.outage),
+        timed_clients=tuple(part.timed_client for part in parts if part.timed_client),
+        durations=frozenset(part.text for part in parts if part.in_ms),
+    )
+
+
+def _basis(parts: list[_Operand]) -> tuple[Callable[[Scope], Value], ...]:
+    """Return the counts that a condition needs as evidence.
+
+    `acked == 0` may be exactly what a test expects, but `failed == 0` and `acked == sent` are vacuous without records.
+    """
+    counters = [(part.definition.name, part) for part in parts if part.definition and part.definition.name in COUNTERS]
+    if len(counters) < 2 and all(name not in ("failed", "unknown") for name, _ in counters):
+        return ()
+    return tuple(read for _, part in counters for read in (part.value, part.sent) if read is not None)
+
+
+class _Parser:
+    """A left-to-right parser of values. `position` is the index of the next character."""
+
+    def __init__(self, text: str, vocabulary: Vocabulary) -> None:
+        self.text = text
+        self.vocabulary = vocabulary
+        self.position = 0
+
+    def expect_end(self) -> None:
+        left = self.text[self.position :].strip()
+        if left:
+            hint = "; a set only has .size" if left.startswith(".") else ""
+            hint = "; to compare, write ==" if left.startswith("=") else hint
+            raise SelectorError(f"{self.text!r}: {left!r} is not understood{hint}")
+
+    def value(self) -> _Operand:
+        start = self.position
+        part = self._primary()
+        if self.text.startswith(".size", self.position):
+            self.position += len(".size")
+            inner = part.value
+            part.value = lambda scope: size_of(inner(scope))
+            part.is_number = True
+        if part.kinds or part.variables or part.is_sampled or part.at_end_only:
+            part.text = self.text[start : self.position].strip()
+        return part
+
+    def _primary(self) -> _Operand:
+        if (term := _TERM.match(self.text, self.position)) and (extra := self.vocabulary.extra_values.get(term[1])):
+            self.position = term.end()
+            return _Operand(lambda scope: extra.read(), is_sampled=True, is_number=extra.is_number)
+        match = _WORD.match(self.text, self.position)
+        if match is None:
+            left = self.text[self.position :].strip()
+            raise SelectorError(
+                f"{self.text!r}: expected a value, not {left!r}" if left else f"{self.text!r}: no value at its end"
+            )
+        word = match[1]
+        self.position = match.end()
+        if word[0].isdigit() or word[0] == "-":
+            number = float(word) if "." in word else int(word)
+            if unit := _DURATION_UNIT.match(self.text, self.position):
+                self.position = unit.end()
+                number *= _UNIT_MS[unit[1]]
+            return _Operand(lambda scope: number, is_number=True, in_ms=unit is not None, constant=number)
+        if word.startswith("$"):
+            return self._variable(word[1:])
+        return self._call(word) if self.text.startswith("(", self.position) else self._name(word)
+
+    def _variable(self, name: str) -> _Operand:
+        side = _SIDE.match(self.text, self.position)
+        if side is not None:
+            name = f"{name}.{side[1]}"
+            self.position = side.end()
+        return _Operand(lambda scope: scope.bindings.get(name), variables=(name,))
+
+    def _name(self, word: str) -> _Operand:
+        if word in _CONSTANTS:
+            constant = _CONSTANTS[word]
+            return _Operand(lambda scope: constant, is_none=constant is None, is_number=constant is not None)
+        if word == "lost" and self.vocabulary.any_client:
+            return _Operand(_lost, LOST_CHANGES, is_number=True, counts_losses=True)
+        if word in TOTALS:
+            return _Operand(lambda scope: scope.totals.get(word), at_end_only=True, is_number=True)
+        definition = VALUES_OF[Argument.NONE].get(word)
+        if word in QUORUM_VALUES and word in (*self.vocabulary.nodes, *self.vocabulary.clients):
+            definition = None  # these names are not reserved
+        if definition is not None:
+            part = _defined(definition)
+            if word in COUNTERS:
+                part.sent = lambda scope: client_values.total(scope.view, "sent")
+            return part
+        names = (*self.vocabulary.nodes, *self.vocabulary.clients, *STATES)
+        if word not in names:
+            known = (*names, *VALUES_OF[Argument.NONE], *TOTALS, *_FUNCTIONS)
+            raise SelectorError(f"unknown name {word!r} in {self.text!r}{did_you_mean(word, known)}")
+        return _Operand(lambda scope: word)
+
+    def _call(self, function: str) -> _Operand:
+        if function == "rate":
+            return self._rate()
+        argument = self._argument(function)
+        if function == "view":
+            return self._view(argument)
+        if function in PROGRAM_VALUES:
+            return self._of_program(function, argument)
+        if parse := {"metric": self._metric, "lag": self._lag, "outage": self._outage}.get(function):
+            return parse(argument)
+        if function == "latency" or function in VALUES_OF[Argument.CLIENT]:
+            return self._of_client(function, *map(str.strip, argument.split(",")))
+        return self._of_cluster(function, argument)
+
+    def _of_cluster(self, function: str, argument: str) -> _Operand:
+        if definition := VALUES_OF[Argument.RACK].get(function):
+            if argument not in self.vocabulary.racks:
+                raise SelectorError(f"unknown rack {argument!r}{did_you_mean(argument, self.vocabulary.racks)}")
+            return _defined(definition, argument)
+        if definition := VALUES_OF[Argument.KEY].get(function):
+            if function == "coordinator":
+                check_coordinated(argument)
+            return _defined(definition, argument)
+        if definition := VALUES_OF[Argument.PARTITION].get(function):
+            return _defined(definition, check_partition(argument, self.vocabulary.topics))
+        raise SelectorError(f"unknown value {function}(){did_you_mean(function, _FUNCTIONS)}")
+
+    def _argument(self, function: str) -> str:
+        end = self.text.find(")", self.position)
+        if end < 0:
+            raise SelectorError(f"{self.text!r}: {function}( is not closed")
+        argument = self.text[self.position + 1 : end].strip()
+        self.position = end + 1
+        return argument
+
+    def _of_program(self, function: str, name: str) -> _Operand:
+        if name not in self.vocabulary.programs:
+            raise SelectorError(f"unknown program {name!r}{did_you_mean(name, self.vocabulary.programs)}")
+
+        def read(scope: Scope) -> Value:
+            return None if scope.program_value is None else scope.program_value(function, name)
+
+        return _Operand(read, is_sampled=True, is_number=True)
+
+    def _lag(self, argument: str) -> _Operand:
+        words = self.vocabulary
+        if argument.startswith("group:"):
+            return _defined(VALUES_OF[Argument.KEY]["lag"], argument.removeprefix("group:"))
+        is_client = argument in words.clients or argument.startswith("client:")
+        if not is_client and argument.rpartition("-")[2].isdigit():
+            return _defined(VALUES_OF[Argument.PARTITION]["lag"], check_partition(argument, words.topics))
+        if not (is_client or words.any_client):
+            hint = did_you_mean(argument, words.clients)
+            problem = f"expected a partition, such as orders-0, or a client{hint}; for a group, write lag(group:NAME)"
+            raise SelectorError(f"lag({argument}): {problem}")
+        return _defined(VALUES_OF[Argument.CLIENT]["lag"], self._client(argument))
+
+    def _outage(self, argument: str) -> _Operand:
+        kind, name = self._outage_subject(argument)
+
+        def measure(scope: Scope) -> Longest:
+            assert scope.outages is not None
+            return scope.outages.longest(kind, name, scope.now_us)
+
+        def read(scope: Scope) -> Value:
+            if scope.outages is None:
+                return None
+            longest = measure(scope)
+            return math.inf if longest.doubt and scope.assumes_worst else longest.length_us / 1000
+
+        return _Operand(read, is_sampled=True, is_number=True, in_ms=True, outage=measure)
+
+    def _outage_subject(self, argument: str) -> tuple[str, str]:
+        """Return the kind and the name of the subject of `outage()`."""
+        words = self.vocabulary
+        prefix, _, name = map(str.strip, argument.partition(":"))
+        if name and prefix in ("group", "client", "topic"):
+            return prefix, name
+        if argument in words.dedicated_controllers:
+            raise SelectorError(f"outage({argument}): {argument} is not a broker; write outage(controllers)")
+        known = {"client": words.clients, "controllers": ("controllers",), "broker": words.nodes, "topic": words.topics}
+        kinds = [kind for kind, names in known.items() if argument in names]
+        if kinds == ["client", "topic"]:
+            raise SelectorError(f"outage({argument}) is ambiguous: write client:{argument} or topic:{argument}")
+        if kinds:
+            return kinds[0], argument
+        topic, _, number = argument.rpartition("-")
+        if argument.startswith("__"):  # internal topics are created on demand
+            return "partition" if number.isdigit() else "topic", argument
+        if number.isdigit() and topic in words.topics:
+            return "partition", str(check_partition(argument, words.topics))
+        if argument and words.any_client:
+            return "client", argument
+        hint = did_you_mean(argument, [name for names in known.values() for name in names])
+        expected = "a client, group:NAME, a topic, a partition, a broker or controllers"
+        raise SelectorError(f"outage({argument}): expected {expected}{hint}")
+
+    def _client(self, name: str) -> str:
+        words = self.vocabulary
+        if not (name in words.clients or name.startswith("client:") or (name and words.any_client)):
+            raise SelectorError(f"unknown client {name!r}{did_you_mean(name, words.clients)}")
+        return name.removeprefix("client:")
+
+    def _of_client(self, function: str, name: str, *options: str) -> _Operand:
+        client = self._client(name)
+        if function == "latency":
+            return self._latency(client, options)
+        is_program = any(program in (client, client.rpartition("-")[0]) for program in self.vocabulary.programs)
+
+        def reading(read: Callable[[Scope], Value]) -> Callable[[Scope], Value]:
+            """Default to 0 for a built-in workload that has not started. Other clients' values stay unknown."""
+            return lambda scope: (read(scope) or 0) if client in scope.view.declared and not is_program else read(scope)
+
+        if function == "errors":
+            _check_error_filter(options)
+        elif options:
+            raise SelectorError(f"{self.text!r}: {function}() takes one client")
+        part = _defined(VALUES_OF[Argument.CLIENT][function], client, *options)
+        part.value = reading(part.value)
+        if function in COUNTERS:
+            part.sent = lambda scope: client_values.count(scope.view, client, "sent")
+        if function in ("acked", "consumed"):
+            part.per_second = reading(lambda scope: client_values.rate(scope.view, client, function, scope.now_us))
+        return part
+
+    def _latency(self, client: str, options: tuple[str, ...]) -> _Operand:
+        fraction = parse_quantile(options[0]) if 1 <= len(options) <= 2 else None
+        if fraction is None:
+            raise SelectorError(
+                f"{self.text!r}: write latency({client}, p99), or latency({client}, p99, 5s) for the last 5 s"
+            )
+        try:
+            window_us = parse_duration_us(options[1]) if options[1:] else None
+        except ValueError as error:
+            raise SelectorError(f"{self.text!r}: {error}") from None
+        if window_us is not None and not US_PER_SECOND <= window_us <= TIMER_WINDOW_US_MAX:
+            raise SelectorError(f"{self.text!r}: the window must be from 1s to {TIMER_WINDOW_US_MAX // US_PER_SECOND}s")
+
+        def read(scope: Scope) -> Value:
+            query = client, fraction, scope.now_us, window_us
+            waited_ms = scope.outages.sends.recorded_latency_ms(*query) if scope.outages else None
+            return client_values.latency_ms(scope.view, *query) if waited_ms is None else waited_ms
+
+        return _Operand(
+            read,
+            is_sampled=True,
+            is_number=True,
+            in_ms=True,
+            of_running_clients=window_us is not None,
+            timed_client=client,
+        )
+
+    def _metric(self, argument: str) -> _Operand:
+        arguments = [each.strip() for each in argument.split(",")]
+        metric, selection = parse_metric(arguments, self.vocabulary.nodes, self.vocabulary.topics)
+        part = _Operand(lambda scope: metric.value(scope.view, scope.now_us, selection), metric.kinds, is_number=True)
+        part.needs_insight = bool(metric.kinds)
+        part.in_ms = part.of_running_clients = isinstance(metric, LatencyMetric)
+        part.is_sampled = part.in_ms or (isinstance(metric, Gauge) and metric.changes_with_time)
+        if isinstance(metric, Counter):
+            part.per_second = lambda scope: metric.rate(scope.view, scope.now_us, selection)
+        return part
+
+    def _rate(self) -> _Operand:
+        self.position += 1
+        inner = self.value()
+        if not self.text.startswith(")", self.position):
+            raise SelectorError(f"{self.text!r}: rate( is not closed")
+        self.position += 1
+        per_second = inner.per_second
+        if per_second is None:
+            raise SelectorError(f"{self.text!r}: rate() counts acked(CLIENT), consumed(CLIENT) or a counter's metric()")
+
+        def rate(scope: Scope) -> Value:
+            return None if scope.now_us - RATE_WINDOW_US < scope.began_us else per_second(scope)
+
+        return _Operand(
+            rate,
+            is_sampled=True,
+            is_number=True,
+            is_rate=True,
+            of_running_clients=True,
+            needs_insight=inner.needs_insight,
+        )
+
+    def _view(self, node: str) -> _Operand:
+        if node not in self.vocabulary.nodes:
+            raise SelectorError(f"unknown node {node!r}{did_you_mean(node, self.vocabulary.nodes)}")
+        if not self.text.startswith(".", self.position):
+            raise SelectorError(f"{self.text!r}: view({node}) needs a value, such as view({node}).leader(orders-0)")
+        self.position += 1
+        match = _WORD.match(self.text, self.position)
+        word = "" if match is None else match[1]
+        self.position += len(word)
+        of_node, of_replica = VALUES_OF[Argument.NODE], VALUES_OF[Argument.REPLICA]
+        if word in of_node:
+            return _defined(of_node[word], node)
+        if word not in of_replica:
+            raise SelectorError(f"a node has no {word!r}{did_you_mean(word, (*of_replica, *of_node))}")
+        return _defined(of_replica[word], node, check_partition(self._argument(word), self.vocabulary.topics))

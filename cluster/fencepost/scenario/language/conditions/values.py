@@ -1,0 +1,223 @@
+"""The values that a condition can read, each with the events that can change it.
+
+`always` and `never` are evaluated only after a value's listed events, so an omitted event could hide a violation.
+`latency`, `metric`, `rate`, `lost` and the values of programs need more than the cluster's state, so the parser builds
+them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import KW_ONLY, dataclass
+from enum import Enum, auto
+from functools import partial
+
+from fencepost.analysis.cluster import client_values, group_values
+from fencepost.analysis.cluster.changes import (
+    CLIENT_CHANGES,
+    COMPACTION_CHANGES,
+    DIRECTORY_CHANGES,
+    GROUP_LAG_CHANGES,
+    LOG_CHANGES,
+    MEMBER_CHANGES,
+    OFFSET_CHANGES,
+    PRODUCE_CHANGES,
+    STABLE_OFFSET_CHANGES,
+    STATE_CHANGES,
+    WATERMARK_CHANGES,
+)
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.clients import (
+    ProduceAppended,
+    ProduceCompleted,
+    RecordsFetched,
+    RequestFailed,
+    ShareRecordsFetched,
+)
+from fencepost.base.trace.events import (
+    ConsumerPlaced,
+    LogTruncated,
+    RecordAcknowledged,
+    RecordConsumed,
+    RecordFailed,
+    RecordSent,
+    RecordUnknown,
+)
+from fencepost.base.trace.groups import GroupStateChanged
+from fencepost.base.trace.shares import ShareRecordProcessed
+from fencepost.base.trace.transactions import TransactionAcknowledged, TransactionEnded, TransactionStateChanged
+from fencepost.lab.selectors import PARTITION_ROLES, coordinator, rack_members
+from fencepost.scenario.language.conditions.comparisons import Value, size_of
+
+
+class Argument(Enum):
+    """The kind of argument that a value takes.
+
+    It determines the syntax, and the reader's parameters after the state.
+    """
+
+    NONE = auto()  # isr-full
+    PARTITION = auto()  # hw(orders-0)
+    KEY = auto()  # members(g1): a group or transactional ID, which need not exist yet
+    RACK = auto()  # rack(a)
+    CLIENT = auto()  # acked(p1)
+    NODE = auto()  # view(b1).active-controller
+    REPLICA = auto()  # view(b1).hw(orders-0): the reader receives the node and the partition
+
+
+@dataclass(frozen=True, slots=True)
+class ValueDefinition:
+    """One value of the condition language."""
+
+    name: str
+    argument: Argument
+    read: Callable[..., Value]
+    kinds: tuple[str, ...]
+    """The kinds of event that can change the value."""
+    _: KW_ONLY
+    is_number: bool = False
+    """Whether the value is a number or a boolean. Other values are names."""
+    needs_insight: bool = False
+    """Whether the value needs the nodes' own trace events, which not every backend provides."""
+    of_running_clients: bool = False
+    """Whether the value can only be evaluated while clients are running."""
+
+
+STATES = (
+    "Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "Stable", "Dead",
+    "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort",
+    "leader", "follower", "offline",
+)  # fmt: skip
+"""The states of groups and transactions, and the roles of replicas, in Kafka's spelling."""
+
+TOTALS = ("lost", "duplicates")
+"""A scenario counts these when it reads everything back. While a cluster runs, the ledger knows `lost`."""
+
+
+def _leaders_replica(view: ClusterState, partition: TopicPartition, field: str) -> Value:
+    leader = view.leader(partition)
+    return None if leader is None else _of_replica(view, leader, partition, field)
+
+
+def _of_replica(view: ClusterState, node: str, partition: TopicPartition, field: str) -> Value:
+    replica = view.replica(node, partition)
+    value: Value = None if replica is None else getattr(replica, field)
+    return value
+
+
+def _believed(view: ClusterState, node: str, partition: TopicPartition, field: str) -> Value:
+    known = view.nodes[node].beliefs.get(partition)
+    value: Value = None if known is None else getattr(known, field)
+    return value
+
+
+def _believed_names(view: ClusterState, node: str, partition: TopicPartition, field: str) -> Value:
+    known = view.nodes[node].beliefs.get(partition)
+    return None if known is None else view.named(getattr(known, field))
+
+
+def _of_group(view: ClusterState, group: str, field: str) -> Value:
+    known = view.groups.get(group) or view.groups.get(group.removeprefix("group:"))
+    value: Value = None if known is None or not known.state else getattr(known, field)
+    return value
+
+
+def _brokers_in_rack(view: ClusterState, rack: str) -> Value:
+    members = rack_members(view, rack)
+    return tuple(name for name in view.brokers if name in members)
+
+
+LOST_CHANGES = (
+    *STATE_CHANGES,
+    ProduceAppended.kind,
+    ProduceCompleted.kind,
+    RecordAcknowledged.kind,
+    TransactionStateChanged.kind,
+    TransactionAcknowledged.kind,
+    TransactionEnded.kind,
+)
+_SENT_CHANGES = (*PRODUCE_CHANGES, RecordSent.kind)
+_CONSUMED_CHANGES = (
+    *CLIENT_CHANGES,
+    RecordsFetched.kind,
+    ShareRecordsFetched.kind,
+    RecordConsumed.kind,
+    ShareRecordProcessed.kind,
+)
+_POSITION_CHANGES = (*_CONSUMED_CHANGES, ConsumerPlaced.kind)
+_GROUP_CHANGES = (GroupStateChanged.kind,)
+
+COUNTERS = {
+    "sent": _SENT_CHANGES,
+    "acked": (*PRODUCE_CHANGES, RecordAcknowledged.kind),
+    "failed": (*PRODUCE_CHANGES, RecordFailed.kind),
+    "unknown": (*PRODUCE_CHANGES, RecordUnknown.kind),
+    "consumed": _CONSUMED_CHANGES,
+}
+"""The record counts and their events. Each is a value of one client, and a total over all clients."""
+
+QUORUM_VALUES = ("voters", "observers")
+
+_names = ValueDefinition
+_number = partial(ValueDefinition, is_number=True)
+_NONE, _PARTITION, _KEY, _RACK, _CLIENT, _NODE, _REPLICA = Argument
+
+VALUES = (
+    _names("active-controller", _NONE, ClusterState.active_controller, STATE_CHANGES),
+    _number("controller-epoch", _NONE, ClusterState.controller_epoch, STATE_CHANGES),
+    _names("brokers", _NONE, lambda view: view.brokers, ()),
+    _names("controllers", _NONE, lambda view: view.controllers, ()),
+    _names("voters", _NONE, ClusterState.voters, STATE_CHANGES),
+    _names("observers", _NONE, ClusterState.observers, STATE_CHANGES),
+    _number("all-partitions-led", _NONE, lambda view: int(view.all_partitions_led()), STATE_CHANGES),
+    _number("isr-full", _NONE, lambda view: int(view.isr_full()), STATE_CHANGES),
+    *(_number(name, _NONE, partial(client_values.total, counter=name), kinds) for name, kinds in COUNTERS.items()),
+
+    *(_names(name, _PARTITION, read, STATE_CHANGES) for name, read in PARTITION_ROLES.items()),
+    _number("leader-epoch", _PARTITION, ClusterState.leader_epoch, STATE_CHANGES),
+    _names("zombie-leader", _PARTITION, ClusterState.zombie_leader, STATE_CHANGES, needs_insight=True),
+    _number("hw", _PARTITION, partial(_leaders_replica, field="high_watermark"), WATERMARK_CHANGES),
+    _number("leo", _PARTITION, partial(_leaders_replica, field="log_end_offset"), LOG_CHANGES),
+    _number("log-start", _PARTITION, partial(_leaders_replica, field="log_start_offset"), LOG_CHANGES,
+            needs_insight=True),
+    _number("lso", _PARTITION, ClusterState.last_stable_offset, STABLE_OFFSET_CHANGES, needs_insight=True),
+    _number("lag", _PARTITION, ClusterState.replica_lag, LOG_CHANGES),
+    _names("compacting", _PARTITION, ClusterState.compacting, COMPACTION_CHANGES, needs_insight=True),
+    _names("moving", _PARTITION, ClusterState.moving, DIRECTORY_CHANGES, needs_insight=True),
+    _number("compactions", _PARTITION, ClusterState.compactions, COMPACTION_CHANGES, needs_insight=True),
+
+    _names("group-state", _KEY, partial(_of_group, field="state"), _GROUP_CHANGES),
+    _number("generation", _KEY, partial(_of_group, field="generation"), _GROUP_CHANGES),
+    _number("members", _KEY, lambda view, key: size_of(_of_group(view, key, "members")), MEMBER_CHANGES),
+    _number("committed", _KEY, group_values.committed, (*MEMBER_CHANGES, *OFFSET_CHANGES)),
+    _number("lag", _KEY, group_values.lag, GROUP_LAG_CHANGES, of_running_clients=True),
+    _names("txn-state", _KEY, ClusterState.transaction_state, (TransactionStateChanged.kind,), needs_insight=True),
+    _names("coordinator", _KEY, coordinator, STATE_CHANGES),
+
+    _names("rack", _RACK, _brokers_in_rack, ()),
+
+    *(_number(name, _CLIENT, partial(client_values.count, counter=name), kinds) for name, kinds in COUNTERS.items()),
+    _number("bytes", _CLIENT, partial(client_values.count, counter="size_bytes"), _SENT_CHANGES),
+    _number("batches", _CLIENT, partial(client_values.count, counter="batches"), _SENT_CHANGES, needs_insight=True),
+    _number("errors", _CLIENT, lambda view, client, *wanted: client_values.errors(view, client, wanted),
+            (*CLIENT_CHANGES, RequestFailed.kind), needs_insight=True),
+    _number("assigned", _CLIENT, client_values.assigned, (*MEMBER_CHANGES, *_POSITION_CHANGES),
+            of_running_clients=True),
+    _number("lag", _CLIENT, client_values.lag, (*GROUP_LAG_CHANGES, *_POSITION_CHANGES), of_running_clients=True),
+
+    _names("leader", _REPLICA, ClusterState.believed_leader, STATE_CHANGES, needs_insight=True),
+    _number("leader-epoch", _REPLICA, partial(_believed, field="leader_epoch"), STATE_CHANGES, needs_insight=True),
+    _names("isr", _REPLICA, partial(_believed_names, field="isr"), STATE_CHANGES, needs_insight=True),
+    _names("elr", _REPLICA, partial(_believed_names, field="elr"), STATE_CHANGES, needs_insight=True),
+    _names("role", _REPLICA, partial(_of_replica, field="role"), STATE_CHANGES, needs_insight=True),
+    _number("hw", _REPLICA, partial(_of_replica, field="high_watermark"), (*WATERMARK_CHANGES, LogTruncated.kind),
+            needs_insight=True),
+    _number("leo", _REPLICA, partial(_of_replica, field="log_end_offset"), LOG_CHANGES, needs_insight=True),
+
+    _names("active-controller", _NODE, lambda view, node: view.names.get(view.nodes[node].voter.leader), STATE_CHANGES,
+           needs_insight=True),
+)  # fmt: skip
+
+VALUES_OF = {argument: {each.name: each for each in VALUES if each.argument is argument} for argument in Argument}
+"""The values by argument and name."""

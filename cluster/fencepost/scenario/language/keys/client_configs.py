@@ -1,0 +1,193 @@
+"""The Kafka client configs that workloads accept, and their validation.
+
+A config that the chosen library cannot apply is rejected. Only those of newer Java clients are ignored, with a warning.
+The lists are closed because a scenario must not be able to set addresses, credentials or librdkafka's plugin paths.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from fencepost.base.config.client_configs import validation_error
+from fencepost.base.config.types import reset_duration_ms
+from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig, assignor_names
+from fencepost.client.producer.config import ProducerConfig
+from fencepost.lab.selectors import did_you_mean
+from fencepost.scenario.language.keys.clients import Client
+
+ConfigTable = Mapping[str, tuple[str, type]]
+"""Maps Kafka's config names to aiokafka's argument names and types."""
+
+_COMMON_CONFIGS: ConfigTable = {
+    "connections.max.idle.ms": ("connections_max_idle_ms", int),
+    "metadata.max.age.ms": ("metadata_max_age_ms", int),
+    "request.timeout.ms": ("request_timeout_ms", int),
+    "retry.backoff.ms": ("retry_backoff_ms", int),
+}
+
+PRODUCER_CONFIGS: ConfigTable = {
+    **_COMMON_CONFIGS,
+    "batch.size": ("max_batch_size", int),
+    "compression.type": ("compression_type", str),
+    "enable.idempotence": ("enable_idempotence", bool),
+    "linger.ms": ("linger_ms", int),
+    "max.request.size": ("max_request_size", int),
+    "transaction.timeout.ms": ("transaction_timeout_ms", int),
+}
+
+ASSIGNORS = "partition.assignment.strategy"
+
+CONSUMER_CONFIGS: ConfigTable = {
+    **_COMMON_CONFIGS,
+    "auto.commit.interval.ms": ("auto_commit_interval_ms", int),
+    "auto.offset.reset": ("auto_offset_reset", str),
+    "check.crcs": ("check_crcs", bool),
+    "client.rack": ("client_rack", str),
+    "enable.auto.commit": ("enable_auto_commit", bool),
+    "exclude.internal.topics": ("exclude_internal_topics", bool),
+    "fetch.max.bytes": ("fetch_max_bytes", int),
+    "fetch.max.wait.ms": ("fetch_max_wait_ms", int),
+    "fetch.min.bytes": ("fetch_min_bytes", int),
+    "group.instance.id": ("group_instance_id", str),
+    "heartbeat.interval.ms": ("heartbeat_interval_ms", int),
+    "isolation.level": ("isolation_level", str),
+    "max.partition.fetch.bytes": ("max_partition_fetch_bytes", int),
+    "max.poll.interval.ms": ("max_poll_interval_ms", int),
+    "max.poll.records": ("max_poll_records", int),
+    ASSIGNORS: ("partition_assignment_strategy", str),
+    "rebalance.timeout.ms": ("rebalance_timeout_ms", int),
+    "session.timeout.ms": ("session_timeout_ms", int),
+}
+
+DELIVERY_TIMEOUT = "delivery.timeout.ms"
+"""aiokafka lacks it and retries for `request.timeout.ms`. The transactional workload enforces it itself."""
+
+_AIOKAFKA_ONLY = {"exclude.internal.topics", "rebalance.timeout.ms"}
+_LIBRDKAFKA_COMMON = {"reconnect.backoff.ms", "reconnect.backoff.max.ms", "retry.backoff.max.ms"}
+LIBRDKAFKA_PRODUCER = frozenset(
+    {*PRODUCER_CONFIGS, *_LIBRDKAFKA_COMMON, DELIVERY_TIMEOUT, "max.in.flight.requests.per.connection", "retries"}
+)
+LIBRDKAFKA_CONSUMER = frozenset(
+    {*CONSUMER_CONFIGS, *_LIBRDKAFKA_COMMON, "group.protocol", "group.remote.assignor"} - _AIOKAFKA_ONLY
+)
+
+JAVA_PRODUCER = frozenset(ProducerConfig.names()) - {"acks", "client.id", "transactional.id", "partitioner.ignore.keys"}
+JAVA_CONSUMER = frozenset(ConsumerConfig.names()) - {"client.id", "group.id"}
+SHARE_CONSUMER = frozenset(ShareConsumerConfig.names()) - {"client.id", "group.id"}
+
+_NEWER_COMMON = frozenset({"bootstrap.resolve.timeout.ms", "metadata.cluster.check.enable"})
+_NEWER_PRODUCER = _NEWER_COMMON | {"buffer.memory.allocation.strategy", "client.rack", "partitioner.rack.aware"}
+"""The configs that the Java clients of Kafka 4.4 added. Those of 4.3 added none."""
+
+_PRODUCERS = {"java": JAVA_PRODUCER, "aiokafka": frozenset(PRODUCER_CONFIGS), "librdkafka": LIBRDKAFKA_PRODUCER}
+_CONSUMERS = {"java": JAVA_CONSUMER, "aiokafka": frozenset(CONSUMER_CONFIGS), "librdkafka": LIBRDKAFKA_CONSUMER}
+
+_MEMBERSHIP = {ASSIGNORS, "auto.commit.interval.ms", "group.instance.id", "group.protocol", "group.remote.assignor"}
+_FIXED_IN_A_COPY = {"enable.auto.commit", "enable.idempotence"}
+_CLASSIC_ONLY = ("session.timeout.ms", "heartbeat.interval.ms", ASSIGNORS)
+_SCENARIO_KEYS = {"acks": "acks", "group.id": "group", "transactional.id": "transactional-id"}
+_SET_BY_THE_SHARE_GROUP = {
+    "auto.offset.reset": "group.share.auto.offset.reset",
+    "heartbeat.interval.ms": "group.share.heartbeat.interval.ms",
+    "isolation.level": "group.share.isolation.level",
+    "session.timeout.ms": "group.share.session.timeout.ms",
+}
+_SESSION_TIMEOUT_MS = {"java": 45_000, "aiokafka": 10_000, "librdkafka": 45_000}
+_LIBRARY_ASSIGNORS = {
+    "java": ("range", "roundrobin", "sticky", "cooperative-sticky"),
+    "aiokafka": ("range", "roundrobin", "sticky"),
+    "librdkafka": ("range", "roundrobin", "cooperative-sticky"),
+}
+
+
+def accepted_configs(client: Client, library: str) -> set[str]:
+    """Return the configs that a client can set with a library."""
+    if client.share_group is not None:
+        return set(SHARE_CONSUMER | _NEWER_COMMON if library == "java" else ())
+    accepted = set(_newer_configs(client) if library == "java" else ())
+    if client.writes:
+        accepted.update(_PRODUCERS[library])
+    if client.reads:
+        accepted.update(_CONSUMERS[library])
+    if client.transactional_id is not None:
+        accepted.add(DELIVERY_TIMEOUT)
+    return accepted - _FIXED_IN_A_COPY - _MEMBERSHIP if client.reads and client.writes else accepted
+
+
+def _newer_configs(client: Client) -> frozenset[str]:
+    newer = _NEWER_PRODUCER if client.writes else _NEWER_COMMON
+    return newer - JAVA_CONSUMER if client.reads else newer
+
+
+def ignored_client_configs(clients: Mapping[str, Client]) -> Iterator[str]:
+    """Yield a warning for each config that is accepted, but has no effect."""
+    for name, client in clients.items():
+        for config in sorted(_newer_configs(client).intersection(client.config)):
+            yield f"{config} of {name} is ignored: Kafka 4.4 added it, and Fencepost behaves like 4.2"
+
+
+def check_client(client: Client, topics: Mapping[str, int]) -> None:
+    """Raise ValueError if a client uses an unknown topic, or a config that is invalid or would have no effect."""
+    if client.topic not in topics:
+        raise ValueError(f"unknown topic {client.topic!r}{did_you_mean(client.topic, topics)}")
+    if client.to is not None and topics.get(client.to, 0) < topics[client.topic]:
+        raise ValueError(f"to/{client.to}: a copy needs a topic with at least as many partitions as {client.topic}")
+    if client.partition is not None and client.partition >= topics[client.topic]:
+        raise ValueError(f"{client.topic} has {topics[client.topic]} partitions, counted from 0")
+    _check_configs(client)
+
+
+def _check_configs(client: Client) -> None:
+    for name, value in client.config.items():
+        if problem := _name_problem(client, name):
+            raise ValueError(f"config/{name}: {problem}")
+        if problem := validation_error(name, value) or _value_problem(client, name, value):
+            raise ValueError(f"config/{name}: {value!r}: {problem}")
+    heartbeat = int(client.config.get("heartbeat.interval.ms", 3_000))
+    session = int(client.config.get("session.timeout.ms", _SESSION_TIMEOUT_MS[client.library]))
+    if client.group is not None and heartbeat >= session:
+        raise ValueError(f"config/heartbeat.interval.ms: {heartbeat} must be less than session.timeout.ms, {session}")
+    if client.produce is not None and client.is_idempotent and client.acks != "all":
+        raise ValueError(f"{'transactional-id' if client.is_transactional else 'enable.idempotence'} needs acks: all")
+    if client.library == "java" and client.writes:
+        try:
+            ProducerConfig.from_properties(client.producer_properties | _transactions_of_a_copy(client))
+        except ValueError as error:
+            raise ValueError(f"config/{error}") from None
+
+
+def _transactions_of_a_copy(client: Client) -> dict[str, str]:
+    return {} if client.transact is None else {"acks": "all", "transactional.id": "copy"}
+
+
+def _name_problem(client: Client, name: str) -> str:
+    accepted = accepted_configs(client, client.library)
+    if name in _SCENARIO_KEYS:
+        return f"not a config of this client: use the key {_SCENARIO_KEYS[name]}, next to config"
+    if client.share_group is not None and name in _SET_BY_THE_SHARE_GROUP:
+        return f"the broker sets this for a share group: put {_SET_BY_THE_SHARE_GROUP[name]} in cluster/config"
+    if name not in accepted:
+        others = [library for library in _LIBRARY_ASSIGNORS if name in accepted_configs(client, library)]
+        hint = f"; it needs library: {' or '.join(others)}" if others else did_you_mean(name, sorted(accepted))
+        return f"not a config of this client{hint}"
+    if client.group is None and (name in _MEMBERSHIP or (name == "enable.auto.commit" and client.is_enabled(name))):
+        return "needs a consumer group: add group: NAME"
+    is_classic = client.config.get("group.protocol", "classic").lower() == "classic"
+    if name in _CLASSIC_ONLY and not is_classic:
+        return "the broker sets this when group.protocol is consumer"
+    return "needs group.protocol: consumer" if name == "group.remote.assignor" and is_classic else ""
+
+
+def _value_problem(client: Client, name: str, value: str) -> str:
+    known = _LIBRARY_ASSIGNORS[client.library]
+    if name == ASSIGNORS and not set(assignor_names(value)) <= set(known):
+        return f"the assignors of {client.library} are {', '.join(known)}"
+    if name == "auto.offset.reset" and value.startswith("by_duration:"):
+        if client.library != "java":
+            return f"{client.library} starts at the earliest or the latest offset; by_duration needs library: java"
+        return "write an ISO 8601 duration, as in by_duration:PT1H" if reset_duration_ms(value) is None else ""
+    if name == "rebalance.timeout.ms" and not value.isdecimal():
+        return "write a number of milliseconds"
+    if name == "max.in.flight.requests.per.connection" and client.library == "librdkafka":
+        return "an idempotent producer allows at most 5" if client.is_idempotent and int(value) > 5 else ""
+    return "must not be empty" if name == "group.instance.id" and not value else ""

@@ -1,0 +1,248 @@
+"""The keys of a built-in workload in a scenario's `clients` section."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+from pydantic import BeforeValidator, Field, model_validator
+
+from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig
+from fencepost.client.producer.config import ProducerConfig
+from fencepost.scenario.language.keys.field_types import (
+    ConfigText,
+    DurationUs,
+    Flag,
+    OffsetUs,
+    PerSecond,
+    RecordSize,
+    Share,
+    Strict,
+)
+
+ValueFormat = Literal["text", "json", "avro", "protobuf"]
+
+
+def _acks(given: object) -> object:
+    """Accept the spellings of Kafka's own config: strings, and -1 for all."""
+    return {"0": 0, "1": 1, "-1": "all", -1: "all"}.get(given, given) if isinstance(given, str | int) else given
+
+
+Acks = Annotated[Literal[0, 1, "all"], BeforeValidator(_acks)]
+
+
+def _keys(given: object) -> object:
+    if isinstance(given, str) and given.isdecimal():
+        given = int(given)
+    if type(given) is int and given < 1:
+        raise ValueError(f"must be 1 or more, not {given}")
+    if type(given) not in (int, list) or (isinstance(given, list) and (not given or "" in given)):
+        raise ValueError(f"write a number of keys, or a list such as [alice, bob], not {given!r}")
+    return given
+
+
+Keys = Annotated[int | list[ConfigText], BeforeValidator(_keys)]
+
+
+class Client(Strict):
+    """A workload that produces to a topic, consumes one, or copies one `to` another in transactions."""
+
+    produce: str | None = None
+    consume: str | None = None
+    transact: str | None = None
+    to: str | None = None
+    library: Literal["java", "aiokafka", "librdkafka"] = Field(
+        default="aiokafka", description="With lab: v2 the default is java, the built-in model of Kafka's Java client."
+    )
+    rack: ConfigText = ""
+    starts: DurationUs = 0
+    joins_later: Flag = Field(default=False, description="Wait for a `start` step.")
+    partition: int | None = Field(default=None, ge=0)
+    config: dict[str, ConfigText] = Field(default_factory=dict)
+
+    rate: PerSecond = 50.0
+    acks: Acks = "all"
+    count: int | None = Field(default=None, ge=1, description="Stop after this many records.")
+    keys: Keys | None = None
+    values: list[ConfigText | None] = Field(default_factory=list, description="Used in turn; null is a tombstone.")
+    partitioner: Literal["round-robin", "sticky"] = Field(default="round-robin", description="Without keys.")
+    tombstones: Share = 0.0
+    size: RecordSize = Field(default=0, description="Pad each value to this size.")
+    format: ValueFormat = "text"
+    timestamp: OffsetUs = Field(default=0, description="Added to the current time, such as -24h.")
+    poison: list[Annotated[int, Field(ge=0)]] = Field(default_factory=list, description="Record numbers, from 0.")
+    transactional_id: str | None = None
+    transaction: DurationUs | None = Field(default=None, description="How long each transaction stays open.")
+    abort_every: int | None = Field(default=None, ge=1, description="Abort every Nth transaction.")
+
+    group: str | None = None
+    work: DurationUs = Field(default=0, description="Processing time per record.")
+    commit: Literal["before", "after"] = "after"
+    lifetime: DurationUs | None = Field(default=None, description="Exit after this time, even in a batch, and restart.")
+    on_poison: Literal["crash", "skip", "release", "reject"] = "crash"
+
+    share_group: str | None = Field(default=None, min_length=1)
+    release: Share = Field(default=0.0, description="The share of deliveries to release for another attempt.")
+    reject: Share = Field(default=0.0, description="The share of deliveries to reject for good.")
+
+    @model_validator(mode="after")
+    def _keys_match_role(self) -> Client:
+        if sum(job is not None for job in (self.produce, self.consume, self.transact)) != 1:
+            raise ValueError("a client has one job: produce, consume, transact or run")
+        if (self.transact is None) != (self.to is None):
+            raise ValueError("transact: TOPIC and to: TOPIC must be used together")
+        if self.consume is None or self.share_group is None:
+            self._reject("a consumer in a share group: consume: TOPIC, share-group: NAME", "share_group release reject")
+        if self.consume is None or (self.group is None and self.share_group is None):
+            self._reject("a consumer in a group: consume: TOPIC, group: NAME", "group work commit lifetime on_poison")
+        if (self.transactional_id is None) != (self.transaction is None):
+            raise ValueError("transactional-id and transaction (how long each stays open) must be used together")
+        if self.produce is None:
+            self._reject("a producer: produce: TOPIC", "transactional_id keys count size format timestamp poison")
+            self._reject("a producer: produce: TOPIC", "partitioner values")
+        if not self.is_transactional:
+            self._reject("a client with transactions", "abort_every")
+        return self
+
+    @model_validator(mode="after")
+    def _keys_agree(self) -> Client:
+        if self.tombstones and self.keys is None:
+            raise ValueError("tombstones needs keys, because a tombstone deletes a key")
+        if self.group is not None and self.partition is not None:
+            raise ValueError("a group assigns partitions to its members: leave partition out")
+        if self.partitioner == "sticky" and (self.keys is not None or self.partition is not None):
+            raise ValueError("partitioner is for records without keys or a partition")
+        if self.partitioner == "sticky" and self.library != "java":
+            raise ValueError("partitioner: sticky needs library: java")
+        if self.size and self.format != "text":
+            raise ValueError("size pads text values: leave out either size or format")
+        if self.transaction == 0:
+            raise ValueError("transaction must be longer than 0s")
+        if self.is_enabled("enable.auto.commit"):
+            self._reject("manual commits: leave it out with enable.auto.commit", "commit")
+        return self
+
+    @model_validator(mode="after")
+    def _values_agree(self) -> Client:
+        if self.values and (self.size or self.format != "text"):
+            raise ValueError("values are sent as written: leave out size and format")
+        if None in self.values and self.keys is None:
+            raise ValueError("a null value needs keys, because a tombstone deletes a key")
+        return self
+
+    @model_validator(mode="after")
+    def _share_keys_agree(self) -> Client:
+        if self.share_group is None:
+            if self.on_poison in ("release", "reject"):
+                raise ValueError(f"on-poison: {self.on_poison} needs a share group; a consumer group can crash or skip")
+            return self
+        if self.group is not None or self.partition is not None:
+            raise ValueError("a share group assigns partitions to its members: leave group and partition out")
+        if self.library != "java":
+            raise ValueError("share-group needs library: java, the default of lab: v2")
+        if self.commit == "before":
+            raise ValueError("a share consumer acknowledges records after its work: write commit: after, or no commit")
+        if self.release + self.reject > 1:
+            raise ValueError("release and reject add up to more than 100%")
+        if not self._only_accepts and self.config.get("share.acknowledgement.mode") == "implicit":
+            raise ValueError("share.acknowledgement.mode: implicit accepts every record: leave it out")
+        return self
+
+    @property
+    def _only_accepts(self) -> bool:
+        return not self.release and not self.reject and self.on_poison in ("crash", "skip")
+
+    def _reject(self, purpose: str, keys: str) -> None:
+        for key in keys.split():
+            if key in self.model_fields_set and getattr(self, key) is not None:
+                raise ValueError(f"{key.replace('_', '-')} is for {purpose}")
+
+    @property
+    def topic(self) -> str:
+        """The topic that the client produces to or consumes."""
+        return self.produce or self.consume or self.transact or ""
+
+    @property
+    def writes(self) -> str | None:
+        """The topic that the client writes to, if any."""
+        return self.produce or self.to
+
+    @property
+    def reads(self) -> str | None:
+        """The topic that the client reads, if any."""
+        return self.consume or self.transact
+
+    @property
+    def is_transactional(self) -> bool:
+        """Whether the client writes in transactions."""
+        return self.transact is not None or self.transactional_id is not None
+
+    @property
+    def is_idempotent(self) -> bool:
+        """Whether brokers discard the client's retried batches."""
+        if self.library == "java" and self.produce is not None and "enable.idempotence" not in self.config:
+            return self.is_transactional or (self.acks == "all" and int(self.config.get("retries", 1)) != 0)
+        return self.is_transactional or self.is_enabled("enable.idempotence")
+
+    @property
+    def producer_properties(self) -> dict[str, str]:
+        """The producer configs, if `library` is java."""
+        names = ProducerConfig.names()
+        properties = {name: value for name, value in self.config.items() if name in names} | {"acks": str(self.acks)}
+        return properties if self.transactional_id is None else properties | {"transactional.id": self.transactional_id}
+
+    @property
+    def consumer_properties(self) -> dict[str, str]:
+        """The consumer configs, if `library` is java."""
+        if self.share_group is not None:
+            mode = "implicit" if self._only_accepts else "explicit"
+            names, implied = (
+                ShareConsumerConfig.names(),
+                {"group.id": self.share_group, "share.acknowledgement.mode": mode},
+            )
+        else:
+            names, implied = ConsumerConfig.names(), {"auto.offset.reset": self.offset_reset}
+            implied["enable.auto.commit"] = str(self.commits_automatically)
+            implied |= {} if self.group is None else {"group.id": self.group}
+        return implied | {name: value for name, value in self.config.items() if name in names}
+
+    @property
+    def commits_automatically(self) -> bool:
+        """Whether `enable.auto.commit` is in effect. It is Java's default, unless the `commit` key is given."""
+        if "enable.auto.commit" in self.config or self.library != "java":
+            return self.is_enabled("enable.auto.commit")
+        return self.consume is not None and self.group is not None and "commit" not in self.model_fields_set
+
+    @property
+    def commits_before_work(self) -> bool:
+        """Whether the client can commit records that it has not processed.
+
+        Java auto-commits inside `poll`, when the previous batch is done, but also when it closes in the middle of one.
+        """
+        if self.commits_automatically:
+            return self.library != "java" or self.lifetime is not None
+        return self.commit == "before"
+
+    @property
+    def offset_reset(self) -> str:
+        """The effective `auto.offset.reset`."""
+        is_java_default = self.library == "java" and self.transact is None
+        return self.config.get("auto.offset.reset", "latest" if is_java_default else "earliest")
+
+    @property
+    def has_member_epochs(self) -> bool:
+        """Whether the client is a member of a KIP-848 group or a share group."""
+        return self.share_group is not None or self.config.get("group.protocol", "").lower() == "consumer"
+
+    @property
+    def commits_offsets(self) -> bool:
+        """Whether the client uses a group coordinator."""
+        return self.transact is not None or self.group is not None
+
+    @property
+    def isolation(self) -> str:
+        """The effective `isolation.level`."""
+        return self.config.get("isolation.level", "read_committed" if self.transact else "read_uncommitted")
+
+    def is_enabled(self, config: str) -> bool:
+        """Return whether a boolean config is set to true."""
+        return self.config.get(config, "").lower() == "true"

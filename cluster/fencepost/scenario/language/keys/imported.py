@@ -1,0 +1,49 @@
+"""The `imported` section of a scenario: what its findings need to know about the real cluster."""
+
+from __future__ import annotations
+
+import re
+from typing import Literal
+
+from pydantic import Field, field_validator
+
+from fencepost.scenario.language.keys.field_types import ConfigText, Strict
+
+FailureKind = Literal["broker", "controller", "rack", "disk", "restart", "power"]
+
+_ROW = re.compile(r"\s*(?:[\w.-]+(?:\s+\d+(?:,\d+)*)+\s*)?", re.ASCII)
+
+
+class RealTopics(Strict):
+    """Topics with the same durability configs, of which the scenario simulates some partitions or none."""
+
+    config: dict[str, ConfigText] = Field(default_factory=dict)
+    placement: str = Field(description="A line per topic: its name, and the broker IDs of each partition.")
+
+    @field_validator("placement")
+    @classmethod
+    def _valid_rows(cls, text: str) -> str:
+        for number, row in enumerate(text.splitlines(), 1):
+            if not _ROW.fullmatch(row):
+                raise ValueError(f"row {number} is not a topic and its partitions, such as: orders 1,2,3 2,3,1")
+        return text
+
+    def replicas(self) -> dict[str, list[tuple[str, ...]]]:
+        """Return the brokers of each topic's partitions by name."""
+        rows = filter(None, map(str.split, self.placement.splitlines()))
+        return {name: [tuple(f"b{number}" for number in ids.split(",")) for ids in rest] for name, *rest in rows}
+
+
+class Imported(Strict):
+    """Written by `fencepost import`. It does not change a run."""
+
+    failures: dict[str, FailureKind] = Field(default_factory=dict, description="What fails in each variant.")
+    fixes: list[str] = Field(default_factory=list, description="The variants that repeat a failure with the cures.")
+    stand_ins: dict[str, str] = Field(default_factory=dict, description="The simulated broker for each omitted one.")
+    assumed_placement: ConfigText = Field("", description="The topics whose real placement is not fully known.")
+    assumed_brokers: list[str] = Field(default_factory=list, description="The brokers whose IDs no source gives.")
+    in_sync: dict[str, list[str]] = Field(default_factory=dict, description="The ISR of under-replicated partitions.")
+    parts: dict[str, ConfigText] = Field(
+        default_factory=dict, description="The real topic of each simulated one that holds some of its partitions."
+    )
+    topics: list[RealTopics] = Field(default_factory=list)

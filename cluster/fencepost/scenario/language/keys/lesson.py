@@ -1,0 +1,256 @@
+"""The `lesson` section of a scenario: a question, guided moments, and the checks that support each claim."""
+
+from __future__ import annotations
+
+from typing import Any, Literal, Self
+
+from pydantic import Field, model_validator
+
+from fencepost.lab.selectors import did_you_mean
+from fencepost.scenario.language.keys.field_types import DurationUs, Flag, Strict, TextList
+
+View = Literal["overview", "cluster", "topic", "partition", "group", "transactions", "quorum", "metrics", "records"]
+Control = Literal[
+    "keys", "rate", "acks", "speed", "commit", "consumers", "brokers", "controllers", "split", "min-isr"
+]  # fmt: skip
+
+
+class Production(Strict):
+    """The metric and config that matter in production. `check` lists the checks that show the metric's behavior."""
+
+    metric: str = ""
+    config: str = ""
+    check: TextList = Field(default_factory=list)
+
+
+class MissionHint(Strict):
+    """Advice for the time when all conditions of `when` are true. `{VALUE}` in `text` and `action` is filled in."""
+
+    when: TextList = Field(default_factory=list)
+    text: str
+    action: str = ""
+    """What to do, in the words of a playground link, such as `kill {leader(orders-0)}`. It is the second hint."""
+
+    blocks: bool = False
+    """Whether the attempt cannot succeed in this state. Such a hint is shown without being requested."""
+
+
+class MissionSetback(Strict):
+    """Explains an attempt that has just failed. Its conditions need to be true only for a moment."""
+
+    when: TextList
+    text: str
+
+
+class MissionGoal(Strict):
+    """One goal of a mission. It is reached when all conditions of `when` are true, and have been for a time."""
+
+    text: str
+    when: TextList = Field(default_factory=list)
+    lasts: DurationUs = 0
+    grows: dict[str, int] = Field(default_factory=dict)
+    """Values, and how much each must have grown since the previous goal was reached."""
+
+    requires: TextList = Field(default_factory=list)
+    """Conditions that must stay true until this goal is reached. Otherwise, the previous goal is open again."""
+
+    hints: list[MissionHint] = Field(default_factory=list)
+    setbacks: list[MissionSetback] = Field(default_factory=list)
+
+    @model_validator(mode="after")
+    def _has_condition(self) -> Self:
+        if not self.when and not self.grows:
+            raise ValueError("a goal needs a condition: when or grows")
+        return self
+
+
+class Mission(Strict):
+    """Makes an exercise a task in the playground. It is solved when its goals have been reached in order."""
+
+    picture: Literal["topic", "brokers", "controllers"] = "brokers"
+    controls: list[Control]
+    goals: list[MissionGoal] = Field(min_length=1)
+    keeps: TextList = Field(default_factory=list)
+    """Values that must not grow, such as `lost`. If one does, all goals are open again."""
+
+    why: str
+
+
+class Exercise(Strict):
+    """A task that is solved by editing a copy of the scenario.
+
+    `yours` lists the editable paths, and `verbs`, if given, the actions that steps may use. All `runs` must give the
+    expected verdicts; one is enough if the task `breaks` something.
+    """
+
+    task: str
+    yours: TextList
+    verbs: TextList = Field(default_factory=list)
+    breaks: Flag = False
+    runs: int = Field(50, ge=1)
+    solution: dict[str, Any] = Field(default_factory=dict)
+    """A correct answer, written like a variant's patch."""
+
+    wrong: dict[str, dict[str, Any]] = Field(default_factory=dict)
+    """Answers that must not pass, by name, written like the solution. `fencepost validate` tries them."""
+
+    protected: TextList | None = None
+    """Clients that steps cannot target. By default, those that a check measures and the solution does not target."""
+
+    hints: TextList = Field(default_factory=list)
+    view: View | None = None
+    """The view that the exercise opens in, showing `focus` at the time `at`, or else at the end."""
+
+    focus: str = ""
+    at: DurationUs | None = None
+    mission: Mission | None = None
+
+    @model_validator(mode="after")
+    def _mission_records_steps(self) -> Self:
+        if self.mission is not None and sorted(self.yours) != ["duration", "steps"]:
+            raise ValueError("the answer to a mission is what the learner did: write yours: [steps, duration]")
+        return self
+
+
+class _Pause(Strict):
+    """When the guide pauses a run, and what it shows there.
+
+    The trigger works like a step's: `at` a time or `after` a step, and then as soon as `when` is true. `focus` is the
+    partition, topic, group or metric to show, and `point` the element to mark. Each `check` is a condition that must be
+    true at that time, or the ID of a check in `expect`.
+    """
+
+    at: DurationUs | None = None
+    after: str | None = None
+    when: str | None = None
+    focus: str = ""
+    point: str = ""
+    check: TextList = Field(default_factory=list)
+
+    @property
+    def has_trigger(self) -> bool:
+        """Whether `at`, `after` or `when` is given."""
+        return self.at is not None or self.after is not None or self.when is not None
+
+    @model_validator(mode="after")
+    def _has_one_start(self) -> Self:
+        if self.at is not None and self.after is not None:
+            raise ValueError("use either at or after, not both")
+        return self
+
+
+class GuidedMoment(_Pause):
+    """A point where the guide pauses the run, opens a view and explains it. `terms` defines the new terms in `text`."""
+
+    view: View
+    text: str
+    terms: dict[str, str] = Field(default_factory=dict)
+
+    @model_validator(mode="after")
+    def _has_trigger(self) -> Self:
+        if not self.has_trigger:
+            raise ValueError("a moment needs a trigger: at, after or when")
+        return self
+
+
+class Opening(Strict):
+    """The picture beside the question. It has a fixed time, so that it can be shown before the run has ended."""
+
+    at: DurationUs
+    view: View
+    focus: str = ""
+    point: str = ""
+    text: str = ""
+    """Replaces the view's headline."""
+
+    check: TextList = Field(default_factory=list)
+
+    @property
+    def moment(self) -> GuidedMoment:
+        """The opening as a moment of the lesson's run."""
+        return GuidedMoment.model_construct(**dict(self))
+
+
+class Change(_Pause):
+    """The variant to try next. `text` is shown before it runs, and `result` is the headline of the comparison.
+
+    With a trigger and a `view`, the comparison opens at that moment of the variant's run.
+    """
+
+    variant: str
+    text: str
+    result: str = ""
+    view: View | None = None
+
+    @model_validator(mode="after")
+    def _is_a_complete_moment(self) -> Self:
+        is_staged = self.has_trigger or self.view or self.focus or self.point or self.check
+        if is_staged and not (self.has_trigger and self.view):
+            raise ValueError("the moment of a change needs a view and a trigger: at, after or when")
+        return self
+
+    @property
+    def moment(self) -> GuidedMoment | None:
+        """The moment of the variant's run that shows the result, if the change has one."""
+        if self.view is None:
+            return None
+        pause = {name: getattr(self, name) for name in _Pause.model_fields}
+        return GuidedMoment.model_construct(view=self.view, text=self.result, **pause)
+
+
+class Lesson(Strict):
+    """What a scenario teaches. `answer-check` lists the checks in `expect` that prove the answer."""
+
+    title: str = ""
+    teaches: str
+    chapter: str = ""
+    terms: dict[str, str] = Field(default_factory=dict)
+    """Definitions of the terms that the question introduces."""
+
+    opening: Opening | None = None
+    predict: str = ""
+    choices: TextList = Field(default_factory=list)
+    answer: str = ""
+    answer_check: TextList = Field(default_factory=list)
+    moments: list[GuidedMoment] = Field(default_factory=list)
+    observe: TextList = Field(default_factory=list)
+    """Things to look for that have no particular time or view."""
+
+    explains: str = ""
+    change: Change | None = None
+    in_production: Production = Field(default_factory=Production)
+    commands: TextList = Field(default_factory=list)
+    """Shell commands for trying the lesson on a real cluster. They are only displayed, never executed."""
+
+    read: TextList = Field(default_factory=list)
+    mistakes: TextList = Field(default_factory=list)
+    """For teachers: common misconceptions."""
+
+    exercise: Exercise | None = None
+
+    def moments_of(self, variant: str | None) -> list[GuidedMoment]:
+        """Return the moments of a run: the lesson's own, or the result of its change."""
+        if variant is None:
+            return self.moments
+        moment = self.change.moment if self.change is not None and self.change.variant == variant else None
+        return [] if moment is None else [moment]
+
+    @model_validator(mode="after")
+    def _answer_is_a_choice(self) -> Lesson:
+        if self.choices and self.answer not in self.choices:
+            raise ValueError(
+                f"the answer {self.answer!r} is not one of the choices{did_you_mean(self.answer, self.choices)}"
+            )
+        if self.choices and not self.predict:
+            raise ValueError("choices need a question: predict")
+        return self
+
+
+class Incident(Strict):
+    """A production incident that the scenario reproduces. The variant `fix` applies the remedy."""
+
+    symptom: str
+    cause: str
+    metric: str
+    fix: str
+    source: TextList = Field(default_factory=list)

@@ -1,0 +1,183 @@
+"""The keys and types of the scenario language, as pydantic models and as a JSON Schema for editors."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Literal
+
+from pydantic import Discriminator, Field, Tag, ValidationError, field_validator, model_validator
+
+from fencepost.analysis.scenario_defaults import default_library, is_program
+from fencepost.lab.strict_models import BuiltOnUse
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.clients import Client as Client  # noqa: PLC0414
+from fencepost.scenario.language.keys.cluster import ClusterSection
+from fencepost.scenario.language.keys.field_types import (
+    DurationUs,
+    Flag,
+    Identifier,
+    Strict,
+    TextList,
+    VerdictWord,
+)
+from fencepost.scenario.language.keys.imported import Imported
+from fencepost.scenario.language.keys.lesson import Incident, Lesson
+from fencepost.scenario.language.keys.steps import FullStep
+from fencepost.scenario.language.programs.program import Program
+from fencepost.scenario.language.validation_errors import problems_of
+
+
+def _client_model(given: object) -> str:
+    return "Program" if isinstance(given, Program) or is_program(given) else "Client"
+
+
+AnyClient = Annotated[
+    Annotated[Client, Tag("Client")] | Annotated[Program, BuiltOnUse(Program), Tag("Program")],
+    Discriminator(_client_model),
+]
+
+CHECK_KINDS = ("always", "never", "sometimes", "eventually", "finally")
+
+
+class Check(Strict):
+    """A condition or invariant, the period in which it is evaluated, and the expected verdict."""
+
+    id: Identifier
+    always: str | None = None
+    never: str | None = None
+    sometimes: str | None = None
+    eventually: str | None = None
+    finally_: str | None = None
+    within: DurationUs | None = None
+    of: str | None = None
+    between: tuple[str, str] | None = None
+    topic: str = ""
+    """Limits an invariant about records to one topic."""
+    client: str = ""
+    """Limits the invariant to one client, by its name or client ID."""
+    group: str = ""
+    """Limits the invariant to one consumer group."""
+    verdict: VerdictWord = "holds"
+    optional: Flag = False
+    """If true, the run may pass although an invariant had no evidence, or the backend cannot observe this check."""
+
+    @property
+    def kinds(self) -> tuple[str, ...]:
+        """The check kinds that are set. A valid check has exactly one."""
+        return tuple(kind for kind in CHECK_KINDS if self.statement(kind) is not None)
+
+    def statement(self, kind: str) -> str | None:
+        """Return the condition or invariant of a kind."""
+        text: str | None = getattr(self, "finally_" if kind == "finally" else kind)
+        return text
+
+    @model_validator(mode="after")
+    def _one_kind_one_scope(self) -> Check:
+        if len(self.kinds) != 1:
+            raise ValueError(f"a check has one of {', '.join(CHECK_KINDS)}")
+        if (self.within is None) != (self.of is None):
+            raise ValueError("within: DURATION and of: STEP must be used together")
+        if self.between is not None and self.within is not None:
+            raise ValueError("a check has one scope: within/of or between")
+        if self.finally_ is not None and (self.between or self.within):
+            raise ValueError("finally is evaluated at the end and has no scope")
+        return self
+
+
+class Variant(Strict):
+    """The same scenario with one thing changed, and the verdicts that change with it."""
+
+    patch: dict[str, Any] = Field(default_factory=dict)
+    verdicts: dict[str, VerdictWord] = Field(default_factory=dict)
+
+
+class Found(Strict):
+    """The failure that `explore` found: the violated checks, or the error that ended the run and its cause.
+
+    `trace_hash` identifies the run, and is stable within one version of Fencepost.
+    """
+
+    checks: TextList = Field(default_factory=list)
+    error: str = ""
+    cause: str = ""
+    trace_hash: str = ""
+
+
+class Scenario(Strict):
+    """One cluster, some clients, one fault schedule and the checks."""
+
+    lab: Literal["v1", "v2"]
+    """The language version. It sets the clients' default `library`: aiokafka in v1, java in v2."""
+    name: Identifier
+    description: str = ""
+    lesson: Annotated[Lesson, BuiltOnUse(Lesson)] | None = None
+    incident: Annotated[Incident, BuiltOnUse(Incident)] | None = None
+    imported: Annotated[Imported, BuiltOnUse(Imported)] | None = None
+    found: Found | None = None
+    only: list[Literal["sim", "local", "docker", "kafka"]] = Field(default_factory=list)
+    seed: int = 1
+    duration: DurationUs = 60_000_000
+    cluster: ClusterSection = Field(default_factory=ClusterSection)
+    all_clients: dict[str, AnyClient] = Field(default_factory=dict, alias="clients")
+    steps: list[Annotated[FullStep, BuiltOnUse(FullStep)]] = Field(default_factory=list)
+    expect: list[Check] = Field(default_factory=list)
+    variants: dict[str, Variant] = Field(default_factory=dict)
+
+    @property
+    def summary(self) -> str:
+        """One or two sentences for listings. An exercise's summary does not reveal its solution."""
+        if self.incident is not None:
+            return self.incident.symptom
+        if self.lesson is None:
+            return self.description
+        return self.lesson.teaches if self.lesson.exercise is None else f"Exercise: {self.lesson.title or self.name}"
+
+    @property
+    def clients(self) -> dict[str, Client]:
+        """The built-in workloads by name."""
+        return {name: client for name, client in self.all_clients.items() if isinstance(client, Client)}
+
+    @property
+    def programs(self) -> dict[str, Program]:
+        """The external programs by name."""
+        return {name: client for name, client in self.all_clients.items() if isinstance(client, Program)}
+
+    @property
+    def client_names(self) -> tuple[str, ...]:
+        """Every client that a step can address: workloads, programs, and their instances and dependencies."""
+        instances = [one for name, program in self.programs.items() for one in program.instance_names(name)]
+        proxies = dict.fromkeys(name for program in self.programs.values() for name in program.proxy_names)
+        return (*self.all_clients, *instances, *proxies)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _default_library(cls, given: Any) -> Any:
+        if not isinstance(given, dict) or not isinstance(given.get("clients"), dict):
+            return given
+        library = default_library(given)
+        clients = {
+            name: {"library": library, **client} if isinstance(client, dict) and not is_program(client) else client
+            for name, client in given["clients"].items()
+        }
+        return {**given, "clients": clients}
+
+    @field_validator("duration")
+    @classmethod
+    def _time_passes(cls, duration_us: int) -> int:
+        if duration_us == 0:
+            raise ValueError("must be longer than 0s: write how long the faults last, such as 60s")
+        return duration_us
+
+
+def check_schema(document: Document) -> Scenario:
+    """Return the scenario that a document describes. Raises ScenarioError with all invalid keys."""
+    try:
+        return Scenario.model_validate(document)
+    except ValidationError as error:
+        raise ScenarioError(problems_of(document, error)) from None
+
+
+def json_schema() -> Document:
+    """Return the language as a JSON Schema, for editors."""
+    schema: Document = Scenario.model_json_schema(by_alias=True, mode="validation")
+    return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}

@@ -1,0 +1,147 @@
+"""The schema of a step: its trigger and one action. Actions and their options come from the fault catalogue."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import partial
+from typing import TYPE_CHECKING, Annotated, Any, Literal
+
+from pydantic import BeforeValidator, Field, create_model, model_validator
+
+from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE, CHOICES, OPTIONS
+from fencepost.lab.faults.actions import join_selectors, name_sides
+from fencepost.lab.faults.options import check_option_names, check_settings, parse_option
+from fencepost.lab.operations.models import OPERATIONS, TAKES_NAME_ALONE
+from fencepost.lab.strict_models import BuiltOnUse
+from fencepost.scenario.language.keys.field_types import DurationUs, Identifier, Strict, TextList
+from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+
+ACTIONS = (*BY_VERB, "heal", "reconfigure")
+
+
+_WRITTEN_AS: Mapping[str, Any] = {"count": int, "words": str | list[str], "share": str | float, "version": str | float}
+"""The JSON Schema types of the option kinds that are not strings."""
+
+
+class Every(Strict):
+    """A repeating trigger: every `period`, plus or minus `jitter`, `count` times or until the run ends."""
+
+    period: DurationUs
+    jitter: DurationUs = 0
+    count: int | None = Field(None, ge=1)
+
+    @model_validator(mode="after")
+    def _time_passes(self) -> Every:
+        if self.period == 0:
+            raise ValueError("a period of 0s would never end: write how often, such as 15s")
+        return self
+
+
+def _every(given: object) -> object:
+    return {"period": given} if isinstance(given, str | int) else given
+
+
+class Step(Strict):
+    """One step: a trigger, at most one action, and an optional name for its targets."""
+
+    id: Identifier
+    at: DurationUs | None = None
+    after: str | None = None
+    every: Annotated[Every, BeforeValidator(_every, json_schema_input_type=str | Every)] | None = None
+    when: str | None = None
+    timeout: DurationUs = 30_000_000
+    heal: str | None = None
+    reconfigure: Reconfiguration | None = None
+    for_: DurationUs | None = None
+    as_: Identifier | None = None
+    optional: bool = Field(False, description="whether the run can pass if this step has no effect")
+    note: str = ""
+
+    @property
+    def actions(self) -> tuple[str, ...]:
+        """The actions that are set, by their names in the language."""
+        return tuple(name for name in ACTIONS if getattr(self, _attribute(name)) is not None)
+
+    def argument(self, action: str) -> Any:
+        """Return the argument of an action."""
+        return getattr(self, _attribute(action))
+
+    @property
+    def settings(self) -> Mapping[str, Any]:
+        """The parsed values of the options that are set."""
+        given = {name: getattr(self, _attribute(name)) for name in OPTIONS}
+        return {name: value for name, value in given.items() if value is not None}
+
+    @model_validator(mode="after")
+    def _one_trigger_one_action(self) -> Step:
+        if len(self.actions) > 1:
+            raise ValueError(f"a step has one action, not {' and '.join(self.actions)}")
+        self._check_trigger()
+        if not self.actions and self.when is None and not self.note:
+            raise ValueError(
+                "a step needs an action (kill, partition, slow, ...: `fencepost faults --catalogue`), a when or a note"
+            )
+        self._check_options()
+        return self
+
+    def _check_trigger(self) -> None:
+        if self.at is None and self.after is None and self.when is None and self.every is None:
+            raise ValueError("a step needs a trigger: at, after, every or when")
+        if self.at is not None and (self.after is not None or self.when is not None):
+            raise ValueError("at cannot be combined with other triggers; after and when may be combined")
+        if self.every is not None and self.when is not None:
+            raise ValueError("every cannot be combined with when; use at or after to set its start")
+
+    def _check_options(self) -> None:
+        verb = self.actions[0] if self.actions else ""
+        kind = BY_VERB.get(verb)
+        if kind is None:
+            check_option_names(verb or "a step without an action", (), list(self.settings))
+        else:
+            check_settings(kind, self.settings)
+        if self.optional and not verb:
+            raise ValueError("optional is for a step that does something; other steps are always optional")
+        if self.for_ is not None and self.reconfigure is not None:
+            self.reconfigure.check_temporary()
+        elif self.for_ is not None and (kind is None or not kind.is_lasting):
+            raise ValueError(f"{verb or 'a step without an action'} has no undo, so for: does not apply")
+        if self.as_ is not None and (kind is None or kind.takes == "operation"):
+            raise ValueError(f"as: names a fault's targets, and {verb or 'a step without an action'} has none")
+
+
+def _attribute(name: str) -> str:
+    """Return the attribute name for a scenario key, such as `power_off` for `power-off`."""
+    return name.replace("-", "_")
+
+
+def _action_type(verb: str) -> Any:
+    kind = BY_VERB[verb]
+    if kind.takes == "sides":
+        return Annotated[
+            dict[str, TextList],
+            BeforeValidator(name_sides, json_schema_input_type=dict[str, TextList] | list[TextList]),
+        ]
+    if kind.takes == "nodes":
+        return Annotated[str, BeforeValidator(join_selectors, json_schema_input_type=str | list[str])]
+    if verb in TAKES_NAME_ALONE:  # the JSON Schema must allow that too
+        model = OPERATIONS[verb]
+        return Annotated[model, BeforeValidator(lambda given: given, json_schema_input_type=str | model)]
+    return Annotated[OPERATIONS[verb], BuiltOnUse(OPERATIONS[verb])] if kind.takes == "operation" else str
+
+
+def _fields() -> dict[str, Any]:
+    found: dict[str, Any] = {}
+    for kind in CATALOGUE:
+        text = f"{kind.text}. Example: {kind.example}" if kind.example else kind.text
+        found[_attribute(kind.verb)] = (_action_type(kind.verb) | None, Field(None, description=text))
+    for option in OPTIONS.values():
+        written = Literal[CHOICES[option.kind]] if option.kind in CHOICES else _WRITTEN_AS.get(option.kind, str)
+        parser = BeforeValidator(partial(parse_option, option.name), json_schema_input_type=written)
+        found[_attribute(option.name)] = (Annotated[object, parser] | None, Field(None, description=option.text))
+    return found
+
+
+if TYPE_CHECKING:
+    FullStep = Step
+else:
+    FullStep = create_model("Step", __base__=Step, __doc__=Step.__doc__, **_fields())

@@ -1,0 +1,1 @@
+"""Turns a validated scenario into the plan that the runner executes."""

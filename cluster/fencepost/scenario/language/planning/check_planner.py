@@ -1,0 +1,63 @@
+"""Resolve a written check to an invariant or a condition, and to its time window."""
+
+from __future__ import annotations
+
+from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.outcomes.scope import CheckScope
+from fencepost.lab.selectors import SelectorError, did_you_mean
+from fencepost.scenario.language.conditions.expressions import Expression
+from fencepost.scenario.language.keys.field_types import VerdictWord
+from fencepost.scenario.language.keys.scenario import Check
+from fencepost.scenario.language.planning.plan import PlannedCheck
+from fencepost.scenario.language.planning.step_planner import StepPlanner
+
+
+def plan_check(
+    check: Check, steps: StepPlanner, expected: VerdictWord | None = None, *, is_running: bool = False
+) -> PlannedCheck:
+    """Plan one check. `expected` overrides its verdict; `is_running` means that clients outlive the evaluation.
+
+    Raises ValueError for an unknown name.
+    """
+    kind = check.kinds[0]
+    statement = check.statement(kind)
+    assert statement is not None
+    is_invariant = statement in INVARIANTS
+    if is_invariant and kind not in ("always", "finally"):
+        raise ValueError(f"{statement} is an invariant: use always or finally, not {kind}")
+    expression = None if is_invariant else _condition(statement, steps)
+    if expression is not None and expression.at_end_only and kind != "finally":
+        raise ValueError(f"{statement!r} is known at the end only: use finally")
+    if expression is not None and expression.of_running_clients and kind == "finally" and not is_running:
+        raise ValueError(f"{statement!r}: clients have exited by the end; use eventually, with within and of")
+    return PlannedCheck(
+        id=check.id,
+        kind=kind,
+        statement=statement,
+        invariant=statement if is_invariant else None,
+        expression=expression,
+        within_us=check.within,
+        of=None if check.of is None else steps.moment(check.of),
+        between=None if check.between is None else (steps.moment(check.between[0]), steps.moment(check.between[1])),
+        expected=expected or check.verdict,
+        is_optional=check.optional,
+        scope=_scope(check, statement),
+    )
+
+
+def _scope(check: Check, statement: str) -> CheckScope:
+    scope = CheckScope(check.topic, check.client, check.group)
+    for key in scope.fields:
+        if statement not in INVARIANTS or key not in INVARIANTS[statement].scopes:
+            names = [name for name, invariant in INVARIANTS.items() if key in invariant.scopes]
+            raise ValueError(f"{statement} cannot be limited to a {key}; these can: {', '.join(names)}")
+    return scope
+
+
+def _condition(text: str, steps: StepPlanner) -> Expression:
+    try:
+        return steps.expression(text, at_end=True)
+    except SelectorError as error:
+        if " " not in text and "(" not in text and (hint := did_you_mean(text, INVARIANTS)).startswith("; did"):
+            raise SelectorError(f"unknown invariant {text!r}{hint}") from None
+        raise SelectorError(str(error)) from None

@@ -1,0 +1,61 @@
+"""Resolves the steps, checks, conditions and variants that a lesson refers to."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from msgspec import Struct
+
+from fencepost.lab.selectors import did_you_mean
+from fencepost.scenario.language.conditions.expressions import Expression
+from fencepost.scenario.language.keys.lesson import GuidedMoment
+from fencepost.scenario.language.keys.scenario import Scenario
+from fencepost.scenario.language.planning.plan import StepTime
+from fencepost.scenario.language.planning.step_planner import StepPlanner
+
+
+class PlannedMoment(Struct, frozen=True):
+    """A guided moment with its trigger and conditions parsed."""
+
+    source: GuidedMoment
+    after: StepTime | None
+    when: Expression | None
+    conditions: tuple[Expression, ...]
+
+
+def plan_moment(moment: GuidedMoment, steps: StepPlanner, check_ids: Collection[str]) -> PlannedMoment:
+    """Parse one moment. Raises ValueError if it names something that the scenario lacks."""
+    return PlannedMoment(
+        source=moment,
+        after=None if moment.after is None else steps.moment(moment.after),
+        when=None if moment.when is None else steps.expression(moment.when),
+        conditions=tuple(steps.expression(text) for text in moment.check if text not in check_ids),
+    )
+
+
+def moment_problems(path: str, moment: GuidedMoment, steps: StepPlanner, check_ids: Collection[str]) -> Iterator[str]:
+    """Yield a validation error if the moment at `lesson/PATH` names something that the scenario lacks."""
+    try:
+        plan_moment(moment, steps, check_ids)
+    except ValueError as error:
+        yield f"lesson/{path}: {error}"
+
+
+def lesson_problems(scenario: Scenario, steps: StepPlanner) -> Iterator[str]:
+    """Yield a validation error for each broken reference in the scenario's lesson."""
+    lesson = scenario.lesson
+    if lesson is None:
+        return
+    check_ids = [check.id for check in scenario.expect]
+    moments = {f"moments/{number}": moment for number, moment in enumerate(lesson.moments)}
+    if lesson.opening is not None:
+        moments["opening"] = lesson.opening.moment
+    for path, moment in moments.items():
+        yield from moment_problems(path, moment, steps, check_ids)
+    for path, names in (("answer-check", lesson.answer_check), ("in-production/check", lesson.in_production.check)):
+        for name in names:
+            if name not in check_ids:
+                yield f"lesson/{path}: unknown check {name!r}{did_you_mean(name, check_ids)}"
+    # A saved run has no variants.
+    if scenario.variants and lesson.change is not None and (variant := lesson.change.variant) not in scenario.variants:
+        yield f"lesson/change: unknown variant {variant!r}{did_you_mean(variant, scenario.variants)}"

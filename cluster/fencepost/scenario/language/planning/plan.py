@@ -1,0 +1,131 @@
+"""A validated and parsed scenario: the steps and checks that the runner executes."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from fencepost.analysis.outcomes.scope import CheckScope
+from fencepost.lab.faults.actions import FaultAction
+from fencepost.lab.operations.models import Operation
+from fencepost.lab.spec import ClusterSpec
+from fencepost.scenario.language.conditions.expressions import Expression
+from fencepost.scenario.language.document import Document, told_patch
+from fencepost.scenario.language.keys.field_types import VerdictWord
+from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
+from fencepost.scenario.language.keys.scenario import Client, Scenario
+from fencepost.scenario.language.programs.program import Execution, Program
+
+
+@dataclass(frozen=True, slots=True)
+class StepTime:
+    """A time relative to a step: when it fired or ended, plus an offset."""
+
+    step: str
+    is_end: bool = False
+    plus_us: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class HealAction:
+    """Heals the fault of one step, or all faults."""
+
+    step: str
+
+
+@dataclass(frozen=True, slots=True)
+class OperationAction:
+    """An operator action that uses Kafka's API, such as elect, reassign, config or produce."""
+
+    operation: Operation
+
+
+Action = FaultAction | HealAction | OperationAction | Reconfiguration
+
+
+@dataclass(frozen=True, slots=True)
+class Repetition:
+    """A step's repetition: every period, plus or minus the jitter, `count` times or until the run ends."""
+
+    period_us: int
+    jitter_us: int
+    count: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedStep:
+    """A validated step, with its trigger and action parsed."""
+
+    id: str
+    at_us: int | None
+    after: StepTime | None
+    every: Repetition | None
+    when: Expression | None
+    timeout_us: int
+    action: Action | None
+    verb: str
+    lasts_us: int | None
+    remember: str | None
+    is_optional: bool
+    note: str
+
+    @property
+    def prolongs_run(self) -> bool:
+        """Whether the fault phase waits for this step: a single roll whose length depends on the brokers."""
+        return isinstance(self.action, FaultAction) and "rejoin" in self.action.settings and self.every is None
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedCheck:
+    """One check. Exactly one of `invariant` (a name in the registry) and `expression` is set."""
+
+    id: str
+    kind: str
+    statement: str
+    invariant: str | None
+    expression: Expression | None
+    within_us: int | None
+    of: StepTime | None
+    between: tuple[StepTime, StepTime] | None
+    expected: VerdictWord
+    is_optional: bool = False
+    scope: CheckScope = field(default_factory=CheckScope)
+
+    @property
+    def moments(self) -> tuple[StepTime, ...]:
+        """The moments that define its time window."""
+        if self.between is not None:
+            return self.between
+        return () if self.of is None else (self.of,)
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """One variant of a scenario, ready to run. `document` is its source, with the variant and overrides applied."""
+
+    scenario: Scenario
+    variant: str | None
+    cluster: ClusterSpec
+    steps: tuple[PlannedStep, ...]
+    checks: tuple[PlannedCheck, ...]
+    document: Document
+    script: Callable[[Any], Awaitable[None]] | None = None
+    """A Python function that injects faults through a `Lab`, in place of the steps."""
+    execution: Execution | None = None
+    """The user's consent to run the scenario's programs. Without it they are rejected."""
+
+    @property
+    def programs(self) -> Mapping[str, Program]:
+        """The external programs by name."""
+        return self.scenario.programs
+
+    @property
+    def clients(self) -> Mapping[str, Client]:
+        """The built-in workloads by client ID."""
+        return self.scenario.clients
+
+    @property
+    def changes(self) -> tuple[str, ...]:
+        """The variant's changes to the base scenario, in the syntax of `--set`."""
+        return () if self.variant is None else tuple(told_patch(self.scenario.variants[self.variant].patch))

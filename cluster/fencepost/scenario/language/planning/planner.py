@@ -1,0 +1,354 @@
+"""Turns a scenario into a plan: applies the variant and overrides, resolves all names, and collects the errors."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from itertools import combinations
+from typing import Any, TypeVar
+
+from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS, check_config
+from fencepost.base.config.types import ConfigDefinition
+from fencepost.base.errors import KafkaError
+from fencepost.base.own_clients import RESERVED_NAMES
+from fencepost.base.security.listeners import PLAINTEXT
+from fencepost.lab.errors import LabError
+from fencepost.lab.operations.validation import topics_after
+from fencepost.lab.security.credentials import ADMIN, SECURITY
+from fencepost.lab.selectors import did_you_mean
+from fencepost.lab.spec import BrokerSpec, ClusterSpec, RackLatency, TopicSpec, numbered_cluster
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.conditions.expressions import Vocabulary
+from fencepost.scenario.language.document import Document, patched, with_override
+from fencepost.scenario.language.keys.client_configs import check_client
+from fencepost.scenario.language.keys.cluster import PREFILL, ClusterSection, Network
+from fencepost.scenario.language.keys.field_types import IDENTIFIER, VerdictWord
+from fencepost.scenario.language.keys.legacy import legacy_properties
+from fencepost.scenario.language.keys.scenario import Scenario, check_schema
+from fencepost.scenario.language.planning.check_planner import plan_check
+from fencepost.scenario.language.planning.keyed_records import compacted_topics
+from fencepost.scenario.language.planning.lesson_planner import lesson_problems, moment_problems
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.restart_configs import (
+    default_feature_properties,
+    feature_properties,
+    restart_properties,
+)
+from fencepost.scenario.language.planning.step_order import never_fired
+from fencepost.scenario.language.planning.step_planner import StepPlanner, bound_names
+
+_T = TypeVar("_T")
+
+
+def make_plan(document: Document, variant: str | None = None, overrides: tuple[str, ...] = ()) -> Plan:
+    """Patch a document with a variant and overrides, and validate it. Raises ScenarioError."""
+    base = check_schema(document)
+    if variant is None:
+        return _made_plan(document, None, {}, overrides) if overrides else _Planner(document, base, None, {}).plan()
+    if variant not in base.variants:
+        raise ScenarioError([f"unknown variant {variant!r}{did_you_mean(variant, base.variants)}"])
+    chosen = base.variants[variant]
+    try:
+        return _made_plan(patched(document, chosen.patch), variant, chosen.verdicts, overrides)
+    except ScenarioError as error:
+        raise ScenarioError([f"variant {variant}: {problem}" for problem in error.problems]) from None
+
+
+def _made_plan(
+    document: Document, variant: str | None, verdicts: Mapping[str, VerdictWord], overrides: tuple[str, ...]
+) -> Plan:
+    for override in overrides:
+        document = with_override(document, override)
+    return _Planner(document, check_schema(document), variant, verdicts).plan()
+
+
+def make_all_plans(document: Document, overrides: tuple[str, ...] = ()) -> tuple[Plan, ...]:
+    """Return the plans of the base scenario and of every variant, so that all of them are validated."""
+    variants = check_schema(document).variants
+    return (make_plan(document, None, overrides), *(make_plan(document, name, overrides) for name in variants))
+
+
+def check_lesson(plan: Plan) -> None:
+    """Raise ScenarioError if the lesson refers to something that the scenario lacks.
+
+    Running does not require this: edited and saved copies of a lesson drop steps, checks and variants.
+    """
+    problems = list(lesson_problems(plan.scenario, step_planner(plan.scenario, plan.cluster)))
+    if problems := problems or _change_problems(plan):
+        raise ScenarioError(problems)
+
+
+def _change_problems(plan: Plan) -> list[str]:
+    """The moment of a lesson's change refers to the steps and checks of its variant."""
+    change = None if plan.scenario.lesson is None else plan.scenario.lesson.change
+    if change is None or change.moment is None or change.variant not in plan.scenario.variants:
+        return []
+    changed = plan if plan.variant == change.variant else make_plan(plan.document, change.variant)
+    steps = step_planner(changed.scenario, changed.cluster)
+    return list(moment_problems("change", change.moment, steps, [check.id for check in changed.checks]))
+
+
+def internal_topics(scenario: Scenario) -> dict[str, int]:
+    """Return the partition counts of the coordinators' internal topics, which selectors may name."""
+    counts = {
+        "__consumer_offsets": "offsets.topic.num.partitions",
+        "__transaction_state": "transaction.state.log.num.partitions",
+        "__share_group_state": "share.coordinator.state.topic.num.partitions",
+    }
+    configs = scenario.cluster.config
+    return {name: int(configs.get(config, DEFINITIONS[config].default)) for name, config in counts.items()}
+
+
+def cluster_spec(scenario: Scenario) -> ClusterSpec:
+    """Return the scenario's cluster specification. Raises ScenarioError if it is invalid."""
+    wanted = scenario.cluster
+    brokers, controllers = _nodes(wanted)
+    brokers += _added_brokers(scenario, [broker.name for broker in brokers])
+    if wanted.version is not None:
+        brokers = tuple(replace(broker, version=broker.version or wanted.version) for broker in brokers)
+    spec = ClusterSpec(
+        brokers=brokers,
+        controllers=tuple(controllers),
+        controller_racks={name: rack for name, rack in controllers.items() if rack},
+        client_racks={name: client.rack for name, client in scenario.clients.items() if client.rack},
+        combined=wanted.combined,
+        profile=wanted.profile,
+        properties={
+            **default_feature_properties(brokers),
+            **wanted.config,
+            **feature_properties(wanted.features, brokers),
+            **restart_properties(wanted.restarts),
+            **legacy_properties(wanted.legacy),
+        },
+        topics=tuple(
+            TopicSpec(
+                name, topic.partitions, topic.replication_factor, dict(topic.config), tuple(map(tuple, topic.replicas))
+            )
+            for name, topic in wanted.topics.items()
+        ),
+        storage_writeback_ms=wanted.storage.writeback // 1000,
+        latency_ms=wanted.network.latency / 1000,
+        jitter_ms=wanted.network.jitter / 1000,
+        grace_us=wanted.restarts.grace,
+        has_stable_bootstrap=wanted.network.stable_bootstrap,
+        protocol=SECURITY.get(wanted.security, PLAINTEXT),
+        users={name: f"{name}-secret" for name in (ADMIN, *scenario.all_clients)} if wanted.security != "none" else {},
+    )
+    spec = replace(spec, rack_latencies=_rack_latencies(wanted.network, spec))
+    _check_cluster(spec)
+    return spec if wanted.voters is None else _with_voters(spec, wanted.voters)
+
+
+def _with_voters(spec: ClusterSpec, voters: list[str]) -> ClusterSpec:
+    try:
+        return replace(spec, properties={**spec.properties, **spec.voters_config(voters)})
+    except LabError as error:
+        raise ScenarioError([f"cluster/voters: {error.cause} {error.remedy}"]) from None
+
+
+def _nodes(wanted: ClusterSection) -> tuple[tuple[BrokerSpec, ...], dict[str, str]]:
+    """Return the brokers, and the rack of each controller by name."""
+    counts = [nodes if isinstance(nodes, int) else len(nodes) for nodes in (wanted.brokers, wanted.controllers)]
+    try:
+        numbered = numbered_cluster(counts[0], counts[1], combined=wanted.combined)
+    except LabError as error:
+        raise ScenarioError([f"cluster: {error.cause}"]) from None
+    capacity, controllers = wanted.storage.capacity, numbered.controllers
+    brokers = tuple(replace(broker, disk_bytes=capacity) for broker in numbered.brokers)
+    if not isinstance(wanted.brokers, int):
+        brokers = tuple(
+            BrokerSpec(one.id, one.rack, one.joins_later, one.capacity or capacity, one.version or "")
+            for one in wanted.brokers
+        )
+        if wanted.combined:
+            controllers = tuple(broker.name for broker in brokers[: counts[1]])
+    if isinstance(wanted.controllers, int):
+        return brokers, dict.fromkeys(controllers, "")
+    return brokers, {controller.id: controller.rack for controller in wanted.controllers}
+
+
+def _rack_latencies(network: Network, spec: ClusterSpec) -> tuple[RackLatency, ...]:
+    listed = [RackLatency(*link.between, link.latency / 1000, link.jitter / 1000) for link in network.links]
+    if network.rack_latency is None:
+        return tuple(listed)
+    pairs = list(combinations(sorted(set(spec.racks.values())), 2))
+    if not pairs:
+        raise ScenarioError(["cluster/network/rack-latency: needs at least two racks; give the nodes a rack"])
+    overridden = [set(link.between) for link in network.links]
+    return (
+        *listed,
+        *(RackLatency(*pair, network.rack_latency / 1000) for pair in pairs if set(pair) not in overridden),
+    )
+
+
+def _check_cluster(spec: ClusterSpec) -> None:
+    """Raise ScenarioError for an invalid cluster. The lab's remedies are about flags, so they are omitted."""
+    problems = []
+    try:
+        replace(spec, topics=()).check()
+    except LabError as error:
+        raise ScenarioError([f"cluster: {error.cause}"]) from None
+    for topic in spec.topics:
+        try:
+            replace(spec, topics=(topic,)).check()
+        except LabError as error:
+            problems.append(f"cluster/topics/{topic.name}: {error.cause}")
+    if problems:
+        raise ScenarioError(problems)
+
+
+def _added_brokers(scenario: Scenario, known: list[str]) -> tuple[BrokerSpec, ...]:
+    """Return the brokers that steps add later. Their IDs and addresses are reserved from the start."""
+    added = [name.strip() for step in scenario.steps for name in (step.argument("add-broker") or "").split(",")]
+    names = dict.fromkeys(name for name in added if re.fullmatch(IDENTIFIER, name))
+    return tuple(
+        BrokerSpec(name, joins_later=True, disk_bytes=scenario.cluster.storage.capacity)
+        for name in names
+        if name not in known
+    )
+
+
+def _all_topics(scenario: Scenario) -> dict[str, int]:
+    """Return the partition count of every topic, including those that steps create or extend."""
+    topics = {name: topic.partitions for name, topic in scenario.cluster.topics.items()}
+    for step in scenario.steps:
+        for operation in filter(None, map(step.argument, ("create-topic", "add-partitions"))):
+            topics = dict(topics_after(operation, topics))
+    return topics
+
+
+def step_planner(scenario: Scenario, spec: ClusterSpec) -> StepPlanner:
+    """Return a planner that knows every name that the scenario's steps and conditions may use."""
+    topics = _all_topics(scenario) | internal_topics(scenario)
+    racks = tuple(dict.fromkeys(spec.racks.values()))
+    words = Vocabulary(
+        spec.node_names,
+        scenario.client_names,
+        topics,
+        racks,
+        bool(spec.users),
+        spec.uses_tls,
+        programs=tuple(scenario.programs),
+        log_dirs=spec.log_dirs,
+        dynamic_controllers=spec.controllers if spec.initial_voters else (),
+        dedicated_controllers=() if spec.combined else spec.controllers,
+    )
+    return StepPlanner(words, [step.id for step in scenario.steps], bound_names(scenario.steps), scenario.clients)
+
+
+class _Planner:
+    """Validates one scenario and collects all errors before it raises."""
+
+    def __init__(
+        self, document: Document, scenario: Scenario, variant: str | None, verdicts: Mapping[str, VerdictWord]
+    ) -> None:
+        self.document = document
+        self.scenario = scenario
+        self.variant = variant
+        self.verdicts = verdicts
+        self.problems: list[str] = []
+        self.spec = cluster_spec(scenario)
+        self.topics = _all_topics(scenario)
+        self.steps = step_planner(scenario, self.spec)
+
+    def plan(self) -> Plan:
+        scenario = self.scenario
+        self._check_identities()
+        self._check_configs("cluster/config", scenario.cluster.config, DEFINITIONS)
+        for name, topic in scenario.cluster.topics.items():
+            self._check_configs(f"cluster/topics/{name}/config", topic.config, TOPIC_DEFINITIONS)
+        for name, client in scenario.clients.items():
+            self._try(f"clients/{name}", check_client, client, self.topics)
+        self._check_keys()
+        self._check_programs()
+        steps = [self._try(f"steps/{step.id}", self.steps.step, step) for step in scenario.steps]
+        checks = [
+            self._try(f"expect/{check.id}", plan_check, check, self.steps, self.verdicts.get(check.id))
+            for check in scenario.expect
+        ]
+        if not self.problems:
+            self.problems += never_fired([step for step in steps if step is not None], scenario.duration)
+        if self.problems:
+            raise ScenarioError(self.problems)
+        return Plan(
+            scenario=scenario,
+            variant=self.variant,
+            cluster=self.spec,
+            steps=tuple(step for step in steps if step is not None),
+            checks=tuple(check for check in checks if check is not None),
+            document=self.document,
+        )
+
+    def _try(self, where: str, function: Callable[..., _T], *arguments: Any) -> _T | None:
+        try:
+            return function(*arguments)
+        except ValueError as error:  # includes SelectorError and invalid quantities
+            self.problems.append(f"{where}: {error}")
+            return None
+
+    def _check_configs(self, where: str, configs: Mapping[str, str], table: Mapping[str, ConfigDefinition]) -> None:
+        for name, value in configs.items():
+            try:
+                check_config(table, name, value)
+            except KafkaError as error:
+                self.problems.append(f"{where}: {error.message}")
+
+    def _check_programs(self) -> None:
+        topics = self.scenario.cluster.topics
+        for name, program in self.scenario.programs.items():
+            used = () if program.verify is None else (program.verify.input, *program.verify.via, *program.verify.output)
+            self.problems += [
+                f"clients/{name}/verify: unknown topic {topic!r}{did_you_mean(topic, topics)}"
+                for topic in used
+                if topic is not None and topic not in topics
+            ]
+
+    def _check_keys(self) -> None:
+        """Report keyless records for compacted topics, which brokers would reject."""
+        compacted = compacted_topics(self.spec)
+        for name, client in self.scenario.clients.items():
+            if client.produce in compacted and client.keys is None:
+                self.problems.append(
+                    f"clients/{name}: {client.produce} is compacted, its records need keys: give it keys"
+                )
+            if client.to in compacted and client.topic not in compacted:
+                reason = "copies have no keys unless their source is compacted too"
+                self.problems.append(f"clients/{name}: {client.to} is compacted, and {reason}")
+        for step in self.scenario.steps:
+            made = getattr(step, "produce", None)
+            if made is not None and made.topic in compacted:
+                self.problems.append(f"steps/{step.id}: {made.topic} is compacted, and a step's records have no keys")
+
+    def _producing_steps(self) -> list[str]:
+        """Return the IDs of `produce` steps, which are also their client IDs."""
+        return [step.id for step in self.scenario.steps if "produce" in step.actions]
+
+    def _check_identities(self) -> None:
+        """Check that IDs are unique and not reserved, and that a variant's verdicts refer to existing checks."""
+        check_ids = [check.id for check in self.scenario.expect]
+        for what, ids in (("step", self.steps.step_ids), ("check", check_ids), ("client", self.scenario.client_names)):
+            self.problems += [
+                f"the {what} id {one!r} appears twice" for one in dict.fromkeys(ids) if ids.count(one) > 1
+            ]
+        named = {
+            "cluster": self.spec.node_names,
+            "clients": self.scenario.client_names,
+            "steps": self._producing_steps(),
+        }
+        for section, names in named.items():
+            reserved = (name for name in names if name in RESERVED_NAMES)
+            self.problems += [f"{section}/{name}: Fencepost uses this name itself: choose another" for name in reserved]
+        for name in self.scenario.client_names:
+            if name in self.spec.node_names:
+                nodes = ", ".join(self.spec.node_names)
+                self.problems.append(f"clients/{name}: the nodes are called {nodes}: choose another name, such as r1")
+            if name == PREFILL and any(topic.records for topic in self.scenario.cluster.topics.values()):
+                self.problems.append(f"clients/{name}: this name is reserved for filling topics: choose another")
+            if name == ADMIN and self.spec.users:
+                self.problems.append(
+                    f"clients/{name}: this name is reserved for the administrator: choose another, such as r1"
+                )
+        for name in self.verdicts:
+            if name not in check_ids:
+                self.problems.append(f"verdicts: there is no check {name!r}{did_you_mean(name, check_ids)}")

@@ -1,0 +1,18 @@
+"""Turns a plan back into a document, for saved runs and exported scenarios."""
+
+from __future__ import annotations
+
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.solutions import without_solution
+
+
+def resolved_document(plan: Plan, seed: int) -> Document:
+    """Return the scenario with its variant and seed applied, so that `fencepost run` on it repeats the run."""
+    document = dict(without_solution(plan.document))
+    document.pop("variants", None)
+    document.pop("imported", None)
+    expected = {check.id: check.expected for check in plan.checks}
+    document["expect"] = [{**check, "verdict": expected[check["id"]]} for check in document.get("expect") or ()]
+    document["seed"] = seed
+    return document

@@ -1,0 +1,143 @@
+"""Plan steps: parse their triggers, selectors and conditions, and check every name."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+
+from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.lab.faults.actions import FaultAction, check_action, parse_action, split_targets
+from fencepost.lab.operations.models import MoveReplica, Quota
+from fencepost.lab.operations.validation import check_known, check_operation, check_voter_change, topics_after
+from fencepost.lab.quantities import parse_duration_us
+from fencepost.lab.selectors import (
+    SelectorError,
+    describe,
+    did_you_mean,
+)
+from fencepost.scenario.language.conditions.expressions import Expression, Vocabulary, parse_expression
+from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.steps import Step
+from fencepost.scenario.language.planning.plan import (
+    Action,
+    HealAction,
+    OperationAction,
+    PlannedStep,
+    Repetition,
+    StepTime,
+)
+
+_MOMENT = re.compile(r"(?P<step>[a-z][a-z0-9-]*)(?P<end>\.end)?(?:\s*\+\s*(?P<plus>\S+))?")
+
+
+class StepPlanner:
+    """Plans the steps of one scenario. `step_ids` and `bound` are the IDs and `$names` that they may use."""
+
+    def __init__(
+        self,
+        vocabulary: Vocabulary,
+        step_ids: Collection[str],
+        bound: Collection[str],
+        workloads: Mapping[str, Client] | None = None,
+    ) -> None:
+        self._workloads = workloads or {}
+        self.vocabulary = vocabulary
+        self.step_ids = list(step_ids)
+        self.bound = bound
+        self.allows_any_client_id = False  # the user's own code chooses its client IDs
+
+    def step(self, step: Step) -> PlannedStep:
+        """Plan one step. Raises ValueError for an unknown name."""
+        verb = step.actions[0] if step.actions else ""
+        every = step.every
+        return PlannedStep(
+            id=step.id,
+            at_us=step.at,
+            after=None if step.after is None else self.moment(step.after),
+            every=None if every is None else Repetition(every.period, every.jitter, every.count),
+            when=None if step.when is None else self.expression(step.when),
+            timeout_us=step.timeout,
+            action=self.action(step, verb) if verb else None,
+            verb=verb,
+            lasts_us=step.for_,
+            remember=step.as_,
+            is_optional=step.optional,
+            note=step.note,
+        )
+
+    def action(self, step: Step, verb: str) -> Action:
+        """Parse and validate a step's action."""
+        argument = step.argument(verb)
+        if verb == "heal":
+            if argument != "all" and argument not in self.step_ids:
+                raise ValueError(f"there is no step {argument!r}{did_you_mean(argument, (*self.step_ids, 'all'))}")
+            return HealAction(argument)
+        if step.reconfigure is not None:
+            step.reconfigure.check(self._workloads, self.vocabulary.topics)
+            return step.reconfigure
+        kind = BY_VERB[verb]
+        words = self.vocabulary
+        if kind.takes == "operation":
+            check_operation(argument, words.nodes, words.topics, words.clients if words.is_secured else None)
+            check_voter_change(argument, words.dynamic_controllers, "give the cluster voters: [c1, c2, c3]")
+            if isinstance(argument, MoveReplica) and argument.broker in words.dedicated_controllers:
+                raise ValueError(f"{argument.broker} is a controller, so it has no replicas: name a broker")
+            if isinstance(argument, Quota) and argument.client and not (words.any_client or words.programs):
+                check_known(argument.client, words.clients, "client")  # a misspelled ID would limit nothing
+            self.vocabulary = replace(words, topics=topics_after(argument, words.topics))
+            return OperationAction(argument)
+        if verb == "expire-certificate" and not words.uses_tls:
+            raise ValueError("nodes of this cluster have no certificates: give it security: both")
+        if not self.allows_any_client_id:
+            for client in step.settings.get("clients", ()):
+                check_known(client, words.clients, "client")
+        if "directory" in step.settings:
+            words.log_dirs.find(step.settings["directory"])
+        action = parse_action(verb, split_targets(kind, argument), step.settings)
+        check_action(action, words.nodes, words.clients, words.topics, words.racks)
+        if verb == "limit":
+            self._check_brokers(action)
+        for name in action.variables:
+            self._check_bound(name)
+        return action
+
+    def expression(self, text: str, *, at_end: bool = False) -> Expression:
+        """Parse a condition and check its names. Raises SelectorError, also for end-of-run values unless `at_end`."""
+        expression = parse_expression(text, self.vocabulary)
+        if expression.at_end_only and not at_end:
+            raise SelectorError(f"{text!r} is known at the end only: use it in a check with finally")
+        for name in expression.variables:
+            self._check_bound(name)
+        return expression
+
+    def moment(self, text: str) -> StepTime:
+        """Parse `STEP`, `STEP.end` or `STEP + 2s`. Raises ValueError."""
+        match = _MOMENT.fullmatch(text.strip())
+        if match is None:
+            raise ValueError(f"{text!r} is not a step reference: write STEP, STEP.end or STEP + 2s")
+        if match["step"] not in self.step_ids:
+            raise ValueError(f"there is no step {match['step']!r}{did_you_mean(match['step'], self.step_ids)}")
+        plus_us = 0 if match["plus"] is None else parse_duration_us(match["plus"])
+        return StepTime(match["step"], match["end"] is not None, plus_us)
+
+    def _check_brokers(self, action: FaultAction) -> None:
+        controllers = self.vocabulary.dedicated_controllers
+        for name in map(describe, action.selectors()):
+            if controllers and name in (*controllers, "controllers", "active-controller"):
+                raise ValueError(f"{name} is not a broker, and only brokers have a capacity: name one, such as b1")
+
+    def _check_bound(self, name: str) -> None:
+        if name not in self.bound:
+            raise SelectorError(f"${name} is not set by any step's as:{did_you_mean(name, self.bound)}")
+
+
+def bound_names(steps: Sequence[Step]) -> tuple[str, ...]:
+    """Return the names that `as:` binds, including one for each side of a network partition."""
+    bound: list[str] = []
+    for step in steps:
+        if step.as_ is None:
+            continue
+        bound.append(step.as_)
+        bound += [f"{step.as_}.{side}" for side in (step.argument("partition") or {})]
+    return tuple(bound)

@@ -1,0 +1,85 @@
+"""Report the parts of a plan that a backend does not support, before anything is started."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import replace
+
+from fencepost.base.config.configs import OWN_NAMES
+from fencepost.base.config.quorum import INITIAL_VOTERS
+from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.base.features import ELR_CONFIG, INITIAL_LEVEL_CONFIGS
+from fencepost.scenario.language.planning.plan import Plan
+
+_BY_FEATURE = (ELR_CONFIG, *INITIAL_LEVEL_CONFIGS.values(), INITIAL_VOTERS)
+"""Fencepost configs that correspond to options of `kafka-storage format`."""
+
+
+def unsupported_features(plan: Plan, backend: str, *, is_attached: bool = False) -> list[str]:
+    """Return an error for each part of a plan that the backend lacks. `is_attached` means an external cluster."""
+    found = [
+        f"steps/{step.id}: {step.verb} is not available on {backend}: {BY_VERB[step.verb].lacking[backend]}"
+        for step in plan.steps
+        if step.verb in BY_VERB and backend in BY_VERB[step.verb].lacking
+    ]
+    if backend != "kafka":
+        return found
+    found += [
+        f"steps/{step.id}: {step.when.text} cannot be observed on Apache Kafka"
+        for step in plan.steps
+        if step.when is not None and step.when.needs_insight
+    ]
+    if is_attached:
+        found += [
+            f"steps/{step.id}: there is no {step.verb} on an external cluster, which accepts operator steps only"
+            for step in plan.steps
+            if step.verb in BY_VERB and BY_VERB[step.verb].takes != "operation"
+        ]
+        found += ignored_on_kafka(plan)
+        if plan.cluster.initial_voters:
+            found.append("cluster/voters: the quorum of an external cluster is not changed")
+        if plan.cluster.users:
+            found.append("cluster/security: an external cluster has its own users; use --command-config")
+    if any(broker.disk_bytes for broker in plan.cluster.brokers):
+        found.append("cluster/storage: the disk capacity of Apache Kafka cannot be limited")
+    if plan.scenario.cluster.capacity.rule is not None:
+        found.append("cluster/capacity: Apache Kafka has the capacity of its machine: use --on sim or local")
+    if plan.cluster.uses_tls:
+        found.append("cluster/security: Apache Kafka is started without certificates: use security: sasl")
+    if any(one.version for one in plan.cluster.brokers) or any(
+        "version" in one.settings for one in plan.scenario.steps
+    ):
+        found.append("version: all nodes of Apache Kafka have the release of its installation")
+    if plan.scenario.cluster.legacy:
+        found.append("cluster/legacy: Apache Kafka has no legacy switches")
+    found += [
+        f"cluster/config: {name} is a Fencepost config that Apache Kafka does not have"
+        for name in plan.scenario.cluster.config
+        if name in OWN_NAMES and name not in _BY_FEATURE
+    ]
+    return found
+
+
+def ignored_on_kafka(plan: Plan) -> list[str]:
+    """Return a warning for each part of a plan that describes Apache Kafka to the simulator, and cannot change it."""
+    restarts = plan.scenario.cluster.restarts
+    if restarts.startup_time or restarts.recovery_rate or restarts.shutdown_time:
+        return ["cluster/restarts: Apache Kafka takes its own time to start, recover and shut down, not the stated one"]
+    return []
+
+
+def with_few_controllers(plan: Plan) -> Plan:
+    """Reduce the quorum to one controller unless the plan refers to controllers, because each costs a JVM."""
+    spec = plan.cluster
+    text = json.dumps([plan.document.get("steps"), plan.document.get("expect")], default=str)
+    names = "|".join(map(re.escape, spec.controllers))
+    if (
+        spec.combined
+        or spec.controller_racks
+        or spec.initial_voters
+        or plan.script is not None
+        or re.search(rf"\b(?:{names}|nodes|controllers?|active-controller)\b", text)
+    ):
+        return plan
+    return replace(plan, cluster=replace(spec, controllers=spec.controllers[:1]))

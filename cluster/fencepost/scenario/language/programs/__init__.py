@@ -1,0 +1,1 @@
+"""The keys for external programs and their contracts, which `fencepost test` shares."""

@@ -1,0 +1,389 @@
+"""Scenario keys for a client that is an external program, and for the guarantee that it is tested against."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated, Literal
+
+from pydantic import BeforeValidator, Field, field_validator, model_validator
+
+from fencepost.analysis.scenario_defaults import PROGRAM_KEYS
+from fencepost.base.limits import PORT_MAX
+from fencepost.scenario.language.keys.field_types import (
+    Command,
+    ConfigText,
+    DurationUs,
+    Flag,
+    Identifier,
+    PerSecond,
+    Strict,
+    TextList,
+)
+from fencepost.scenario.language.programs.contract import RESULTS, BaselineCheck, Contract, Sink
+from fencepost.scenario.language.programs.feed import Feed
+
+Guarantee = Literal["at-least-once", "at-most-once", "exactly-once"]
+Format = Literal["string", "json", "avro", "protobuf"]
+KeyFormat = Literal["string", "long", "int"]
+Capability = Literal[
+    "input",
+    "input-topic",
+    "output",
+    "results",
+    "group",
+    "commits",
+    "no-commits",
+    "transactions",
+    "transactional-commits",
+    "scale-out",
+    "bootstrap-list",
+    "registry",
+]
+Injection = Literal["aborted", "duplicate", "malformed"]
+
+PROGRAM_VALUES = ("working", "hits", "commits", "joined", "left", "crashes", "probed")
+"""Numeric condition functions that take a program's name, such as `working(billing)`."""
+
+REGISTRY = "registry"
+RESPONSES = "-responses"
+ERRORS = "-errors"
+ANY_PORT = "auto"
+"""In place of a dependency's address: a free local port, on which the set-up command starts it."""
+
+_EVENT_STEP_US_MAX = 86_400_000_000
+_PLACEHOLDERS = (
+    "bootstrap",
+    "broker",
+    REGISTRY,
+    "dir",
+    "unique",
+    "instance",
+    "port",
+    "id",
+    "uuid",
+    "ref",
+    "n",
+    "key",
+    "value",
+)
+
+
+Templates = Annotated[
+    list[str | None],
+    BeforeValidator(
+        lambda given: [given] if isinstance(given, str) else given, json_schema_input_type=str | list[str | None]
+    ),
+]
+"""The values of the inputs, which are used in turn. Null is a tombstone."""
+
+
+class Encoding(Strict):
+    """How record values are serialized. `schema` is a file and `message` a Protobuf message in it."""
+
+    format: Format = "string"
+    schema_: str | None = None
+    message: str | None = None
+
+
+class InputTopic(Strict):
+    """The records of one input topic. A key that is left out has the value that `verify` gives it."""
+
+    templates: Templates = Field(default_factory=list)
+    key: ConfigText | None = None
+    key_format: KeyFormat | None = None
+    headers: dict[str, ConfigText] | None = None
+    encoding: Encoding | None = None
+
+
+class LearnedTotal(Strict):
+    """A running total in the output: its name among the value's numbers, and each input's group and amount."""
+
+    field: str
+    inputs: list[tuple[int, float]] = Field(min_length=1)
+
+
+class Learned(Strict):
+    """The baseline measurements that `fencepost test` passes to the other schedules."""
+
+    cycle: int | None = Field(default=None, ge=1)
+    record_time: DurationUs = 0
+    output_delay: DurationUs = 0
+    commit_interval: DurationUs = 0
+    first_id: int | None = Field(default=None, ge=100_000_000, le=999_000_000)
+    inputs: int | None = Field(default=None, ge=1)
+    first_time: int | None = Field(default=None, ge=0)
+    """The event time of the first input, in milliseconds."""
+
+    omitted: int = Field(default=0, ge=0)
+    """How many early inputs to leave out, to see whether the final values depend on them."""
+
+    final_values: dict[str, str] | None = None
+    contents: list[str] = Field(default_factory=list)
+    """The output of the first, second, ... input with its IDs masked, or an empty string. The list repeats."""
+
+    totals: list[LearnedTotal] = Field(default_factory=list)
+    contract: Contract | None = None
+    """The contract that the baseline proposed."""
+
+    equal_outputs: list[str] | None = None
+    """The destinations in which one input had equal outputs without any fault, so that those are not copies."""
+
+    unexplained: list[str] = Field(default_factory=list)
+    """The kinds of findings that the baseline had for no known cause, so that a fault does not explain them."""
+
+
+class Verify(Strict):
+    """Feed a program with input and check its output against a delivery guarantee."""
+
+    input: str | None = None
+    inputs: dict[str, InputTopic] = Field(default_factory=dict)
+    """Additional input topics, or per-topic settings."""
+
+    feed: Feed | None = None
+    via: TextList = Field(default_factory=list)
+    """Topics that one part of the program writes and another reads."""
+
+    output: TextList = Field(default_factory=list)
+    results: Command | None = None
+    sinks: dict[Identifier, Sink] = Field(default_factory=dict)
+    contract: Contract = Field(default_factory=Contract)
+    guarantee: Guarantee = "at-least-once"
+    ordered: Flag = False
+    strict: Flag = False
+    id: str = "auto"
+    output_id: str | None = None
+    templates: Templates = Field(default_factory=list)
+    key: ConfigText | None = None
+    key_format: KeyFormat = "string"
+    headers: dict[str, ConfigText] = Field(default_factory=dict)
+    input_encoding: Encoding = Field(default_factory=Encoding)
+    output_encoding: Encoding = Field(default_factory=Encoding)
+    event_time: DurationUs | None = None
+    """By how much the timestamp grows from one input to the next."""
+
+    registry: Flag = False
+    rate: PerSecond = 10.0
+    compare: Literal["auto", "ids", "values"] = "auto"
+    backlog: Flag = False
+    keep_backlog: Flag = False
+    inject: Injection | None = None
+    yields: list[Annotated[int, Field(ge=0)]] | Literal["learn"] = Field(default_factory=lambda: [1])
+    """How many outputs the first, second, ... input yields. The list repeats."""
+
+    needs: list[Capability] = Field(default_factory=list)
+    start_timeout: DurationUs = 45_000_000
+    stall_timeout: DurationUs | None = None
+    learned: Learned = Field(default_factory=Learned)
+
+    @property
+    def input_topics(self) -> list[str]:
+        """The topics that are fed, the main one first."""
+        return [] if self.input is None else list(dict.fromkeys([self.input, *self.inputs]))
+
+    @property
+    def destinations(self) -> list[str]:
+        """The names of all places that the program writes to. The main one is first, and dead letters are last."""
+        names = [*([RESULTS] if self.results else []), *self.sinks, *self.output]
+        return sorted(names, key=lambda name: name in self.contract.dead_letter)
+
+    def topic_of(self, destination: str) -> str:
+        """Return the `topic` of a destination's records, which is empty for the rows that `results` prints."""
+        return "" if destination == RESULTS and self.results else destination
+
+    @property
+    def main_output(self) -> str:
+        """The topic or sink that must get output, or an empty string for the rows that `results` prints."""
+        return self.topic_of(self.destinations[0])
+
+    @property
+    def effective_contract(self) -> Contract:
+        """The contract that the user stated or, if that is not complete, the one that the baseline proposed."""
+        return self.contract if self.contract.is_complete else self.learned.contract or self.contract
+
+    @property
+    def proposes_contract(self) -> bool:
+        """Whether this run has yet to find out which outputs an input yields."""
+        return self.yields == "learn" and not self.contract.is_complete
+
+    def compares(self, check: BaselineCheck) -> bool:
+        """Whether a comparison with the baseline may apply. A complete contract has only those that it lists."""
+        return self.compare == "auto" and (not self.contract.is_complete or check in self.contract.like_baseline)
+
+    @property
+    def is_baseline(self) -> bool:
+        """Whether this is a run without faults, in which the program's normal behavior can be measured."""
+        return self.backlog or self.yields == "learn"
+
+    @property
+    def has_input(self) -> bool:
+        """Whether Fencepost gives the program its input."""
+        return self.input is not None or self.feed is not None
+
+    @property
+    def has_tombstones(self) -> bool:
+        """Whether some inputs have no value."""
+        return None in self.templates or any(None in each.templates for each in self.inputs.values())
+
+    @field_validator("event_time")
+    @classmethod
+    def _usable_step(cls, step_us: int | None) -> int | None:
+        if step_us is not None and not 1_000 <= step_us <= _EVENT_STEP_US_MAX:
+            raise ValueError("the time from one input to the next must be from 1ms to 24h")
+        return step_us
+
+    @field_validator("id", "output_id")
+    @classmethod
+    def _known_location(cls, text: str | None) -> str | None:
+        if text is not None and not re.fullmatch(r"auto|key|value|(header|field):.+", text):
+            raise ValueError(f"{text!r} is not an ID location: write auto, key, value, header:NAME or field:PATH")
+        return text
+
+    @model_validator(mode="after")
+    def _has_consistent_sources(self) -> Verify:
+        if not self.destinations:
+            raise ValueError("give output, a topic, or results, a command that prints the processed IDs")
+        if self.input is not None and self.feed is not None:
+            raise ValueError("give either input, a topic, or a feed that submits to the service")
+        if self.feed is not None and self.has_tombstones:
+            raise ValueError("only an input topic can have tombstones; for a feed, use `delete` in `latest`")
+        if self.feed is not None and self.compare == "values":
+            raise ValueError("final values can be compared only with an input topic, not with a feed")
+        if not {*self.input_topics, *self.output}.isdisjoint(self.via):
+            raise ValueError("a topic in via cannot be the input or the output")
+        if not self.has_input and (self.results is not None or self.ordered or self.templates):
+            raise ValueError("results, ordered and templates need an input topic or a feed")
+        if self.inputs and self.input is None:
+            raise ValueError("inputs needs input, the main input topic")
+        if self.compare == "values" and not self.has_input:
+            raise ValueError("final values can be compared only for a service that is given input")
+        if not set(self.input_topics).isdisjoint(self.output):
+            raise ValueError("input and output must be different topics")
+        return self
+
+    @model_validator(mode="after")
+    def _has_consistent_contract(self) -> Verify:
+        contract, known = self.contract, self.destinations
+        if not self.has_input and (self.sinks or contract != Contract()):
+            raise ValueError("a contract or a sink needs an input topic or a feed")
+        if both := [name for name in self.sinks if name in (*self.output, *self.input_topics, *self.via, RESULTS)]:
+            raise ValueError(f"{both[0]} would have two meanings: rename the sink")
+        if unknown := [name for name in contract.destinations if name not in known]:
+            raise ValueError(f"the contract names {unknown[0]}, but the destinations are {', '.join(known)}")
+        if set(known) <= set(contract.dead_letter):
+            raise ValueError("the only output is a dead-letter topic: also name the normal output")
+        if contract.is_complete and self.compare == "values":
+            raise ValueError("compare: values would ignore the contract; write like-baseline: final-values instead")
+        return self
+
+    @model_validator(mode="after")
+    def _has_something_to_check(self) -> Verify:
+        if self.ordered and self.id == "key":
+            raise ValueError("order is checked among records that share a key, so the ID cannot be the key")
+        if self.yields != "learn" and not any(self.yields):
+            raise ValueError("yields expects no output at all, so nothing would be checked")
+        return self
+
+
+class Compose(Strict):
+    """Faults affect `services`. `support` also runs, as does everything that either depends on.
+
+    `replace` names the Kafka services that Fencepost does not recognize by their image or their settings.
+    """
+
+    files: TextList = Field(min_length=1)
+    services: TextList = Field(min_length=1)
+    support: TextList = Field(default_factory=list)
+    replace: TextList = Field(default_factory=list)
+
+
+class Program(Strict):
+    """A client that is an external command. It gets SIGKILL if it is still running `grace` after SIGTERM."""
+
+    run: Command = Field(default_factory=list)
+    processes: dict[Identifier, Command] = Field(default_factory=dict)
+    compose: Compose | None = None
+    setup: Command | None = None
+    teardown: Command | None = None
+    dependencies: dict[Identifier, str] = Field(default_factory=dict)
+    instances: int = Field(default=1, ge=1, le=32)
+    env: dict[str, ConfigText] = Field(default_factory=dict)
+    cwd: str | None = None
+    grace: DurationUs = 10_000_000
+    verify: Verify | None = None
+
+    @field_validator("dependencies")
+    @classmethod
+    def _valid_dependencies(cls, given: dict[str, str]) -> dict[str, str]:
+        for name, address in given.items():
+            match = re.fullmatch(r"([\w.-]+|\[[\da-fA-F:]+\]):(\d{1,5})", address, re.ASCII)
+            if address != ANY_PORT and not (match and 0 < int(match[2]) <= PORT_MAX):
+                raise ValueError(f"{address!r} is not an address: write HOST:PORT, or {ANY_PORT} for a free port")
+            if name in _PLACEHOLDERS:
+                raise ValueError(f"{{{name}}} is another placeholder: choose a different name")
+        return given
+
+    @model_validator(mode="after")
+    def _has_a_port_for_each_sink(self) -> Program:
+        if self.verify:
+            for name in self.verify.sinks:
+                if self.dependencies.get(name) != ANY_PORT:
+                    raise ValueError(f"the sink {name} must also be a dependency with the address {ANY_PORT}")
+        return self
+
+    @model_validator(mode="after")
+    def _has_one_launch_method(self) -> Program:
+        if sum(bool(getattr(self, key)) for key in PROGRAM_KEYS) != 1:
+            raise ValueError("give either a command to run, several processes, or a Compose file")
+        if both := self.processes.keys() & {*self.dependencies, "broker"}:
+            raise ValueError(f"{{{min(both)}.port}} would have two meanings: rename the process")
+        return self
+
+    @property
+    def commands(self) -> list[list[str]]:
+        """All commands that the program's keys specify."""
+        files = [f"--file={file}" for file in self.compose.files] if self.compose else []
+        compose = files and ["docker", "compose", *files, "up"]
+        check = self.verify.contract.check if self.verify else None
+        return list(filter(None, [self.run, *self.processes.values(), compose, *self.helper_commands, check]))
+
+    @property
+    def helper_commands(self) -> list[list[str]]:
+        """The commands that prepare, fill and read the program's data store."""
+        checks = [self.verify.feed.run if self.verify.feed else None, self.verify.results] if self.verify else []
+        return list(filter(None, [self.setup, *checks, self.teardown]))
+
+    @property
+    def proxy_names(self) -> tuple[str, ...]:
+        """The names by which steps address the program's dependencies.
+
+        `NAME-responses` stands for the responses of each, and `NAME-errors` makes a sink respond with an error.
+        """
+        names = [*self.dependencies, *([REGISTRY] if self.verify and self.verify.registry else [])]
+        errors = [name + ERRORS for name in self.verify.sinks] if self.verify else []
+        return (*(each for name in names for each in (name, name + RESPONSES)), *errors)
+
+    def instance_names(self, name: str) -> tuple[str, ...]:
+        """Return the names by which steps address single instances."""
+        return tuple(f"{name}-{number}" for number in range(1, self.instances + 1))
+
+
+@dataclass(frozen=True, slots=True)
+class DockerNetwork:
+    """The Docker network of one run. The brokers listen on its gateway address."""
+
+    name: str
+    gateway: str
+
+
+@dataclass(frozen=True, slots=True)
+class Execution:
+    """The user's consent to execute a scenario's commands. Only a command line may create it, never a document.
+
+    `port` is the first broker's port (0 picks free ones). Logs are kept in `directory`, if there is one.
+    """
+
+    port: int = 0
+    directory: Path | None = None
+    network: DockerNetwork | None = None

@@ -1,0 +1,1 @@
+"""The state behind consumers' Fetch requests: sessions, and the choice of a replica."""

@@ -1,0 +1,1 @@
+"""Client requests that a broker passes on to the active controller."""

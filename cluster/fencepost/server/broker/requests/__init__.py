@@ -1,0 +1,1 @@
+"""What all requests have in common: ordering, timeouts, quotas and error responses."""

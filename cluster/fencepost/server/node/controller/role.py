@@ -1,0 +1,54 @@
+"""Assembles a node's controller components: a Raft voter and the controller on top of it."""
+
+from __future__ import annotations
+
+import asyncio
+
+from fencepost.base.config.configs import Configs
+from fencepost.rpc.controller_pb2_grpc import add_ControllerServicer_to_server
+from fencepost.rpc.raft_pb2_grpc import add_RaftServicer_to_server
+from fencepost.server.node import rpc_types
+from fencepost.server.node.config import NodeConfig
+from fencepost.server.node.controller.active_controller import ActiveController
+from fencepost.server.node.controller.service import ControllerService
+from fencepost.server.node.raft.quorum import Quorum
+from fencepost.server.node.raft.voter_requests import VoterRequests
+from fencepost.server.node.runtime import Runtime
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules
+
+
+class ControllerRole:
+    """The components of a node with `process.roles=controller`."""
+
+    def __init__(
+        self, config: NodeConfig, runtime: Runtime, configs: Configs, rules: ReplicationRules = KAFKA_RULES
+    ) -> None:
+        self.controller = ActiveController(config, runtime, configs, rules)
+        self.quorum = Quorum(config, runtime, configs, self.controller, rules.raft)
+        self.controller.attach(self.quorum)
+        voters = VoterRequests(self.quorum, config, runtime, configs)
+        self._service = ControllerService(self.controller, voters, config, runtime, configs)
+        self._skip_handoff = asyncio.Event()
+
+    def register(self, server: rpc_types.Server) -> None:
+        """Add the controller's services to the node's gRPC server."""
+        add_RaftServicer_to_server(self.quorum.servicer, server)
+        add_ControllerServicer_to_server(self._service, server)
+
+    async def run(self) -> None:
+        """Participate in the quorum until cancelled."""
+        await self.quorum.run()
+
+    async def stop(self) -> None:
+        """Transfer leadership to another voter before shutting down."""
+        transfer = asyncio.create_task(self.quorum.transfer_leadership())
+        skipped = asyncio.create_task(self._skip_handoff.wait())
+        try:
+            await asyncio.wait((transfer, skipped), return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            transfer.cancel()
+            skipped.cancel()
+
+    def skip_handoff(self) -> None:
+        """Stop waiting for the leadership transfer."""
+        self._skip_handoff.set()

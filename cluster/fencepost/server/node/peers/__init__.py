@@ -1,0 +1,1 @@
+"""Requests between brokers for transactions and share groups."""

@@ -1,0 +1,1 @@
+"""Runs replication: the leader's streams, the followers' fetchers and ISR updates."""

@@ -1,0 +1,126 @@
+"""Syncs logs to disk, on demand before an acknowledgement and periodically in the background."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from errno import EIO
+from typing import NamedTuple
+
+from fencepost.base.config.configs import SAFEGUARDS
+from fencepost.base.ids import TopicId
+from fencepost.base.ports import DiskError
+from fencepost.base.trace.events import LogFlushed
+from fencepost.server.node.runtime import Runtime
+from fencepost.server.node.waiting.shared_future import result_of
+from fencepost.server.replication import Partition, Replicas
+from fencepost.server.storage import Log
+
+_INTERVAL_S = 1
+
+_logger = logging.getLogger(__name__)
+
+
+class _Waiter(NamedTuple):
+    """A caller waits until `offset` is durable. A truncation changes `invalidations`, and the offset's meaning."""
+
+    log: Log
+    invalidations: int
+    offset: int
+
+
+class LogFlusher:
+    """Flushes the logs of one broker.
+
+    Kafka syncs while it holds the log's lock, so each append that reaches `flush.messages` needs a sync of its own.
+    With the safeguards, concurrent appends share one.
+    """
+
+    def __init__(self, runtime: Runtime, replicas: Replicas) -> None:
+        self._runtime = runtime
+        self._replicas = replicas
+        self._running: dict[tuple[TopicId, int], asyncio.Task[None]] = {}
+        self._waiting: list[_Waiter] = []
+
+    async def flush(self, partition: Partition, *, only_closed: bool = False) -> None:
+        """Wait until all records currently in the log, or in its closed segments, are durable.
+
+        Raises DiskError if the sync fails, or if the partition is offline for any reason and so will never be synced.
+        """
+        target = partition.log.segments[-1].base_offset if only_closed else partition.log_end_offset
+        waiter = _Waiter(partition.log, partition.log.cleaning.invalidations, target)
+        self._waiting.append(waiter)
+        try:
+            await self._sync_until(partition, target, only_closed)
+        finally:
+            self._waiting.remove(waiter)
+
+    async def _sync_until(self, partition: Partition, target: int, only_closed: bool) -> None:
+        while partition.log.recovery_point < min(target, partition.log_end_offset):
+            if only_closed and not partition.log.has_closed_unflushed:
+                return  # a truncation has reopened the segment
+            if not partition.is_online:
+                raise DiskError(EIO, "the partition went offline before its log was synced", partition.log.directory)
+            await result_of(self._sync_once(partition, only_closed))
+
+    def _sync_once(self, partition: Partition, only_closed: bool) -> asyncio.Task[None]:
+        """Return the sync in progress, which may not cover the caller's records, or start a new one."""
+        key = (partition.topic_id, partition.topic_partition.partition)
+        running = self._running.get(key)
+        if running is None:
+            running = asyncio.get_running_loop().create_task(self._sync(partition, only_closed))
+            self._running[key] = running
+            running.add_done_callback(lambda _: self._running.pop(key, None))
+        return running
+
+    async def _sync(self, partition: Partition, only_closed: bool) -> None:
+        log = partition.log
+        invalidations = log.cleaning.invalidations
+        flushed_before = log.recovery_point
+        try:
+            flush = log.begin_flush(only_closed=only_closed)
+            if not self._replicas.configs.flag(SAFEGUARDS):
+                flush = flush._replace(offset=min([flush.offset, *self._due_offsets(log)]))
+            for path in flush.paths:
+                await log.disk.sync(path)
+            if log is partition.log:  # otherwise the replica has moved to another directory during the sync
+                log.finish_flush(flush, self._runtime.clock.wall_ms())
+            if self._runtime.tracer.enabled and log.recovery_point > flushed_before:
+                self._runtime.tracer.emit(LogFlushed(*partition.topic_partition, log.recovery_point))
+            partition.flushed(self._runtime.clock.monotonic_ms())
+        except DiskError as error:
+            # The error is expected if the log or one of its segments was deleted during the sync.
+            if partition.is_online and log is partition.log and invalidations == log.cleaning.invalidations:
+                partition.disk_failed(error)
+                raise
+
+    def _due_offsets(self, log: Log) -> list[int]:
+        """Return the end offsets of the waiting appends that have reached `flush.messages`."""
+        current = (one for one in self._waiting if one.log is log and one.invalidations == log.cleaning.invalidations)
+        return [one.offset for one in current if one.offset - log.recovery_point >= log.settings.flush_messages]
+
+    async def run(self) -> None:
+        """Flush closed segments, and logs that have reached `flush.messages`, until cancelled."""
+        while True:
+            await asyncio.sleep(_INTERVAL_S)
+            for partition in self._replicas:
+                if partition.is_online and (partition.log.flush_due() or partition.log.has_closed_unflushed):
+                    await self._flush_or_log(partition, only_closed=not partition.log.flush_due())
+
+    async def flush_overdue(self) -> None:
+        """Flush the logs whose last flush is older than `flush.ms`. Called every `log.flush.scheduler.interval.ms`."""
+        for partition in self._replicas:
+            if partition.is_online and partition.log.is_flush_overdue(self._runtime.clock.wall_ms()):
+                await self._flush_or_log(partition)
+
+    async def flush_all(self) -> None:
+        """Flush every log before a graceful shutdown."""
+        for partition in self._replicas:
+            if partition.is_online:
+                await self._flush_or_log(partition)
+
+    async def _flush_or_log(self, partition: Partition, *, only_closed: bool = False) -> None:
+        try:
+            await self.flush(partition, only_closed=only_closed)
+        except DiskError as error:
+            _logger.error("%s could not be synced: %s", partition.topic_partition, error)

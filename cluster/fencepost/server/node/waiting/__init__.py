@@ -1,0 +1,1 @@
+"""Primitives with which a node's tasks wait."""

@@ -1,0 +1,198 @@
+"""The runs of an imported cluster are reported by finding, for every real topic."""
+
+import json
+import re
+
+import pytest
+import yaml
+from playwright.sync_api import sync_playwright
+from tests.importer.survival.generated_clusters import document_of, survey_of
+from tests.scenario.run.test_run_command import fencepost
+from tests.ui.exported_site import CHROMIUM
+
+from fencepost.importer.inventory import ImportedNode, Inventory
+from fencepost.importer.survival.exports import reassignment_json
+from fencepost.importer.survival.summary import summarize
+from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
+
+TOPICS = {
+    "fine.a": (2, ["134", "324"]),
+    "fine.b": (2, ["134"]),
+    "tmp.a": (1, ["1", "3"]),
+    "tmp.b": (1, ["1"]),
+    "strict": (3, ["234"]),
+    "payments": (2, ["134", "134", "123"]),
+    "__consumer_offsets": (1, ["4", "2"]),
+}
+
+
+def cluster(topics=TOPICS, controllers=(), **configs):
+    inventory = Inventory()
+    config = {"broker.session.timeout.ms": "3000", **configs}
+    for number, rack in enumerate("aabc", 1):
+        inventory.nodes[number] = ImportedNode(True, number in controllers, rack, config, True)
+    for name, (min_isr, partitions) in topics.items():
+        inventory.topic(name).config = {"min.insync.replicas": str(min_isr)}
+        for index, ids in enumerate(partitions):
+            inventory.add_partition(name, index, [*map(int, ids)], [*map(int, ids)])
+    return inventory
+
+
+def text_of(survey):
+    return " ".join(summarize(survey, survey.findings()).text().split())
+
+
+def test_topic_that_is_not_simulated_is_named_with_its_own_broker():
+    document = document_of(cluster())
+    assert "tmp.b" not in document["cluster"]["topics"]
+    text = text_of(survey_of(document, ["lose-b1"]))
+    assert text.startswith("2 of 6 topics do not survive the loss of b1.")
+    assert "they have 1 replica tmp.a (b1), tmp.b (b1)" in text
+    assert "8 other failures did not run" in text
+
+
+def test_topic_is_unknown_once_the_one_that_stood_for_it_is_changed():
+    survey = survey_of(document_of(cluster()), ["lose-b1"], ("cluster/topics/tmp.a/config/flush.ms=1",))
+    assert survey.columns[0].topics["tmp.b"].effect == "unknown"
+    assert "1 topic is unknown" in text_of(survey)
+    assert "No acknowledged record" not in text_of(survey)
+
+
+def test_lost_quorum_is_the_cause_for_a_well_placed_topic():
+    survey = survey_of(document_of(cluster({"t": (2, ["134"])}, controllers=(1, 2, 3))), ["lose-rack-a"])
+    assert [(each.effect, each.cause.code, each.cures) for each in survey.findings()] == [
+        ("unreadable", "no-controller", {})
+    ]
+
+
+def test_assumed_placement_gets_no_plan():
+    inventory = cluster({"t": (1, ["1"])})
+    inventory.topic("t").is_placement_assumed = True
+    survey = survey_of(document_of(inventory), ["lose-b1"])
+    assert "t* (b1)" in text_of(survey)
+    assert reassignment_json(survey, survey.findings()) is None
+
+
+def test_broker_with_an_assumed_id_is_in_no_plan():
+    inventory = Inventory(unnumbered=[ImportedNode(is_broker=True) for _ in range(3)])
+    inventory.add_partition("t", 0, [1001], [1001])
+    survey = survey_of(document_of(inventory), ["lose-b1001"])
+    assert "lacks the ID of a broker" in text_of(survey)
+    assert reassignment_json(survey, survey.findings()) is None
+
+
+def test_replica_outside_the_real_isr_does_not_count():
+    inventory = cluster(dict.fromkeys(("fine", "shrunk", "alone", "lagging"), (2, ["134"])))
+    for name, isr in {"shrunk": [1, 3], "alone": [1], "lagging": [3, 4]}.items():
+        inventory.add_partition(name, 0, [1, 3, 4], isr)
+    survey = survey_of(document_of(inventory), ["lose-b1"])
+    assert [(each.effect, each.cause.code, each.topics) for each in survey.findings()] == [
+        ("unreadable", "out-of-sync", {"alone": {"b1": [0]}}),
+        ("unwritable", "out-of-sync", {"shrunk": {"b1": [0]}}),
+    ]
+    assert "even at the import: alone." in text_of(survey)
+
+
+@pytest.mark.parametrize("full", [False, True])
+def test_partition_with_fewer_replicas_than_the_rest_of_its_topic_is_found(full):
+    survey = survey_of(document_of(cluster({"t": (2, ["134", "13", "314"])}), full=full), ["lose-b1"])
+    assert text_of(survey).startswith("1 of 1 topic does not")
+    assert not survey.columns[0].topics["t"].is_unknown
+    plan = reassignment_json(survey, survey.findings())
+    assert plan["partitions"] == [{"topic": "t", "partition": 1, "replicas": [1, 3, 4]}]
+
+
+def test_fix_names_the_failure_that_it_does_not_cure():
+    survey = survey_of(document_of(cluster({"t": (1, ["1"])}, controllers=(1, 2, 3))), ["lose-rack-a"])
+    assert "That is not enough for the loss of rack a." in text_of(survey)
+
+
+def test_internal_topic_without_a_placement_is_checked_by_its_configs():
+    configs = {"offsets.topic.replication.factor": "2", "min.insync.replicas": "2"}
+    survey = survey_of(document_of(cluster({"t": (2, ["134"])}, **configs)), ["lose-b2"])
+    assert "__consumer_offsets has 2 replicas and needs them all" in text_of(survey)
+
+
+@pytest.mark.thorough
+def test_group_has_formed_before_the_power_loss_and_recovers():
+    inventory = cluster({"t": (2, ["134"])})
+    inventory.consumers["consumer"] = {"group.id": "g"}
+    assert run_in_simulation(make_plan(document_of(inventory), "power-loss"), 1, "").result.verdict == "as-expected"
+
+
+def test_lost_disk_takes_down_only_its_own_replicas():
+    document = document_of(cluster({"t": (1, ["1", "1"])}, **{"log.dirs": "/a,/b"}), full=True)
+    (finding,) = survey_of(document, ["lose-disk"]).findings()
+    assert (finding.effect, len(finding.topics["t"]["a disk of b1"])) == ("unreadable", 1)
+
+
+def test_lost_disk_lasts_until_leaders_stop_waiting_for_its_followers():
+    document = document_of(cluster({"t": (2, ["123", "213"])}, **{"log.dirs": "/a,/b"}), full=True)
+    impact = survey_of(document, ["lose-disk"]).columns[0].topics["t"]
+    assert impact.effect == "recovers"
+    assert impact.unwritable_s > 25
+
+
+@pytest.mark.parametrize(("row", "cause"), [("t 1,9", "unknown broker b9"), ("t one", "row 1")])
+def test_damaged_list_of_real_topics_is_rejected(row, cause):
+    document = document_of(cluster())
+    document["imported"]["topics"][0]["placement"] = row
+    with pytest.raises(ScenarioError, match=cause):
+        survey_of(document)
+
+
+@pytest.fixture(scope="module")
+def saved(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("findings")
+    (folder / "cluster.yaml").write_text(yaml.safe_dump(document_of(cluster()), sort_keys=False))
+    run = fencepost("run", folder / "cluster.yaml", "--all-variants", "--report", folder)
+    assert run.returncode == 0, run.stderr
+    return folder, run.stdout
+
+
+@pytest.mark.thorough
+def test_summary_names_the_weak_topics_worst_first_and_the_plan_cures_them(saved):
+    folder, out = saved
+    text = " ".join(out.split())
+    expected = [
+        "3 of 6 topics do not survive the loss of one broker. 1 more does not",
+        "__consumer_offsets (b2, b4)",
+        "tmp.a (b1, b3), tmp.b (b1)",
+        "strict (b2, b3, b4) Fix: set min.insync.replicas=2.",
+        "payments (rack a: partition 2)",
+        "The other 2 topics recover",
+        "With the fixes, all simulated topics survive",
+        "PASS: ",
+    ]
+    assert sorted(expected, key=text.index) == expected
+    assert "fine." not in text
+    plan = json.loads((folder / "reassignment.json").read_text())["partitions"]
+    assert {"topic": "payments", "partition": 2, "replicas": [1, 3, 4]} in plan
+    assert {each["topic"] for each in plan} == {"__consumer_offsets", "payments", "tmp.a", "tmp.b"}
+    assert json.loads((folder / "findings.json").read_text())["topics"].keys() == TOPICS.keys()
+
+    result = json.loads(fencepost("run", folder / "cluster.yaml", "--variant", "lose-b1", "--json").stdout)
+    down = {each["topic"]: each["unreadable_until_healed"] for each in result["topics"]}
+    assert down == {name: name.startswith("tmp") for name in TOPICS if name != "__consumer_offsets"}
+
+
+@pytest.mark.thorough
+def test_script_gets_the_verdict_counts_and_replay_command_of_every_run(saved):
+    folder, out = saved
+    runs = re.findall(r"^AS EXPECTED  .*s\n  acked \d+ .* duplicates 0\n  replay: fencepost run ", out, re.MULTILINE)
+    assert len(runs) == len(list(folder.glob("*/result.json"))) > 9
+
+
+@pytest.mark.thorough
+@pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed (apt-get install chromium)")
+def test_matrix_is_filtered_by_topic_failure_and_effect(saved):
+    with sync_playwright() as playwright:
+        page = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"]).new_page()
+        page.goto((saved[0] / "report.html").as_uri())
+        names = page.locator("#matrix tbody th")
+        assert sorted(names.all_text_contents()) == sorted(TOPICS)
+        page.select_option("#matrix [name=failure]", label="b3")
+        page.select_option("#matrix [name=effect]", label="stays down")
+        assert names.all_text_contents() == ["tmp.a", "strict"]
+        page.fill("#matrix [name=topic]", "TMP")
+        assert page.locator("#matrix td").all_text_contents() == ["RW"]

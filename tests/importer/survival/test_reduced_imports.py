@@ -1,0 +1,32 @@
+"""A reduced import gives every topic the finding that a full one does."""
+
+import pytest
+from tests.importer.survival.generated_clusters import compare, document_of, generated_cluster
+
+from fencepost.importer.failures import node_failures
+from fencepost.importer.survival.classes import class_of, settings_of
+from fencepost.importer.survival.findings import Survey
+from fencepost.importer.survival.observation import UNAFFECTED, Observation
+from fencepost.scenario import make_plan
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", [2, 5])
+def test_findings_equal_those_of_the_full_cluster(seed):
+    reduced, full = compare(seed)
+    assert reduced == full != set()
+    assert {fact for fact in full if "unknown" in fact} == {("power loss", "__consumer_offsets", "unknown")}
+
+
+@pytest.mark.parametrize("seed", [0, 1, 4, 5])
+def test_every_class_of_every_real_failure_has_a_simulated_partition(seed):
+    inventory = generated_cluster(seed, brokers=20, topics=40)
+    plan = make_plan(document_of(inventory))
+    survey = Survey(plan)
+    partitions = [(settings_of(each.name, each.configs), own) for each in plan.cluster.topics for own in each.placement]
+    for variant, failure in node_failures(inventory, 3, 1, lags=False).items():
+        classes = {class_of(*each, failure.hits): UNAFFECTED for each in partitions}
+        survey.add(variant, Observation(failure.hits, {}, classes, False, False))
+    assert len(plan.cluster.brokers) < len(survey.of_kind("broker")) == 20
+    assert len(survey.cluster.topics) == 41
+    assert {impact for column in survey.columns for impact in column.topics.values()} == {UNAFFECTED}
