@@ -25,6 +25,7 @@ SECTIONS: Mapping[str, Mapping[str, Command]] = {
         "up": Command("clusters", "Start a cluster."),
         "ps": Command("clusters", "Show its nodes and bootstrap servers."),
         "topic": Command("clusters", "Create, list, describe and remove its topics."),
+        "sample": Command("clusters", "Start and stop a sample producer and consumer."),
         "logs": Command("clusters", "Print its nodes' logs."),
         "ui": Command("clusters", "Open the web UI for clusters, runs and lessons."),
         "down": Command("clusters", "Stop a cluster."),

@@ -217,6 +217,7 @@ def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
     """Supervise the cluster until it stops. Return whether it ever became ready."""
     import asyncio
 
+    from fencepost.cli.clusters.sample_service import SampleService
     from fencepost.lab.supervisor.server import Supervisor
 
     async def supervise() -> bool:
@@ -235,6 +236,7 @@ def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
             lifetime=start.lifetime,
             command=shlex.join(["fencepost", *sys.argv[1:]]),
         )
+        SampleService(supervisor)
         service = None
         if start.trace:
             from fencepost.testing.condition_service import ConditionService

@@ -25,6 +25,7 @@ def attach(
         prestart.detach()
     import asyncio
 
+    from fencepost.cli.clusters.sample_service import SampleService
     from fencepost.lab import ClusterSpec
     from fencepost.lab.supervisor.lifetime import Lifetime
     from fencepost.lab.supervisor.server import Supervisor
@@ -56,6 +57,7 @@ def attach(
             lifetime=Lifetime(is_temporary=True),
             command=f"fencepost attach {project}",
         )
+        SampleService(supervisor)
         await supervisor.run(on_ready)
 
     asyncio.run(supervise())

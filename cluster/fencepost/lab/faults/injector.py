@@ -94,6 +94,10 @@ class FaultInjector:
         """The brokers that were removed permanently, which healing does not start."""
         return self._processes.removed_brokers
 
+    def is_member(self, name: str) -> bool:
+        """Whether a node has joined the cluster and has not been removed."""
+        return self._processes.is_member(name)
+
     def meet(self, clients: Sequence[str]) -> None:
         """Add clients that faults may name."""
         self._clients = tuple(dict.fromkeys((*self._clients, *clients)))
@@ -102,6 +106,18 @@ class FaultInjector:
         """Make a client's process a fault target."""
         self.meet([name])
         self._processes.add_client(name, control)
+
+    def remove_client(self, name: str) -> None:
+        """Undo `add_client`, and remove the client from the process faults that affect it."""
+        self._clients = tuple(client for client in self._clients if client != name)
+        self._processes.remove_client(name)
+        for fault in self.active:
+            if BY_VERB[fault.verb].group == "process" and name in fault.targets:
+                fault.targets = tuple(target for target in fault.targets if target != name)
+                if not fault.targets:
+                    if fault.task is not None:
+                        fault.task.cancel()
+                    self._end(fault.fault_id)
 
     async def provision_brokers(self, names: str) -> None:
         """Prepare the brokers in a comma-separated list that the cluster does not have yet. Raises LabError."""

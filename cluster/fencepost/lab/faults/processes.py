@@ -92,6 +92,11 @@ class ProcessControl:
         self._locks.setdefault(name, asyncio.Lock())
         self.leave_down(name)
 
+    def remove_client(self, name: str) -> None:
+        """Stop controlling a client's process."""
+        del self._controls[name], self._locks[name]
+        self.leave_down(name)
+
     def add_absent_broker(self, name: str) -> None:
         """Register a broker that add-broker will start."""
         self._down[name], self._locks[name] = _ABSENT, asyncio.Lock()
@@ -105,13 +110,13 @@ class ProcessControl:
         self._faulty_disks |= dict.fromkeys(names)
 
     def require_effect(self, verb: str, names: Sequence[str]) -> None:
-        """Raise LabError if a verb of PRECONDITIONS would change none of these nodes."""
+        """Raise LabError if a verb of PRECONDITIONS would change none of these nodes and clients."""
         states, problem, remedy = PRECONDITIONS[verb]
         if not any(self._state(name) in states for name in names):
             name = names[0]
             if self._state(name) == _ABSENT:
                 raise LabError(f"{name} has not been added to the cluster.", "Use add-broker.")
-            problem = problem if self._target.is_running(name) or "pause" not in verb else "is not running"
+            problem = problem if self._state(name) in _UP or "pause" not in verb else "is not running"
             raise LabError(f"{name} {problem}.", remedy.format(name))
 
     async def apply(
@@ -171,6 +176,8 @@ class ProcessControl:
 
     def _state(self, name: str) -> str:
         """Return running or paused; for a node that is down, the verb that took it down, _ABSENT or _CRASHED."""
+        if name in self._controls:
+            return "stop" if self._controls[name].state == "down" else self._controls[name].state
         if self._down.get(name) == _ABSENT or not self._target.is_running(name):
             return self._down.get(name, _CRASHED)
         return "paused" if self._target.is_paused(name) else "running"

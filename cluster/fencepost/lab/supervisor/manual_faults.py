@@ -22,6 +22,7 @@ from fencepost.base.trace.events import StepEnded, StepFired
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.lab.faults.actions import FaultAction, bindings_of, check_action, parse_action, resolve_action
+from fencepost.lab.faults.clients import ClientControl
 from fencepost.lab.faults.fault import FaultRecord
 from fencepost.lab.faults.injector import HEALED, FaultInjector
 from fencepost.lab.faults.resolved_fault import ResolvedFault
@@ -124,6 +125,7 @@ class ManualFaults:
         self._table = FaultInjector(target, (), self._rng, restarts_crashed=True)
         self._table.on_end = self._ended
         self._table.admin_security = self._admin_security
+        self._clients: dict[str, ClientControl] = {}
         self._performed: dict[str, ManualFault] = {}
         self._timers: dict[str, asyncio.TimerHandle] = {}
         self._healing: dict[asyncio.Task[None], None] = {}
@@ -138,6 +140,29 @@ class ManualFaults:
     def history(self) -> list[ManualFault]:
         """Every step since the cluster started, oldest first."""
         return list(self._performed.values())
+
+    def add_client(self, name: str, control: ClientControl) -> None:
+        """Let faults select a client that the supervisor runs. Process faults that it already has end."""
+        self.remove_client(name)
+        self._clients[name] = control
+        self._table.add_client(name, control)
+
+    def remove_client(self, name: str) -> None:
+        """Undo `add_client`. The client's process faults end without starting or resuming it."""
+        if self._clients.pop(name, None) is not None:
+            self._table.remove_client(name)
+
+    def client_state(self, name: str) -> str:
+        """Return `running`, `paused`, `killed` or `stopped` for a client of `add_client`."""
+        state = self._clients[name].state
+        if state != "down":
+            return state
+        kinds = [BY_VERB[fault.request.verb] for fault in self.active if name in fault.targets]
+        return "killed" if any(kind.ends_process == "abruptly" for kind in kinds) else "stopped"
+
+    def is_member(self, name: str) -> bool:
+        """Whether a node has joined the cluster and has not been removed."""
+        return self._table.is_member(name)
 
     async def refresh(self) -> None:
         """Bring the hit counts up to date, and end the faults that are spent."""
@@ -272,7 +297,7 @@ class ManualFaults:
             action = parse_action(request.verb, groups, request.settings)
             require_bound(action.variables, self.bindings)
             bound_clients = (one for name in action.variables for one in self.bindings[name] if one not in nodes)
-            clients = tuple(dict.fromkeys((*request.clients, *bound_clients)))
+            clients = tuple(dict.fromkeys((*request.clients, *self._clients, *bound_clients)))
             cluster = await self._target.observe(clients)
             check_action(action, nodes, clients, cluster.topics(), list(cluster.racks.values()))
             return action, resolve_action(action, cluster, (*nodes, *clients), self._rng, self.bindings)

@@ -13,7 +13,7 @@ import socket
 import time
 import traceback
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 from typing import Any
 
@@ -117,6 +117,12 @@ class Supervisor:
             "watch": self._watch,
             "renew-watch": self._renew_watch,
         }
+        self.before_ready: list[Callable[[], Awaitable[object]]] = []
+        """Further steps of the start, which run in order once the nodes accept writes."""
+        self.companions = AsyncExitStack()
+        """What runs beside the nodes, such as sample clients. It is closed before they stop."""
+        self.schema_registry = ""
+        """The URL of its schema registry, if it has one."""
         self.ready = asyncio.Event()
         self.http: Mapping[str, str] = {}
         """The `url`, `token` and `ui` address of its web server, if it has one."""
@@ -163,6 +169,7 @@ class Supervisor:
             if lost.done():
                 raise LabError("The nodes' parent process died, and all nodes with it.", "Start again: fencepost up.")
             self._stop("its time limit expired (--for)")
+            await self.companions.aclose()
             if not self.target.is_ours:
                 await self.faults.heal("all")
             elif not self._lifetime.is_temporary:  # data that is discarded needs no controlled shutdown
@@ -195,6 +202,8 @@ class Supervisor:
         await self.target.start()
         ports = {node: address.kafka_port for node, address in self.target.addresses.items() if address.kafka_port}
         note_start(self.name, self._command, ports)
+        for step in self.before_ready:
+            await step()
         given = self.target.access.client_properties()
         access = {"client_properties": given} if given else {}
         return {**self._ps(), **access, "started_in_s": round(time.monotonic() - began_s, 3)}
@@ -204,7 +213,10 @@ class Supervisor:
             self._server.close()
             with suppress(FileNotFoundError):
                 (self._directory / SOCKET_FILE).unlink()
-        await self.target.close()
+        try:
+            await self.companions.aclose()
+        finally:
+            await self.target.close()
         if self._lifetime.is_temporary:
             remove_data(self._data_path, self.name)
             remove_cluster_home(self.name)
@@ -248,14 +260,17 @@ class Supervisor:
 
     def _ps(self) -> dict[str, Any]:
         target = self.target
+        later = [broker.name for broker in target.spec.brokers if broker.joins_later]
+        added = [target.broker_addresses[name] for name in later if self.faults.is_member(name)]
         return {
             "name": self.name,
             "supervisor_pid": os.getpid(),
-            "bootstrap": target.bootstrap,
+            "bootstrap": ",".join([target.bootstrap, *added]),
             "cluster_id": target.cluster_id,
             "data_directory": str(self._data_path),
             "profile": target.spec.profile,
             "nodes": [self._node(name, None) for name in target.node_names],
+            **({"schema_registry": self.schema_registry} if self.schema_registry else {}),
         }
 
     def _node(self, name: str, observation: Observation | None) -> dict[str, Any]:
@@ -268,6 +283,7 @@ class Supervisor:
             "name": name,
             "id": int(target.node_ids[name]),
             "roles": roles,
+            "rack": target.spec.racks.get(name),
             "state": self.faults.node_state(name),
             "crash": target.crashes[name].description if name in target.crashes else None,
             "fenced": None if reply is None or "broker" not in roles else reply.fenced,

@@ -7,7 +7,7 @@ from typing import Protocol, runtime_checkable
 
 from fencepost.lab.client.kafka_client import KafkaClient
 from fencepost.lab.client.security import NO_SECURITY, ClientSecurity
-from fencepost.lab.security.credentials import ADMIN
+from fencepost.lab.security.credentials import ADMIN, ClientAccess
 from fencepost.lab.targets.interface import HasCertificates, Target
 from fencepost.protocol.wire import ApiKey, Fields
 
@@ -26,13 +26,21 @@ class ExternalCluster(Protocol):
         """Raise LabError if a request would change something that the run did not create."""
 
 
+@runtime_checkable
+class HasAccess(Protocol):
+    """A backend that may have generated its users and certificates, which its description then lacks."""
+
+    access: ClientAccess
+
+
 def client_security(target: Target, user: str = ADMIN, mechanism: str = "PLAIN") -> ClientSecurity:
     """Return a client's TLS and SASL settings. A name that is not a user logs in as the administrator."""
     if isinstance(target, ExternalCluster):
         return target.client_security
     users = target.spec.users
     if not users:
-        return NO_SECURITY
+        generated = target.access.client_properties(ADMIN) if isinstance(target, HasAccess) else {}
+        return ClientSecurity.from_properties(generated["librdkafka"]) if generated else NO_SECURITY
     authority = target.authority if isinstance(target, HasCertificates) else ""
     user = user if user in users else ADMIN
     return ClientSecurity(create_default_context(cafile=authority) if authority else None, mechanism, user, users[user])

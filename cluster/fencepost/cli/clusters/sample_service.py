@@ -1,0 +1,70 @@
+"""The supervisor's commands for sample clients. The workloads are slow to import, so that waits for their first use."""
+
+from __future__ import annotations
+
+import asyncio
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.supervisor.samples import sample_topic
+
+if TYPE_CHECKING:
+    from fencepost.lab.supervisor.server import Supervisor
+    from fencepost.scenario.workloads.samples import SampleClients
+
+_CREATE_TIMEOUT_S = 10
+
+
+class SampleService:
+    """Adds its commands to a supervisor, and stops the clients before the nodes."""
+
+    def __init__(self, supervisor: Supervisor) -> None:
+        self._supervisor = supervisor
+        self._clients: SampleClients | None = None
+        self._lock = asyncio.Lock()
+        supervisor.commands |= {
+            "sample-start": self.start,
+            "sample-change": self._change,
+            "sample-stop": self._stop,
+            "sample-list": self._list,
+        }
+        supervisor.companions.push_async_callback(self._stop, {})
+
+    async def start(self, request: dict[str, Any]) -> list[dict[str, Any]]:
+        """Start the clients with the settings of a request. Raises LabError."""
+        async with self._lock:
+            if self._clients is None:
+                module = await asyncio.to_thread(import_module, "fencepost.scenario.workloads.samples")
+                self._clients = module.SampleClients(self._supervisor.target, self._supervisor.faults)
+            assert self._clients is not None
+            settings = self._clients.settings.changed(request)
+            await self._create_if_missing(settings.topic)
+            await self._clients.start(settings)
+            return self._clients.rows()
+
+    async def _create_if_missing(self, name: str) -> None:
+        if name.startswith("__"):
+            raise LabError(f"{name} is an internal topic.", "Choose another topic for the sample clients.", USAGE)
+        target = self._supervisor.target
+        if name not in (await target.observe()).topics():
+            topic = sample_topic(name, sum(not broker.joins_later for broker in target.spec.brokers))
+            fields = {"name": name, "replication_factor": topic.replication_factor, "configs": topic.configs}
+            await self._supervisor.execute("topic-create", topic=fields, timeout_s=_CREATE_TIMEOUT_S)
+
+    async def _change(self, request: dict[str, Any]) -> list[dict[str, Any]]:
+        async with self._lock:
+            if self._clients is None or not self._clients.rows():
+                raise LabError("No sample client is running.", "Start them: fencepost sample start.", USAGE)
+            settings = {name: request.get(name) for name in ("acks", "rate")}
+            self._clients.change(self._clients.settings.changed(settings))
+            return self._clients.rows()
+
+    async def _stop(self, _request: dict[str, Any]) -> list[dict[str, Any]]:
+        async with self._lock:
+            if self._clients is not None:
+                await self._clients.stop()
+            return []
+
+    async def _list(self, _request: dict[str, Any]) -> list[dict[str, Any]]:
+        return [] if self._clients is None else self._clients.rows()
