@@ -12,7 +12,7 @@ from typing import Any
 from fencepost.base.json_text import read_record
 from fencepost.base.plain_text import shown
 from fencepost.tools.errors import usage
-from fencepost.tools.schemas.avro_json import AvroJson, without_logical_types
+from fencepost.tools.schemas.avro_json import AvroJson, kind_of, without_logical_types
 
 
 def parse_avro(text: str, imports: Mapping[str, str], *, as_stored: bool = False) -> tuple[Any, dict[str, Any]]:
@@ -106,16 +106,22 @@ class AvroSchema:
             raise usage(f"Invalid Avro schema: {_reason(error)}", "See avro.apache.org.") from error
         self._schema = _self_contained(schema, self._names, set()) if imports else schema
         self._json = AvroJson(self._schema, self._names)
+        # In Confluent's wire format, such a value fills the rest of the record, and has no length before it.
+        self._is_bytes = not isinstance(schema, list) and kind_of(schema) == "bytes"
 
     def encode(self, text: str, *, framed: bool) -> bytes:
         """Turn JSON into Avro. Raises ValueError."""
         output = io.BytesIO()
         value = self._json.value(self._parse(text))
+        if framed and self._is_bytes:
+            return bytes(value)
         self._avro.schemaless_writer(output, self._schema, value, strict_allow_default=True)
         return output.getvalue()
 
     def decode(self, payload: bytes, *, framed: bool) -> str:
         """Turn Avro into JSON. Raises ValueError, also when bytes are left over."""
+        if framed and self._is_bytes:
+            return self._format(self._json.json(payload))
         stream = io.BytesIO(payload)
         try:
             value = self._avro.schemaless_reader(stream, self._schema, None, return_named_type=True)

@@ -35,7 +35,7 @@ class AvroJson:
         schema = self._defined(schema)
         if isinstance(schema, list):
             return self._branch(given, schema, path)
-        match _kind(schema):
+        match kind_of(schema):
             case "array" if isinstance(given, list):
                 return [self._value(one, schema["items"], f"{path}[{index}]") for index, one in enumerate(given)]
             case "map" if isinstance(given, dict):
@@ -80,7 +80,7 @@ class AvroJson:
         schema = self._defined(schema)
         if isinstance(schema, list):
             return self._json_of_branch(value, schema)
-        match _kind(schema):
+        match kind_of(schema):
             case "bytes" | "fixed":
                 return bytes(value).decode("latin-1")
             case "float" | "double" if not math.isfinite(value):
@@ -101,7 +101,9 @@ class AvroJson:
             name, held = value
             return {name: self._json(held, branches[name])}
         kinds = _KINDS_OF[type(value)]
-        name = next(name for kind in kinds for name, branch in branches.items() if _kind(self._defined(branch)) == kind)
+        name = next(
+            name for kind in kinds for name, branch in branches.items() if kind_of(self._defined(branch)) == kind
+        )
         return {name: self._json(value, branches[name])}
 
     def _defined(self, schema: Any) -> Any:
@@ -130,7 +132,7 @@ def without_logical_types(schema: Any) -> Any:
 
 
 def _scalar(given: Any, schema: Any, path: str) -> Any:
-    kind = _kind(schema)
+    kind = kind_of(schema)
     match kind:
         case "null" if given is None:
             return None
@@ -151,13 +153,14 @@ def _scalar(given: Any, schema: Any, path: str) -> Any:
     raise ValueError(f"{path}: {_shown(given)} is not a valid {_type_description(schema)}")
 
 
-def _kind(schema: Any) -> str:
+def kind_of(schema: Any) -> str:
+    """Return the type of a schema that is not a union."""
     kind = schema["type"] if isinstance(schema, dict) else schema
-    return kind if isinstance(kind, str) else _kind(kind)
+    return kind if isinstance(kind, str) else kind_of(kind)
 
 
 def _branch_name(schema: Any) -> str:
-    return str(schema["name"]) if _kind(schema) in _NAMED else _kind(schema)
+    return str(schema["name"]) if kind_of(schema) in _NAMED else kind_of(schema)
 
 
 def _bytes(text: str) -> bytes | None:
@@ -169,7 +172,7 @@ def _bytes(text: str) -> bytes | None:
 
 
 def _type_description(schema: Any) -> str:
-    kind = _kind(schema)
+    kind = kind_of(schema)
     if kind == "enum":
         return f"{schema['name']}, which is {', '.join(schema['symbols'])}"
     return str(schema["name"]) if kind in _NAMED else kind
