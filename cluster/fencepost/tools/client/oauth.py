@@ -20,10 +20,11 @@ from pathlib import Path
 from typing import Any
 from urllib.error import HTTPError
 from urllib.parse import urlencode, urlsplit
-from urllib.request import Request, urlopen
+from urllib.request import Request
 
 from fencepost.client.security import BearerToken
 from fencepost.lab.client.tls import flag, trusting_context
+from fencepost.lab.http_proxy import open_url
 from fencepost.lab.text_files import read_text
 from fencepost.tools.errors import failure, usage
 
@@ -163,7 +164,7 @@ def _fetch(request: Request, properties: Mapping[str, str], timeout_s: float) ->
     endpoint = f"The token endpoint at {urlsplit(request.full_url).netloc}"
     context = trusting_context(properties, "https") if request.type == "https" else None
     try:
-        with urlopen(request, timeout=timeout_s, context=context) as response:
+        with open_url(request, timeout_s, context) as response:
             body = _json_object(response.read(_RESPONSE_BYTES_MAX))
     except HTTPError as error:
         error.close()

@@ -10,6 +10,7 @@ import urllib.request
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from fencepost.lab.http_proxy import open_url
 from fencepost.tools.errors import failure, usage
 
 TIMEOUT_S = 10.0
@@ -84,7 +85,7 @@ class SchemaRegistry:
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(self._base + path, data, self._headers, method=method)
         try:
-            with urllib.request.urlopen(request, timeout=TIMEOUT_S) as response:
+            with open_url(request, TIMEOUT_S) as response:
                 return json.load(response)
         except urllib.error.HTTPError as error:
             raise failure(

@@ -140,7 +140,7 @@ class SendRecord(ConsoleAction):
         for name, (_, schema), message in (("key", key, self.key.message), ("value", value, self.value.message)):
             if schema is not None:
                 url, file = f"{registry}/schemas/ids/{schema.schema_id}/schema", f"schema-{schema.schema_id}.txt"
-                downloads.append(shlex.join(["curl", "-so", file, url]))
+                downloads.append(shlex.join(["curl", "--noproxy", "*", "-so", file, url]))
                 options += [f"--{name}-format", schema.format, f"--{name}-schema", file]
                 options += [f"--{name}-message", message] if message else []
         options += ["--schema-registry", registry] if downloads else []

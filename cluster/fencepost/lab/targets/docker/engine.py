@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
 
 from fencepost.lab.errors import LabError
+from fencepost.lab.http_proxy import is_local, loopback_exemptions
 from fencepost.lab.installation import install_advice
 
 IMAGE = "fencepost"
@@ -24,9 +26,11 @@ def open_engine() -> Any:
         cause = "Container clusters need the Docker SDK for Python, which is not installed."
         raise LabError(cause, install_advice("docker")) from None
     try:
+        if is_local(os.environ.get("DOCKER_HOST", "")):  # the SDK takes proxies only from the environment
+            os.environ.update(loopback_exemptions(os.environ))
         engine = docker.from_env()
         engine.ping()
-    except (docker.errors.DockerException, OSError) as error:
+    except (docker.errors.DockerException, OSError, ValueError) as error:
         cause = f"Cannot connect to the Docker engine: {error}"
         raise LabError(cause, "Start one: `docker info` must work. DOCKER_HOST selects the engine.") from None
     return engine
