@@ -20,7 +20,8 @@ class ClientOpened(TraceEvent, frozen=True):
     """A history begins. `role` is producer or consumer, and `client` is the client ID, or empty if it is not known.
 
     `host` is set only in the simulator, where every client of that machine is recorded from its start, on the brokers'
-    clock. `reset_policy` is the consumer's auto.offset.reset, if it is known.
+    clock. `reset_policy` is the consumer's auto.offset.reset, if it is known. `defers_reports` is set for a producer
+    that learns the outcome of a send only when the application polls it, which may be long after the broker's response.
     """
 
     role: str
@@ -29,6 +30,7 @@ class ClientOpened(TraceEvent, frozen=True):
     transactional_id: str = ""
     host: str = ""
     reset_policy: str = ""
+    defers_reports: bool = False
 
 
 class ProducerStarting(TraceEvent, frozen=True):
@@ -79,6 +81,16 @@ class SendEnded(TraceEvent, frozen=True):
     partition: int = -1
     offset: int = -1
     error: str = ""
+
+
+class SendRepeated(TraceEvent, frozen=True):
+    """A full queue rejected the send `serial`, and the send that follows has the same record."""
+
+    serial: int
+
+
+class ReportsServed(TraceEvent, frozen=True):
+    """A producer that defers its reports was polled. The sends that have not ended yet are still waiting."""
 
 
 class TransactionBegan(TraceEvent, frozen=True):

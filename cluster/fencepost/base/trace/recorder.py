@@ -73,7 +73,7 @@ class Recorder:
         self._emit = emit
         self._serials = count()
         self._latest_send = -1
-        self._assignment: frozenset[Partition] = frozenset()
+        self.assignment: frozenset[Partition] = frozenset()
         emit(opened)
 
     def closed(self) -> None:
@@ -104,6 +104,14 @@ class Recorder:
         """Record the error of a send. A record may be stored despite an error, unless it never left the client."""
         self._emit(histories.SendEnded(serial, "unknown" if may_be_stored else "failed", error=error))
 
+    def send_repeated(self, serial: int) -> None:
+        """Record that the next send repeats one that a full queue has rejected."""
+        self._emit(histories.SendRepeated(serial))
+
+    def reports_served(self) -> None:
+        """Record that the producer has reported every outcome that it knows."""
+        self._emit(histories.ReportsServed())
+
     def transaction_began(self) -> None:
         """Record that a transaction has begun."""
         self._emit(histories.TransactionBegan())
@@ -118,8 +126,8 @@ class Recorder:
 
     def assigned(self, partitions: Iterable[Partition]) -> None:
         """Record a consumer's whole assignment, if it has changed."""
-        if (assignment := frozenset(partitions)) != self._assignment:
-            self._assignment = assignment
+        if (assignment := frozenset(partitions)) != self.assignment:
+            self.assignment = assignment
             self._emit(histories.AssignmentChanged(_names(sorted(assignment))))
 
     def polled(self, records: Iterable[PolledRecord]) -> None:

@@ -21,6 +21,8 @@ EVENTS: Mapping[str, Sequence[type[TraceEvent]]] = {
         histories.SendCalled,
         histories.SendQueued,
         histories.SendEnded,
+        histories.SendRepeated,
+        histories.ReportsServed,
         histories.TransactionBegan,
         histories.OffsetsSent,
         histories.TransactionFinished,
