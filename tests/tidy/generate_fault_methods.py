@@ -26,7 +26,13 @@ _Sides: TypeAlias = Mapping[str, _Names] | Sequence[_Names]
 class FaultMethods(Generic[_R]):
 """
 
-OPTION_TYPES = {"count": "int", "words": "_Names", "share": "str | float", "size": "str | int"}
+OPTION_TYPES = {
+    "count": "int",
+    "words": "_Names",
+    "share": "str | float",
+    "size": "str | int",
+    "partitions": "_Names | int | Sequence[int]",
+}
 FIELD_TYPES = {
     "acks": 'Literal[0, 1, "0", "1", "all"]',
     "config": "Mapping[str, object]",

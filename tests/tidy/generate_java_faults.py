@@ -29,7 +29,14 @@ public abstract class FaultMethods {{
     abstract Fault inject(String verb, Object targets, Options<?> options);
 """
 
-OPTION_TYPES = {"duration": "Duration", "offset": "Duration", "count": "int", "words": "String...", "share": "double"}
+OPTION_TYPES = {
+    "duration": "Duration",
+    "offset": "Duration",
+    "count": "int",
+    "words": "String...",
+    "share": "double",
+    "partitions": "String...",
+}
 FIELD_TYPES = {
     "config": "Map<String, ?>",
     "set": "Map<String, ?>",

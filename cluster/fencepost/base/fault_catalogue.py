@@ -27,6 +27,7 @@ OptionKind = Literal[
     "count",
     "words",
     "word",
+    "partitions",
     "direction",
     "spread",
     "damage",
@@ -143,6 +144,8 @@ OPTIONS: Mapping[str, Option] = {
         Option("count", "count", "number of client requests to affect, over all brokers; for bit-rot, bits to flip"),
         Option("error", "word", "name of a Kafka error, such as NOT_LEADER_OR_FOLLOWER"),
         Option("clients", "words", "only requests from these clients"),
+        Option("topics", "words", "fail only the part of a request that concerns these topics, and serve the rest"),
+        Option("partitions", "partitions", "fail only these partitions, such as orders-0; with topics, also numbers"),
         Option("operations", "words", "disk operations to affect: read, write or sync"),
         Option("files", "words", "file patterns in the data directory, such as orders-0/*.log"),
         Option("directory", "word", "only this log directory, one of the paths in log.dirs"),
@@ -355,10 +358,11 @@ CATALOGUE: tuple[FaultKind, ...] = (
     # --- client requests ---
     FaultKind(
         "fail", "requests", "nodes", "respond to client requests with an error instead of executing them",
-        _ENDS, ("apis", "error", "clients", "rate", "count"), ("error",),
+        _ENDS, ("apis", "error", "clients", "rate", "count", "topics", "partitions"), ("error",),
         "{fail: leader(orders-0), apis: [Produce], error: NOT_LEADER_OR_FOLLOWER, count: 10}",
-        spares_processes=True,
-        ends_process="no", loses_responses=False,
+        "a single partition can fail in Produce, Fetch, ListOffsets, OffsetCommit, TxnOffsetCommit, DeleteRecords and "
+        "OffsetForLeaderEpoch, and a single topic also in Metadata, CreateTopics, DeleteTopics and CreatePartitions",
+        spares_processes=True, ends_process="no", loses_responses=False,
     ),
     FaultKind(
         "lose-reply", "requests", "nodes", "execute client requests, then close the connection without responding",

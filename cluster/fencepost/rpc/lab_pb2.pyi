@@ -226,6 +226,8 @@ class RequestRule(_message.Message):
     EXEMPT_FIELD_NUMBER: _builtins.int
     LEDGER_FIELD_NUMBER: _builtins.int
     WAITS_FOR_DISK_FIELD_NUMBER: _builtins.int
+    TOPICS_FIELD_NUMBER: _builtins.int
+    PARTITIONS_FIELD_NUMBER: _builtins.int
     node: _builtins.str
     fault: _builtins.str
     error: _builtins.str
@@ -245,6 +247,10 @@ class RequestRule(_message.Message):
     def apis(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def exempt(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def topics(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def partitions(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -264,10 +270,12 @@ class RequestRule(_message.Message):
         exempt: _abc.Iterable[_builtins.str] | None = ...,
         ledger: _builtins.str = ...,
         waits_for_disk: _builtins.bool = ...,
+        topics: _abc.Iterable[_builtins.str] | None = ...,
+        partitions: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["apis", b"apis", "clients", b"clients", "count", b"count", "distribution", b"distribution", "error", b"error", "exempt", b"exempt", "fault", b"fault", "holds", b"holds", "inward", b"inward", "jitter_ms", b"jitter_ms", "latency_ms", b"latency_ms", "ledger", b"ledger", "loses_reply", b"loses_reply", "node", b"node", "rate", b"rate", "waits_for_disk", b"waits_for_disk"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["apis", b"apis", "clients", b"clients", "count", b"count", "distribution", b"distribution", "error", b"error", "exempt", b"exempt", "fault", b"fault", "holds", b"holds", "inward", b"inward", "jitter_ms", b"jitter_ms", "latency_ms", b"latency_ms", "ledger", b"ledger", "loses_reply", b"loses_reply", "node", b"node", "partitions", b"partitions", "rate", b"rate", "topics", b"topics", "waits_for_disk", b"waits_for_disk"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

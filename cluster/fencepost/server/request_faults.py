@@ -5,16 +5,21 @@ A connection keeps its order, so later requests wait behind one that is held, as
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from math import log
 
 from msgspec import Struct
 
 from fencepost.base.capacity import CapacityRule
+from fencepost.base.errors import ErrorCode
 from fencepost.base.fault_hits import ANY_CLIENT, HitCounter
 from fencepost.base.own_clients import OPERATOR
 from fencepost.base.ports import Rng
+from fencepost.protocol.wire.partial_errors import Part, PartErrors
+
+TopicsOfParts = Callable[[], Mapping[Part, str]]
+"""Returns the parts of a request, each with the name of its topic. That decodes the request, so it is called lazily."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +29,8 @@ class RequestRule:
     `error` is returned instead of executing the request. `rate` is the probability of a hit. `count` limits the hits of
     the whole fault, 0 for no limit; brokers in separate processes share it through the file `ledger`. A delay or hold
     applies before execution if `inward`, and to the response otherwise. `exempt` are excluded from ANY_CLIENT.
+
+    With `topics` or `partitions` (such as `orders-0`), only those get the error, and the rest of a request is executed.
     """
 
     node: str
@@ -42,6 +49,17 @@ class RequestRule:
     exempt: tuple[str, ...] = ()
     ledger: str = ""
     waits_for_disk: bool = False
+    topics: tuple[str, ...] = ()
+    partitions: tuple[str, ...] = ()
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether the error is for a part of a request."""
+        return bool(self.topics or self.partitions)
+
+    def selects(self, topic: str, partition: int) -> bool:
+        """Whether a partial rule covers a part of a request."""
+        return topic in self.topics or (partition >= 0 and f"{topic}-{partition}" in self.partitions)
 
     def matches(self, client: str, host: str, api: str) -> bool:
         """Whether the rule covers a request. A simulated client is also matched by the name of its machine, `host`."""
@@ -55,10 +73,12 @@ class RequestRule:
 class RequestVerdict(Struct, frozen=True):
     """The effect of the rules on one request.
 
-    `holds` and `holds_reply` are the IDs of the faults that hold it until they heal.
+    `holds` and `holds_reply` are the IDs of the faults that hold it until they heal. `error` is for the whole request,
+    and excludes `part_errors`.
     """
 
     error: str = ""
+    part_errors: PartErrors = {}
     loses_reply: bool = False
     holds: tuple[str, ...] = ()
     holds_reply: tuple[str, ...] = ()
@@ -104,7 +124,9 @@ class RequestFaults:
         else:
             release()
 
-    def verdict_for(self, client: str | None, api: str, host: str = "") -> RequestVerdict | None:
+    def verdict_for(
+        self, client: str | None, api: str, host: str = "", parts: TopicsOfParts = dict
+    ) -> RequestVerdict | None:
         """Return the verdict for a request, or None if no rule hits it.
 
         Call it again when a held request is released.
@@ -119,19 +141,32 @@ class RequestFaults:
         if holds:
             return RequestVerdict(holds=holds)
         # A response carries one error, so only one rule may spend a hit on it.
-        error = next((rule.error for rule in matching if rule.error and self._draw(rule, client)), "")
+        whole = (rule for rule in matching if rule.error and not rule.is_partial)
+        error = next((rule.error for rule in whole if self._draw(rule, client)), "")
+        partial = [rule for rule in matching if rule.is_partial]
+        part_errors = self._part_errors(partial, client, parts()) if partial and not error else {}
         others = [rule for rule in matching if not rule.error and not (rule.holds and rule.inward)]
         hit = [rule for rule in others if self._draw(rule, client)]
-        if not hit and not error:
+        if not (hit or error or part_errors):
             return None
         return RequestVerdict(
             error=error,
+            part_errors=part_errors,
             loses_reply=any(rule.loses_reply for rule in hit),
             holds_reply=tuple(rule.fault for rule in hit if rule.holds),
             delay_ms=sum(self._delay_ms(rule) for rule in hit if rule.inward),
             reply_delay_ms=sum(self._delay_ms(rule) for rule in hit if not rule.inward),
             waits_for_disk=any(rule.waits_for_disk for rule in hit),
         )
+
+    def _part_errors(self, rules: Iterable[RequestRule], client: str, topics: Mapping[Part, str]) -> PartErrors:
+        """Return the error of each part that a rule hits. A rule counts one hit per request."""
+        errors: dict[Part, ErrorCode] = {}
+        for rule in rules:
+            selected = [part for part, topic in topics.items() if part not in errors and rule.selects(topic, part[1])]
+            if selected and self._draw(rule, client):
+                errors |= dict.fromkeys(selected, ErrorCode[rule.error])
+        return errors
 
     def _draw(self, rule: RequestRule, client: str) -> bool:
         if rule.rate < 1 and self._rng.random() >= rule.rate:

@@ -15,8 +15,9 @@ from msgspec import Struct, field
 from fencepost.base.fault_catalogue import BY_VERB, FaultKind
 from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.ports import Rng
-from fencepost.lab.faults.api_names import check_apis, check_error, kafka_names, rpc_names
+from fencepost.lab.faults.api_names import check_apis, check_apis_in_scope, check_error, kafka_names, rpc_names
 from fencepost.lab.faults.resolved_fault import ResolvedFault, named
+from fencepost.lab.faults.topic_scope import topic_scope
 from fencepost.lab.selectors import (
     Bindings,
     ClusterFacts,
@@ -111,6 +112,7 @@ def check_action(
     kind = BY_VERB[action.verb]
     check_apis(action.settings.get("apis", ()), requests_only=kind.group == "requests")
     check_error(action.settings.get("error"))
+    _check_topic_scope(action, topics)
     for pattern in action.settings.get("files", ()):
         _check_files(pattern, topics)
     for selector in action.selectors():
@@ -124,6 +126,16 @@ def check_action(
                 raise SelectorError(f"{describe(selector)} is a client; {option} applies to nodes")
     if kind.takes == "link":
         _check_link(action, clients)
+
+
+def _check_topic_scope(action: FaultAction, topics: Mapping[str, int]) -> None:
+    """Reject a partition that its topic lacks. An unknown topic is accepted, because a client may yet create it."""
+    scope = topic_scope(action.settings)
+    if scope.topics or scope.partitions:
+        check_apis_in_scope(action.settings.get("apis", ()), scope)
+    for topic, number in scope.partitions:
+        if topic in topics and number >= topics[topic]:
+            raise ValueError(f"there is no partition {topic}-{number}: the last is {topic}-{topics[topic] - 1}")
 
 
 def _check_files(pattern: str, topics: Mapping[str, int]) -> None:

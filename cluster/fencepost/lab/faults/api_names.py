@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from functools import lru_cache
 
 from fencepost.base.errors import ErrorCode
+from fencepost.lab.faults.topic_scope import TopicScope
 from fencepost.lab.selectors import did_you_mean
 
 
@@ -36,6 +37,18 @@ def check_apis(names: Sequence[str], *, requests_only: bool = False) -> None:
     for name in names:
         if name not in known:
             raise ValueError(f"unknown API {name!r}{did_you_mean(name, known)}")
+
+
+def check_apis_in_scope(names: Sequence[str], scope: TopicScope) -> None:
+    """Raise ValueError for an API in which the topics or partitions of a fault cannot fail on their own."""
+    from fencepost.protocol.wire import api_name
+    from fencepost.protocol.wire.partial_errors import PARTITION_APIS, TOPIC_APIS
+
+    what, keys = ("topic", TOPIC_APIS) if scope.topics else ("partition", PARTITION_APIS)
+    known = list(map(api_name, keys))
+    for name in names:
+        if name not in known:
+            raise ValueError(f"a single {what} cannot fail in {name}, only in {', '.join(known)}")
 
 
 def check_error(name: str | None) -> None:

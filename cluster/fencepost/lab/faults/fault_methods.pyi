@@ -480,6 +480,8 @@ class FaultMethods(Generic[_R]):
         clients: _Names | None = None,
         rate: str | float | None = None,
         count: int | None = None,
+        topics: _Names | None = None,
+        partitions: _Names | int | Sequence[int] | None = None,
         as_: str | None = None,
         selector: _Names | None = None,
         for_: str | None = None,
@@ -489,7 +491,7 @@ class FaultMethods(Generic[_R]):
         client_ids: _Names | None = None,
     ) -> _R:
         """Respond to client requests with an error instead of executing them. Options: apis, error, clients,
-        rate, count."""
+        rate, count, topics, partitions."""
     def lose_reply(
         self,
         targets: _Names | None = None,

@@ -8,6 +8,7 @@ from typing import Any
 from fencepost.base.capacity import check_capacity
 from fencepost.base.fault_catalogue import CHOICES, DISK_OPERATIONS, OPTIONS, FaultKind
 from fencepost.base.features import parse_version
+from fencepost.lab.faults.topic_scope import parse_partitions, topic_scope
 from fencepost.lab.quantities import (
     parse_bandwidth,
     parse_drift,
@@ -52,6 +53,8 @@ def check_settings(kind: FaultKind, settings: Mapping[str, Any], spell: Callable
         raise ValueError(f"{spell('bump')} has no effect together with {spell('strobe')}: use two clock faults")
     if kind.verb == "limit":
         check_capacity(settings.get("request-time"), settings.get("handler-rate"), settings.get("bandwidth"))
+    if kind.verb == "fail":
+        topic_scope(settings)
     if settings.get("rate") == 0:
         raise ValueError(f"a {spell('rate')} of 0% affects nothing")
     if settings.get("error") == "NONE":
@@ -96,5 +99,6 @@ _PARSERS: Mapping[str, Callable[[object], Any]] = {
     "count": _count,
     "words": _words,
     "word": _word,
+    "partitions": parse_partitions,
     "version": parse_version,
 }

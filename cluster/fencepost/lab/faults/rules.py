@@ -11,6 +11,7 @@ from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.own_clients import OPERATOR
 from fencepost.lab.faults import links
 from fencepost.lab.faults.resolved_fault import ResolvedFault, named
+from fencepost.lab.faults.topic_scope import topic_scope
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.targets.interface import LAB
 from fencepost.runtime.faulty_disk import DiskRule
@@ -143,6 +144,7 @@ def _clock_rule(name: str, order: ResolvedFault) -> ClockRule:
 
 
 def _request_rule(name: str, clients: tuple[str, ...], order: ResolvedFault) -> RequestRule:
+    scope = topic_scope(order.settings)
     return RequestRule(
         name,
         clients=clients,
@@ -151,4 +153,6 @@ def _request_rule(name: str, clients: tuple[str, ...], order: ResolvedFault) -> 
         loses_reply=order.verb == "lose-reply",
         rate=order.settings.get("rate", 1.0),
         count=order.setting("count") or 0,
+        topics=scope.topics,
+        partitions=tuple(map(str, scope.partitions)),
     )

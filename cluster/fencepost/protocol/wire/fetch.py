@@ -7,7 +7,7 @@ endpoints (KIP-951). The directory ID of 17 (KIP-853) and the high watermark of 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from struct import Struct
 
 import msgspec
@@ -48,6 +48,15 @@ class FetchRequest(msgspec.Struct, frozen=True):
     topics: list[tuple[TopicKey, list[FetchPartition]]]
     forgotten: list[tuple[TopicKey, list[int]]]
     rack_id: str
+
+    def partitions_in_session(self, before: Iterable[tuple[TopicKey, int]]) -> list[tuple[TopicKey, int]]:
+        """Return the partitions that this request fetches, given those of its session until now."""
+        named = [(key, requested.partition) for key, partitions in self.topics for requested in partitions]
+        is_incremental = self.session_epoch > 0
+        if not is_incremental:
+            return named
+        forgotten = {(key, number) for key, numbers in self.forgotten for number in numbers}
+        return [partition for partition in dict.fromkeys((*before, *named)) if partition not in forgotten]
 
 
 class FetchResult(msgspec.Struct):

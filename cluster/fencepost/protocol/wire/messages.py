@@ -65,14 +65,15 @@ def encode_response(api_key: int, version: int, response: Fields) -> bytes:
 
 def encode_message(message: Message) -> bytes:
     """Re-encode the body of a decoded request or response."""
-    return write_message(type(message), _as_fields(message))
+    return write_message(type(message), as_fields(message))
 
 
-def _as_fields(value: Any) -> Any:
+def as_fields(value: Any) -> Any:
+    """Return a decoded message as the mappings and lists that the encoder takes."""
     if isinstance(value, tuple):
-        return [_as_fields(each) for each in value]
+        return [as_fields(each) for each in value]
     names = getattr(value, "__slots__", ()) if is_dataclass(value) else ()
-    return {name: _as_fields(getattr(value, name)) for name in names} if names else value
+    return {name: as_fields(getattr(value, name)) for name in names} if names else value
 
 
 def read_response_body(api_key: int, version: int, body: Buffer) -> Message:

@@ -498,6 +498,8 @@ def _text(error: Exception) -> str:
 def _options_text(order: ResolvedFault) -> str:
     formats: dict[str, Callable[[Any], str]] = {
         "apis": ",".join,
+        "topics": ",".join,
+        "partitions": ",".join,
         "latency": lambda time_us: f"{time_us / 1000:.10g}ms",
         "rate": lambda fraction: f"{fraction * 100:g}%",
         "bandwidth": lambda per_second: f"{per_second / 1000:.10g}KB/s",

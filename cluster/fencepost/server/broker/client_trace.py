@@ -182,6 +182,8 @@ class RequestTrace(Struct, eq=False):
     failed_partitions: Sequence[tuple[str, int, ErrorCode]] = ()
     """The topic, partition and error of each part of a Fetch response that has an error."""
     is_injected: bool = False
+    injected_errors: Sequence[ErrorCode] = ()
+    """The errors of a fault that fails only a part of the request."""
     _batches: list[ProducedBatch] = field(default_factory=list)
     _waiting_since_s: float | None = None
     _is_finished: bool = False
@@ -224,7 +226,8 @@ class RequestTrace(Struct, eq=False):
         produced = ((one.topic, one.result.partition, one.result.error) for one in self._batches)
         names = tuple(f"{topic}-{index}" for topic, index, own in (*self.failed_partitions, *produced) if own == error)
         api, number = api_name(self._api_key), self.connection.number
-        return RequestFailed(self.client, api, error.name, occurrences, self.is_injected, names, self._group(), number)
+        is_injected = self.is_injected or error in self.injected_errors
+        return RequestFailed(self.client, api, error.name, occurrences, is_injected, names, self._group(), number)
 
     def _group(self) -> str:
         if not self._group_request:

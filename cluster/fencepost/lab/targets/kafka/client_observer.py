@@ -32,12 +32,13 @@ from fencepost.base.trace.groups import (
     TxnOffsetCommitted,
 )
 from fencepost.base.trace.transactions import TransactionStateChanged
-from fencepost.lab.targets.kafka.frames import RequestFrame, known_versions, topic_key
+from fencepost.lab.targets.kafka.frames import RequestFrame, known_versions
 from fencepost.lab.targets.kafka.observed_logs import ObservedLogs
 from fencepost.protocol.records.summary import claimed_header, first_record_checksum, visible_records
 from fencepost.protocol.records.traced import batch_received
 from fencepost.protocol.wire import INT16, ApiKey, Message, api_name, decode_produce_request
 from fencepost.protocol.wire.messages import encode_message
+from fencepost.protocol.wire.partial_errors import PartErrors, topic_key
 from fencepost.protocol.wire.response_errors import errors_in
 from fencepost.server.groups.consumer_protocol import assigned_partitions
 
@@ -51,6 +52,7 @@ class _Exchange:
 
     request: RequestFrame
     injected: str
+    part_errors: PartErrors
     began_s: float = field(default_factory=time.monotonic)
     batches: dict[TopicPartition, ProduceAppended] = field(default_factory=dict)
     on_delivery: list[TraceEvent] = field(default_factory=list)
@@ -81,11 +83,11 @@ class ClientObserver:
             ApiKey.END_TXN: self._on_end_txn,
         }
 
-    def on_request(self, request: RequestFrame, injected: str) -> None:
-        """Observe a request that is forwarded, or that gets the error `injected`."""
+    def on_request(self, request: RequestFrame, injected: str, part_errors: PartErrors | None = None) -> None:
+        """Observe a request. A fault gives it the error `injected`, or some of its parts the `part_errors`."""
         if not request.is_known:
             return
-        api_key, exchange = request.header.api_key, _Exchange(request, injected)
+        api_key, exchange = request.header.api_key, _Exchange(request, injected, part_errors or {})
         self._announce(request)
         if request.expects_response:
             self._exchanges[request] = exchange
@@ -97,8 +99,10 @@ class ClientObserver:
             session_ms, rebalance_ms = (round(each.total_seconds() * 1000) for each in timeouts)
             self._emit(JoinRequested(message.group_id, self._client, session_ms, rebalance_ms))
         elif api_key == ApiKey.OFFSET_COMMIT and not injected:
+            failed = [(self._logs.name(topic), number) for topic, number in exchange.part_errors]
             for key, part in self._partitions(request.message.topics):
-                self._emit(OffsetCommitAsked(request.message.group_id, *key, part.committed_offset, self._client))
+                if key not in failed:
+                    self._emit(OffsetCommitAsked(request.message.group_id, *key, part.committed_offset, self._client))
 
     def on_response(self, request: RequestFrame, frame: bytes) -> bytes:
         """Observe a response that a fault may yet hold or lose, and return the frame to deliver."""
@@ -111,7 +115,8 @@ class ClientObserver:
         if handler := self._handlers.get(api_key):
             handler(exchange, response)
         for error, times in Counter(errors_in(response)).items():
-            failure = self._client, api_name(api_key), error.name, times, bool(exchange.injected)
+            is_injected = bool(exchange.injected) or error in exchange.part_errors.values()
+            failure = self._client, api_name(api_key), error.name, times, is_injected
             exchange.on_delivery.append(RequestFailed(*failure, connection=self._number))
         return frame
 
@@ -171,10 +176,12 @@ class ClientObserver:
                     connection=self._number, first_record=first_record_checksum(records or b"", header),
                     first_timestamp=header.base_timestamp,
                 )  # fmt: skip
-                if not exchange.injected:
+                part_error = exchange.part_errors.get((topic, number))
+                injected = exchange.injected if part_error is None else part_error.name
+                if not injected:
                     self._logs.on_sent(batch)
                 elif message.acks == 0:
-                    self._emit(_completed(exchange, batch, -1, exchange.injected))
+                    self._emit(_completed(exchange, batch, -1, injected))
 
     def _on_produce(self, exchange: _Exchange, response: Message) -> None:
         for key, part in self._partitions(response.responses, "index", "partition_responses"):

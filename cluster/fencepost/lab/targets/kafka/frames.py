@@ -7,10 +7,11 @@ from functools import cached_property
 
 from fencepost.base.ports import Buffer
 from fencepost.protocol.wire import (
+    INT32,
     ApiKey,
+    Cursor,
     MalformedMessage,
     Message,
-    TopicKey,
     body_of,
     decode_produce_request,
     decode_request,
@@ -20,6 +21,9 @@ from fencepost.protocol.wire import (
     read_request_header,
     version_range,
 )
+
+_RESPONSE_TAGS_AT = 8
+"""The size and the correlation ID precede the tagged fields of a response header."""
 
 
 class RequestFrame:
@@ -58,6 +62,18 @@ class RequestFrame:
         """Return a response to this request."""
         return b"".join(frame_response(self.header.api_key, self._is_flexible(), self.header.correlation_id, body))
 
+    def response_body(self, frame: bytes) -> memoryview:
+        """Return the response to this request without its header."""
+        cursor = Cursor(memoryview(frame), _RESPONSE_TAGS_AT)
+        if self._is_flexible() and self.header.api_key != ApiKey.API_VERSIONS:
+            cursor.tags()
+        return memoryview(frame)[cursor.position :]
+
+    def with_body(self, body: bytes) -> bytes:
+        """Return the frame of this request with another body."""
+        header = self.frame[4 : len(self.frame) - len(self.body)]
+        return INT32.pack(len(header) + len(body)) + header + body
+
     def _is_flexible(self) -> bool:
         self._require_known()
         return is_flexible(self.header.api_key, self.header.version)
@@ -74,9 +90,3 @@ def known_versions(api_key: int) -> range:
     except KeyError:
         return range(0)
     return range(oldest, newest + 1)
-
-
-def topic_key(topic: Message) -> TopicKey:
-    """Return the name by which an element of a message refers to its topic or, in newer versions, the ID."""
-    key: TopicKey = getattr(topic, "name", "") or getattr(topic, "topic", "") or getattr(topic, "topic_id", "")
-    return key

@@ -2,6 +2,7 @@
 
 Every request still gets one response from the broker, so that a connection keeps its order. A read is forwarded,
 because its error response needs the broker's state. Any other must not take effect, so ApiVersions goes in its place.
+If only some topics or partitions fail, the rest of the request is forwarded.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from dataclasses import asdict
 
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ports import Buffer
-from fencepost.lab.targets.kafka.frames import RequestFrame, topic_key
+from fencepost.lab.targets.kafka.frames import RequestFrame
 from fencepost.protocol.wire import (
     INT32,
     ApiKey,
@@ -29,6 +30,7 @@ from fencepost.protocol.wire.error_fields import (
     metadata_topic_error,
     produce_error,
 )
+from fencepost.protocol.wire.partial_errors import PartErrors, topic_key, with_errors, without_parts
 
 
 def substitute(request: RequestFrame) -> bytes | None:
@@ -56,6 +58,17 @@ def error_frame(request: RequestFrame, response: bytes, error: ErrorCode) -> byt
     else:
         fields = error_fields(api_key, version, request.message, error)
     return request.response_frame([encode_response(api_key, version, fields)])
+
+
+def without_failed_parts(request: RequestFrame, failed: PartErrors) -> bytes:
+    """Return the frame that the broker gets if some topics or partitions fail. Raises MalformedMessage."""
+    return request.with_body(without_parts(request.header.api_key, request.header.version, request.body, failed))
+
+
+def with_failed_parts(request: RequestFrame, response: bytes, failed: PartErrors) -> bytes:
+    """Return the broker's response to the rest of a request, with the errors added. Raises MalformedMessage."""
+    api_key, version = request.header.api_key, request.header.version
+    return request.response_frame([with_errors(api_key, version, request.response_body(response), failed)])
 
 
 def _fetch_error(request: RequestFrame, real: Message, error: ErrorCode) -> Sequence[Buffer]:

@@ -18,11 +18,13 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.lab.targets.kafka.client_observer import ClientObserver
 from fencepost.lab.targets.kafka.frames import RequestFrame
-from fencepost.lab.targets.kafka.injected_errors import error_frame, substitute
+from fencepost.lab.targets.kafka.injected_errors import error_frame, substitute, with_failed_parts, without_failed_parts
+from fencepost.lab.targets.kafka.request_parts import RequestParts
 from fencepost.lab.tasks import cancel_on_exit
 from fencepost.protocol.wire import (
     ApiKey,
     MalformedMessage,
+    TopicKey,
     api_name,
 )
 from fencepost.runtime.links import RPC_OF_API
@@ -67,6 +69,9 @@ class KafkaProxy:
 
         self.new_observer: Callable[[str, tuple[str, int]], ClientObserver] | None = None
         """If set, it is called with the ID and the address of each client that connects."""
+
+        self.topic_names: dict[TopicKey, str] = {}
+        """The topics that clients have learned of. The proxies of a cluster must share it."""
 
         self._nodes = nodes
         self._server: asyncio.Server | None = None
@@ -169,6 +174,7 @@ class _ProxiedConnection:
         self._inner_reader, self._inner_writer = inner_reader, inner_writer
         self._pending: deque[_ProxiedRequest] = deque()
         self._observer: ClientObserver | None = None
+        self._parts = RequestParts(proxy.topic_names)
 
     async def run(self) -> None:
         """Forward frames until either side closes the connection."""
@@ -205,20 +211,21 @@ class _ProxiedConnection:
             api = api_name(request.header.api_key)
             if client is None:
                 api = "Deliver" if is_controller and api in _RAFT else RPC_OF_API.get(api, api)
-            verdict = None if client is None else await self._request_verdict(client, api)
-            error = verdict.error if verdict else ""
+            verdict = None if client is None else await self._request_verdict(client, api, request)
             if self._observer is not None:
-                self._observer.on_request(request, error)
-            if (forwarded := substitute(request) if error else frame) is not None:
+                effect = verdict or RequestVerdict()
+                self._observer.on_request(request, effect.error, effect.part_errors)
+            if (forwarded := _forwarded(request, verdict)) is not None:
                 self._pending.append(_ProxiedRequest(request, api, verdict))
                 await queue.send(api, forwarded)
             frame = await _read_frame(self._reader)
 
-    async def _request_verdict(self, client: str, api: str) -> RequestVerdict | None:
+    async def _request_verdict(self, client: str, api: str, request: RequestFrame) -> RequestVerdict | None:
         """Return the verdict for a client's request, after waiting out any holds."""
+        self._parts.on_request(request)
         faults = self._proxy.requests
         while faults.active:
-            verdict = faults.verdict_for(client, api)
+            verdict = faults.verdict_for(client, api, parts=lambda: self._parts.topics_of_parts(request))
             if verdict is None or not verdict.holds:
                 await asyncio.sleep(0 if verdict is None else verdict.delay_ms / 1000)
                 return verdict
@@ -233,8 +240,11 @@ class _ProxiedConnection:
             while pending.request.header.correlation_id != correlation_id:  # a produce with acks=0 has no response
                 pending = self._pending.popleft()
             request = pending.request
+            self._parts.on_response(request, frame)
             if pending.verdict is not None and pending.verdict.error:
                 frame = error_frame(request, frame, ErrorCode[pending.verdict.error])
+            elif pending.verdict is not None and pending.verdict.part_errors:
+                frame = with_failed_parts(request, frame, pending.verdict.part_errors)
             if request.header.api_key == ApiKey.JOIN_GROUP:
                 self._report_generation(request, frame)
             if self._observer is not None:
@@ -258,6 +268,15 @@ class _ProxiedConnection:
         changed = asyncio.Event()
         self._proxy.requests.when_healed(faults, changed.set)
         await changed.wait()
+
+
+def _forwarded(request: RequestFrame, verdict: RequestVerdict | None) -> bytes | None:
+    """Return the frame that the broker gets for a request, if any."""
+    if verdict is not None and verdict.error:
+        return substitute(request)
+    if verdict is not None and verdict.part_errors:
+        return without_failed_parts(request, verdict.part_errors)
+    return request.frame
 
 
 async def _read_all(reading: Awaitable[None], queue: _FrameQueue) -> None:

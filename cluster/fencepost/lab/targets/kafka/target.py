@@ -43,7 +43,7 @@ from fencepost.lab.targets.replica_files import read_stored_batches
 from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.lab.targets.topology import apply_topology
 from fencepost.lab.targets.user_calls import new_password
-from fencepost.protocol.wire import ApiKey
+from fencepost.protocol.wire import ApiKey, TopicKey
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.live.link_table import LinkTable
 from fencepost.runtime.node_rules import NodeRule
@@ -112,9 +112,10 @@ class KafkaTarget(KafkaBackend):
             name: [KafkaProxy(each, names, self._links, self._requests[name]) for each in _listeners(name, node)]
             for name, node in self._nodes.items()
         }
+        topic_names: dict[TopicKey, str] = {}
         for proxies in self._proxies.values():
             for proxy in proxies:
-                proxy.on_joined = self._poller.on_joined
+                proxy.on_joined, proxy.topic_names = self._poller.on_joined, topic_names
         self._rules: dict[str, tuple[LinkRule, ...]] = {}
         self._node_rules: dict[str, tuple[RequestRule, ...]] = {}
         self._is_closed = False

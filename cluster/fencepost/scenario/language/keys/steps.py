@@ -19,7 +19,13 @@ from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 ACTIONS = (*BY_VERB, "heal", "reconfigure")
 
 
-_WRITTEN_AS: Mapping[str, Any] = {"count": int, "words": str | list[str], "share": str | float, "version": str | float}
+_WRITTEN_AS: Mapping[str, Any] = {
+    "count": int,
+    "words": str | list[str],
+    "share": str | float,
+    "version": str | float,
+    "partitions": str | int | list[str | int],
+}
 """The JSON Schema types of the option kinds that are not strings."""
 
 

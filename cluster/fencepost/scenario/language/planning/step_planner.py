@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.faults.actions import FaultAction, check_action, parse_action, split_targets
+from fencepost.lab.faults.topic_scope import topic_scope
 from fencepost.lab.operations.models import MoveReplica, Quota
 from fencepost.lab.operations.validation import check_known, check_operation, check_voter_change, topics_after
 from fencepost.lab.quantities import parse_duration_us
@@ -92,6 +93,9 @@ class StepPlanner:
         if not self.allows_any_client_id:
             for client in step.settings.get("clients", ()):
                 check_known(client, words.clients, "client")
+            scope = topic_scope(step.settings)
+            for topic in (*scope.topics, *(partition.topic for partition in scope.partitions)):
+                check_known(topic, words.topics, "topic")
         if "directory" in step.settings:
             words.log_dirs.find(step.settings["directory"])
         action = parse_action(verb, split_targets(kind, argument), step.settings)

@@ -40,6 +40,7 @@ from fencepost.protocol.wire import (
     encode_fetch_response,
 )
 from fencepost.protocol.wire.fetch import empty_result
+from fencepost.protocol.wire.partial_errors import PartErrors
 from fencepost.server.broker.client_trace import RequestTrace
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.fetching.replica_selector import preferred_replica, selects_by_rack
@@ -86,7 +87,7 @@ def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
     sensor = context.quotas.sensor(FETCH, context.caller.principal, request.client_id)
     if sensor is not None:
         message = replace(message, max_bytes=min(message.max_bytes, sensor.burst_bytes))
-    _DelayedFetch(context, request.version, message, slot, sensor, session).start()
+    _DelayedFetch(context, request.version, message, slot, sensor, session, request.injected_errors).start()
 
 
 def _error_response(version: int, message: FetchRequest, error: ErrorCode) -> Sequence[Buffer]:
@@ -106,6 +107,7 @@ class _DelayedFetch(Struct, eq=False):
     _slot: ResponseSlot
     _sensor: QuotaSensor | None
     _session: FetchSession | None
+    _injected_errors: PartErrors | None
     _deadline: Deadline | None = None
     _watch: PartitionWatch | None = None
     _targets: Sequence[ReadTarget] = ()
@@ -116,7 +118,7 @@ class _DelayedFetch(Struct, eq=False):
 
     def start(self) -> None:
         """Read once, and either respond or start watching the partitions."""
-        attempt = _FetchAttempt(self._context, self._version, self._message, self._session)
+        attempt = self._read()
         if attempt.can_complete or self._message.max_wait_ms <= 0:
             self._complete(attempt)
             return
@@ -132,6 +134,9 @@ class _DelayedFetch(Struct, eq=False):
         self._watch = self._context.replicas.watch(names, self._on_partition_changed)
         self._deadline = self._context.deadlines.set(self._message.max_wait_ms, self._on_timeout)
 
+    def _read(self) -> _FetchAttempt:
+        return _FetchAttempt(self._context, self._version, self._message, self._session, self._injected_errors)
+
     def _on_partition_changed(self) -> None:
         # Defer the check, so that it runs once per loop iteration and never in the middle of an append.
         if not self._check_scheduled:
@@ -146,7 +151,7 @@ class _DelayedFetch(Struct, eq=False):
         waits_for_bytes = self._message.min_bytes > 1 and _roles_of(self._targets) == self._roles
         if waits_for_bytes and not self._has_rolled() and not _has_min_bytes(self._targets, self._message):
             return
-        attempt = _FetchAttempt(self._context, self._version, self._message, self._session)
+        attempt = self._read()
         if waits_for_bytes or attempt.can_complete:
             self._complete(attempt)
 
@@ -158,7 +163,7 @@ class _DelayedFetch(Struct, eq=False):
         )
 
     def _on_timeout(self) -> None:
-        self._complete(_FetchAttempt(self._context, self._version, self._message, self._session))
+        self._complete(self._read())
 
     def _complete(self, attempt: _FetchAttempt) -> None:
         self._stop_waiting()
@@ -241,6 +246,7 @@ class _FetchAttempt:
         "_context",
         "_form",
         "_has_found_any",
+        "_injected_errors",
         "_message",
         "_rack",
         "_version",
@@ -254,14 +260,20 @@ class _FetchAttempt:
     )
 
     def __init__(
-        self, context: BrokerContext, version: int, message: FetchRequest, session: FetchSession | None
+        self,
+        context: BrokerContext,
+        version: int,
+        message: FetchRequest,
+        session: FetchSession | None,
+        injected_errors: PartErrors | None,
     ) -> None:
+        self._injected_errors = injected_errors
         self._context = context
         self._version = version
         self._message = message
         self._bytes_left = min(message.max_bytes, context.fetch_bytes_max)
         self._rack = message.rack_id if message.rack_id and selects_by_rack(context) else ""
-        may_be_idle = not self._rack and context.access is None
+        may_be_idle = not self._rack and context.access is None and not injected_errors
         self._form = (version, message.isolation_level == READ_COMMITTED) if may_be_idle else None
         topics, unchanged = (message.topics, []) if session is None else session.split(self._form)
         self.bytes_read = 0
@@ -311,6 +323,9 @@ class _FetchAttempt:
 
     def _read(self, key: TopicKey, requested: FetchPartition, found: Partition | None = None) -> FetchResult:
         """`found` is the local replica, if the caller has looked it up and no authorization is needed."""
+        if self._injected_errors and (injected := self._injected_errors.get((key, requested.partition))):
+            self.must_complete = True
+            return FetchResult(requested.partition, injected)
         partition = found or find_partition(self._context, key, requested.partition, Operation.READ)
         if isinstance(partition, ErrorCode):
             if partition in UNKNOWN_PARTITION_ERRORS:  # unknown partitions do not complete the fetch early

@@ -45,6 +45,7 @@ from fencepost.protocol.wire import (
     decode_produce_request,
     encode_produce_response,
 )
+from fencepost.protocol.wire.partial_errors import PartErrors
 from fencepost.server.broker.client_trace import ProducedBatch, RequestTrace
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
@@ -131,13 +132,19 @@ def _append(
     pending.appended(message.timeout_ms)
 
 
-def trace_rejected(context: BrokerContext, request: Request, trace: RequestTrace, error: ErrorCode) -> None:
-    """Trace the batches of a request that is rejected without being served."""
+def trace_rejected(
+    context: BrokerContext, request: Request, trace: RequestTrace, failure: ErrorCode | PartErrors
+) -> None:
+    """Trace the batches that are rejected without being served: all of them, or those that have their own error."""
     message = decode_produce_request(request.version, request.body)
+    if not isinstance(failure, ErrorCode):
+        failed = [(key, [part for part in parts if (key, part[0]) in failure]) for key, parts in message.topics]
+        message = replace(message, topics=failed)
     if context.traces_records:
         _trace_records(context, message, trace)
     for key, parts in _deduplicated(message.topics):
         for number, records in parts:
+            error = failure if isinstance(failure, ErrorCode) else failure[key, number]
             trace.produced(_rejected(context, key, records, ProduceResult(number, error), message.acks))
 
 

@@ -173,6 +173,11 @@ class FetchSessions:
     def __len__(self) -> int:
         return len(self._sessions)
 
+    def partitions_of(self, message: FetchRequest) -> list[PartitionKey]:
+        """Return the partitions that a request fetches, without applying it to its session."""
+        session = self._sessions.get(message.session_id)
+        return message.partitions_in_session(() if session is None else session.partitions)
+
     def find(self, message: FetchRequest, uses_topic_ids: bool, now_ms: int) -> FetchSession | ErrorCode | None:
         """Return the request's session after applying the request to it; None for a full fetch; or an error.
 

@@ -36,6 +36,7 @@ from fencepost.base.security.listeners import Listener
 from fencepost.protocol.wire import FrameBuffer, MalformedMessage
 from fencepost.server.broker.client_trace import ConnectionTrace
 from fencepost.server.broker.context import BrokerContext
+from fencepost.server.broker.network.injected_errors import topics_of_parts
 from fencepost.server.broker.network.injected_faults import delay_request
 from fencepost.server.broker.network.router import api_name, serve_frame
 from fencepost.server.broker.requests.request import ResponseSlot
@@ -302,7 +303,9 @@ class KafkaConnection(asyncio.BufferedProtocol):
         faults = self._context.request_faults
         verdict = None
         if faults is not None and faults.active:
-            verdict = faults.verdict_for(*api_name(frame), self.client_host)
+            verdict = faults.verdict_for(
+                *api_name(frame), self.client_host, lambda: topics_of_parts(self._context, frame)
+            )
             if verdict is not None and self._delay_for_fault(faults, verdict, frame):
                 return
         if not (self._capacity.is_limited and self._enqueue(frame, verdict)):

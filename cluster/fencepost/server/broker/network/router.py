@@ -11,14 +11,13 @@ from collections.abc import Callable
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.plain_text import shown
-from fencepost.protocol.wire import API_VERSIONS_KEY, ApiKey, MalformedMessage, body_of, read_request_header
-from fencepost.server.broker.apis import produce, share_fetch
+from fencepost.protocol.wire import API_VERSIONS_KEY, MalformedMessage, body_of, read_request_header
 from fencepost.server.broker.apis.api_versions import unsupported_version_response
 from fencepost.server.broker.apis.sasl_authenticate import serve_token
 from fencepost.server.broker.context import BrokerContext
+from fencepost.server.broker.network.injected_errors import fail_parts, fail_request
 from fencepost.server.broker.network.injected_faults import FaultyResponseSlot
 from fencepost.server.broker.registry import API_BY_KEY, served_apis
-from fencepost.server.broker.requests.error_responses import error_response
 from fencepost.server.broker.requests.request import ClientChannel, Request, ResponseSlot
 from fencepost.server.broker.security.authenticator import AUTHENTICATE as SASL_AUTHENTICATE
 from fencepost.server.broker.security.authorization import serve_authorized
@@ -78,15 +77,10 @@ def serve_frame(
     origin = connection.client_host, connection.trace.number
     request = Request(header.api_key, header.version, header.client_id, body, *origin)
     try:
+        if verdict is not None and verdict.part_errors:
+            request = fail_parts(context, request, slot, verdict.part_errors)
         if verdict is not None and verdict.error:
-            if slot.trace is not None:
-                slot.trace.is_injected = True
-                if header.api_key == produce.API_KEY:
-                    produce.trace_rejected(context, request, slot.trace, ErrorCode[verdict.error])
-            if header.api_key == ApiKey.SHARE_FETCH:
-                share_fetch.end_sessions_on_disconnect(context, request.connection, slot)
-            error_body = error_response(context, request, ErrorCode[verdict.error])
-            slot.skip_response() if error_body is None else slot.respond(error_body)
+            fail_request(context, request, slot, ErrorCode[verdict.error])
         elif context.access is None:
             api.serve(context, request, slot)
         else:

@@ -17,6 +17,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.ports import Buffer
 from fencepost.base.trace.event import TraceEvent
 from fencepost.protocol.wire import Fields, Message, decode_request, encode_response, frame_response
+from fencepost.protocol.wire.partial_errors import PartErrors, with_errors
 from fencepost.server.broker.client_trace import ConnectionTrace, RequestTrace
 from fencepost.server.broker.context import BrokerContext
 
@@ -63,6 +64,7 @@ class ResponseSlot(Struct, eq=False):
     """Rewrites the response body to what the client is authorized to see."""
     trace: RequestTrace | None = None
     is_appended: bool = False
+    _added_errors: tuple[int, PartErrors] | None = None
 
     @property
     def sender(self) -> ConnectionTrace:
@@ -84,10 +86,19 @@ class ResponseSlot(Struct, eq=False):
         self._connection.request_kept(self.size_bytes)
         return memoryview(bytearray(body))
 
+    def add_errors(self, version: int, failed: PartErrors) -> None:
+        """Set errors on topics or partitions of the coming response, which a fault has kept from the handler."""
+        self._added_errors = version, failed
+
     def respond(self, body: Sequence[Buffer]) -> None:
         """Queue the response. The chunks must not change afterwards."""
         if self.response_filter is not None:
             body = self.response_filter(body)
+        if self._added_errors is not None:
+            version, failed = self._added_errors
+            body = [with_errors(self._api_key, version, b"".join(body), failed)]
+            if self.trace is not None:
+                self.trace.read_errors(body)
         if self.trace is not None and self.trace.errors is None:
             self.trace.read_errors(body)
         self._fill(frame_response(self._api_key, self._flexible, self._correlation_id, body))
@@ -139,6 +150,8 @@ class Request(Struct, frozen=True):
     body: memoryview
     client_host: str = ""
     connection: int = 0
+    injected_errors: PartErrors | None = None
+    """For Fetch: the partitions that a fault fails."""
 
 
 Serve = Callable[[BrokerContext, Request, ResponseSlot], None]

@@ -517,6 +517,10 @@ public abstract class FaultMethods {
         public FailOptions rate(double value) { return put(own, "rate", value); }
         /** Number of client requests to affect, over all brokers; for bit-rot, bits to flip. */
         public FailOptions count(int value) { return put(own, "count", value); }
+        /** Fail only the part of a request that concerns these topics, and serve the rest. */
+        public FailOptions topics(String... value) { return put(own, "topics", List.of(value)); }
+        /** Fail only these partitions, such as orders-0; with topics, also numbers. */
+        public FailOptions partitions(String... value) { return put(own, "partitions", List.of(value)); }
         /** Heal it after this long. */
         public FailOptions lasting(Duration value) { return put(request, "for", Api.text(value)); }
     }
