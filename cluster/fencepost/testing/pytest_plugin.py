@@ -93,6 +93,8 @@ def fencepost_faults(fencepost_cluster: Cluster) -> Iterator[Cluster]:
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Keep earlier tests out of this test's checks and reports."""
+    if (setup := _simulated_setup(item)) is not None:
+        setup.case = _case_of(item)
     for cluster in _open_clusters:
         try:
             cluster.mark()
@@ -113,13 +115,15 @@ def pytest_runtest_call() -> None:
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)  # outermost, to see the outcome after xfail
 def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, Any, None]:
     """Add the faults, the cluster's events and an HTML report to the report of a failed test."""
-    setup = getattr(getattr(item, "obj", None), "fencepost_setup", None)
+    setup = _simulated_setup(item)
     notes = getattr(call.excinfo.value, "__notes__", []) if setup is not None and call.excinfo else []
     if setup is not None and setup.failed_run is not None and setup.failed_run.summary in notes:
         notes.remove(setup.failed_run.summary)  # a note would follow the traceback
     report = (yield).get_result()
     if report.when != "call":
         return
+    if setup is not None and setup.case in setup.tallies:  # an attribute also reaches the controller of pytest-xdist
+        report.fencepost_faults = [setup.case, setup.tallies[setup.case].take_last()]
     for shared in _open_clusters:
         shared.unawaited.take_error()  # a failed test's unawaited calls must not fail the next test
     if setup is not None and setup.failed_run is not None:
@@ -135,6 +139,31 @@ def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, A
     if report.failed and cluster is not None:
         parts = [cluster.account, lambda: _write_report(item, cluster.report)]
         _add_section(report, f"Fencepost cluster {cluster.name}", parts)
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    """Say which of the faults of `faults=` hit something, over all seeds of each test."""
+    seeds: dict[str, list[list[tuple[str, bool]]]] = {}
+    for report in itertools.chain.from_iterable(terminalreporter.stats.values()):
+        if faults := getattr(report, "fencepost_faults", None):
+            seeds.setdefault(faults[0], []).append(faults[1])
+    if seeds:
+        from fencepost.testing.random_faults.hits import hits_text
+
+        terminalreporter.section("Fencepost faults")
+        for case, firings in seeds.items():
+            terminalreporter.write_line(f"{case}: {hits_text(firings)}")
+
+
+def _simulated_setup(item: pytest.Item) -> Any:
+    return getattr(getattr(item, "obj", None), "fencepost_setup", None)
+
+
+def _case_of(item: pytest.Item) -> str:
+    """Return a test's ID without its seed."""
+    name, _, parameters = item.nodeid.partition("[")
+    others = re.sub(r"(^|-)seed[0-9]+(?=[-\]])", "", parameters, count=1).lstrip("-")
+    return name if others in ("", "]") else f"{name}[{others}"
 
 
 def _lead_with(report: Any, headline: str, summary: str) -> str:

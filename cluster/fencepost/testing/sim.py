@@ -6,6 +6,7 @@ import asyncio
 import re
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from contextvars import copy_context
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar, Unpack
 
@@ -37,7 +38,8 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
 
     _default_victim = "victim"
 
-    def __init__(self, lab: Lab, seed: int) -> None:
+    def __init__(self, lab: Lab, seed: int, end_faults: Callable[[object], Awaitable[None]] | None = None) -> None:
+        self._end_faults = end_faults
         self.seed = seed
         self.bootstrap = lab.bootstrap
         self.report_paths: list[Path] = []
@@ -137,6 +139,8 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
     async def verify(self, *, timeout: str = "2m", **goal: Unpack[GoalKeys]) -> Mapping[str, Any]:  # noqa: ASYNC109
         """Wait until a group has finished its input, and assert what it made of it. See `Cluster.verify`."""
         __tracebackhide__ = True
+        if self._end_faults is not None:
+            await self._in_lab(partial(self._end_faults, goal.get("group")))
         result = await self._in_lab(lambda: simulated_result(self._lab, self.seed, goal, timeout))
         return require_pass(result.to_json(), goal_text(result))
 

@@ -10,10 +10,13 @@ import functools
 import inspect
 import os
 from collections.abc import Callable, Coroutine, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, cast
 
 import fencepost.server.node.node  # noqa: F401
+from fencepost.testing.random_faults.argument import FaultChoice, FaultsArgument, read_faults
+from fencepost.testing.random_faults.hits import FaultTally
+from fencepost.testing.random_faults.shrinking import shrunk_failure
 from fencepost.testing.sim import Sim
 from fencepost.testing.simulated_run import SimulatedRun
 
@@ -35,6 +38,10 @@ class Setup:
     seeds: int
     failed_run: SimulatedRun | None = None
     has_report: bool = False
+    case: str = ""
+    """Which parameters pytest is running the test with."""
+    tallies: dict[str, FaultTally] = field(default_factory=dict)
+    """The hits of `faults=` in each case, over its seeds so far."""
 
     def numbers(self) -> tuple[int, ...]:
         """Return the seeds to run. Raises ValueError if there are none, because the test would pass without running."""
@@ -59,6 +66,26 @@ def _cluster_parameter(parameters: Sequence[inspect.Parameter]) -> inspect.Param
     return next(iter(named or annotated or own), None)
 
 
+def _run_seed(
+    setup: Setup, new_run: Callable[[FaultChoice | None], SimulatedRun], seed: int, choice: FaultChoice | None
+) -> None:
+    """Raise the failure of one seed. The last seed is also inconclusive if the faults hit nothing on any."""
+    __tracebackhide__ = True
+    run = new_run(choice)
+    error = run.execute()
+    if choice is not None and run.faults is not None:
+        tally = setup.tallies.setdefault(setup.case, FaultTally(choice))
+        tally.add(run.faults.firings.values())
+        if error is not None:
+            run, error = shrunk_failure(run, error, new_run, choice)
+        elif seed == setup.numbers()[-1]:
+            error = tally.lack_of_hits()
+    run.write_requested_reports()
+    if error is not None:
+        setup.failed_run = run
+        raise error
+
+
 def simulated(
     brokers: int = 3,
     topics: Mapping[str, int] | None = None,
@@ -68,14 +95,19 @@ def simulated(
     profile: str = "kafka",
     controllers: int = 1,
     limit: str = "2h",
+    faults: FaultsArgument | None = None,
 ) -> Callable[[Callable[..., Coroutine[Any, Any, None]]], Callable[..., None]]:
     """Run an `async def test(sim)` in the simulation, once for each seed.
 
     `topics` maps names to partition counts, `config` has broker configs, and `limit` is the virtual time that a run may
     take. An exception of the test is raised with a note that gives the seed, the faults and the cluster's events.
+
+    With `faults="random"`, each seed injects a few faults at critical moments of the application, and a failure is
+    shrunk to the fewest that cause it. A list has the kinds to draw, or the faults that such a failure printed.
     """
     if inspect.isfunction(cast(object, brokers)):
         raise TypeError("@fencepost.simulated needs parentheses: write @fencepost.simulated()")
+    choice = None if faults is None else read_faults(faults)
     replicas = min(_REPLICATION_FACTOR, brokers)
     cluster = {
         "brokers": brokers,
@@ -107,12 +139,10 @@ def simulated(
                 return test(*arguments[:position], sim, *arguments[position:], **fixtures)
 
             __tracebackhide__ = True
+            if fencepost_seed is None:
+                setup.tallies.pop(setup.case, None)
             for seed in setup.numbers() if fencepost_seed is None else (fencepost_seed,):
-                one = SimulatedRun(call, document, seed)
-                error = one.execute()
-                if error is not None:
-                    setup.failed_run = one
-                    raise error
+                _run_seed(setup, functools.partial(SimulatedRun, call, document, seed), seed, choice)
 
         # pytest takes the fixtures from the signature, and the test's location from __wrapped__.
         del parameters[position]

@@ -25,10 +25,14 @@ from fencepost.scenario.run.evaluation import evaluate_trace
 from fencepost.testing.background_tasks import BackgroundTasks
 from fencepost.testing.expectations import verdict_error, warn_of_caveats
 from fencepost.testing.html_report import write_report
+from fencepost.testing.random_faults.argument import FaultChoice
+from fencepost.testing.random_faults.player import FaultPlayer
 from fencepost.testing.sim import APPLICATION, Sim
 from fencepost.testing.simulated_histories import SimulatedHistories
 from fencepost.testing.simulation_guards import application_guards
 from fencepost.testing.timeline import NotableEvents
+
+Test = Callable[[Sim], Coroutine[Any, Any, None]]
 
 _CRASHES_SHOWN_MAX = 3
 
@@ -36,7 +40,8 @@ _CRASHES_SHOWN_MAX = 3
 class SimulatedRun:
     """One seed of one test. Once it has run, `headline` has the seed and the faults, and `summary` adds events."""
 
-    def __init__(self, test: Callable[[Sim], Coroutine[Any, Any, None]], document: Document, seed: int) -> None:
+    def __init__(self, test: Test, document: Document, seed: int, faults: FaultChoice | None = None) -> None:
+        self.faults = None if faults is None else FaultPlayer(faults, seed)
         self.headline = self.summary = ""
         self._test = test
         self._document = document
@@ -53,16 +58,22 @@ class SimulatedRun:
     def execute(self) -> BaseException | None:
         """Run the test and return the exception that fails it, or None if it passes."""
         try:
-            with application_guards(), patched(SimulatedHistories(self._emit).patches()):
+            with (
+                application_guards(),
+                patched(SimulatedHistories(self._emit).patches()),
+                patched(self.faults.patches() if self.faults else ()),
+            ):
                 self._run = run_story(self._document, self._story, seed=self._seed)
         except KeyboardInterrupt:
             raise
         except BaseException as error:  # noqa: BLE001  # returned; pytest's outcomes are not Exceptions
             self._end_test(self._timeout(error) if isinstance(error, SimTimeExhausted) else error)
-        if self._sim:
-            for path in self._sim.report_paths:
-                self.report(path)
         return self._failure()
+
+    def write_requested_reports(self) -> None:
+        """Write the reports that the test asked for with `sim.report`."""
+        for path in self._sim.report_paths if self._sim else ():
+            self.report(path)
 
     def report(self, path: Path) -> Path | None:
         """Write the HTML report. There is none if the cluster did not start."""
@@ -96,7 +107,9 @@ class SimulatedRun:
         timeline = self._timeline = NotableEvents(ClusterState(lab.target.node_ids).name)
         lab.target.subscribe(timeline.on_event)
         self._lab, self._began_us = lab, lab.target.now_us()
-        sim = self._sim = Sim(lab, self._seed)
+        if self.faults is not None:
+            self.faults.start(lab)
+        sim = self._sim = Sim(lab, self._seed, self.faults.finish if self.faults else None)
         outcome: BaseException | None = AssertionError("The test did not finish.")
 
         async def main() -> None:
@@ -113,6 +126,8 @@ class SimulatedRun:
         await lab.client(APPLICATION, main, controllable=False)
         await asyncio.sleep(0)  # a task may have crashed in the test's last step
         self._end_test(outcome)
+        if self.faults is not None:
+            await self.faults.stop()
 
     def _end_test(self, error: BaseException | None) -> None:
         """Record the test's error, crashes and timeline before healing changes them."""

@@ -7,11 +7,11 @@ which assume nothing about where bugs are.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from random import Random
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.scenario.explore.chains import OFFSETS, SHARE_STATE, TRANSACTIONS, ChainGenerator
+from fencepost.scenario.explore.faults import FaultGenerator
 from fencepost.scenario.explore.steps import STRIKES, LossBudget, StepList, log_uniform
 from fencepost.scenario.explore.upgrades import add_restarts_and_upgrades
 from fencepost.scenario.explore.voter_changes import add_voter_changes
@@ -20,7 +20,6 @@ from fencepost.scenario.language.keys.scenario import Scenario
 from fencepost.scenario.language.planning.plan import Plan
 
 FAULTS_MIN, FAULTS_MAX = 2, 8
-LASTS_MS_MIN, LASTS_MS_MAX = 200, 20_000
 WITHOUT_CHAINS, WITH_LOSSES, WITH_BLACKOUT = 0.3, 0.3, 0.2
 """The fraction of runs with each feature, where the configuration allows it."""
 
@@ -43,16 +42,6 @@ LATENCIES = ("100us", "500us", "2ms", "10ms", "40ms")
 PACES = (0.2, 1.0, 1.0, 3.0)
 """Multipliers for the clients' rates."""
 
-RETRIABLE = ("NOT_LEADER_OR_FOLLOWER", "REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS")
-"""Produce errors that every client retries."""
-
-WRONG_CLOCKS: tuple[Document, ...] = (
-    {"bump": "-3s"},
-    {"bump": "10m"},
-    {"drift": "5%"},
-    {"strobe": "2s", "period": "500ms"},
-)
-
 LOSSES = ("power-off", "wipe")
 """The faults that destroy data, of which a run uses one. Both are unclean shutdowns, which Kafka's guarantee counts.
 
@@ -62,11 +51,11 @@ LOSSES = ("power-off", "wipe")
 _WITHOUT_DURATION = ("restart", "elect", "reassign", "move-replica")
 
 
-class ScheduleGenerator:
+class ScheduleGenerator(FaultGenerator):
     """Generates one run's schedule. `losses_max` is how many brokers may lose data under the configuration."""
 
     def __init__(self, plan: Plan, rng: Random, duration_s: int, losses_max: int) -> None:
-        self.rng = rng
+        super().__init__(rng)
         self._plan = plan
         self._scenario = scenario = plan.scenario
         self._duration_s = duration_s
@@ -74,25 +63,7 @@ class ScheduleGenerator:
             f"{name}-{number}" for name, topic in scenario.cluster.topics.items() for number in range(topic.partitions)
         ]
         self._coordinated = coordinated_partitions(scenario)
-        self._draw: dict[str, Callable[[], Document]] = {
-            **dict.fromkeys(("kill", "stop", "pause", "restart", "isolate"), self._nodes_alone),
-            "crash-loop": lambda: {"crash-loop": self._broker(), "up": "3s", "down": "500ms"},
-            "partition": self._partition,
-            "slow": self._slow,
-            "drop": lambda: {**self._traffic(), "rate": self._one_of("1%", "10%", "50%")},
-            "hold": self._traffic,
-            "throttle": lambda: {"throttle": self._link(), "bandwidth": self._one_of("2KB/s", "20KB/s", "200KB/s")},
-            "duplicate": lambda: {"duplicate": self._link(), "rate": self._one_of("5%", "50%")},
-            "reorder": lambda: {"reorder": self._link(), "rate": self._one_of("5%", "50%")},
-            "disk-slow": lambda: {"disk-slow": self._nodes(), "latency": self._one_of("5ms", "50ms", "500ms")},
-            "clock": self._clock,
-            "fail": lambda: {
-                "fail": self._broker(),
-                "apis": ["Produce"],
-                "error": self._one_of(*RETRIABLE),
-                "count": 3,
-            },
-            "lose-reply": lambda: {"lose-reply": self._broker(), "apis": ["Produce"], "count": 2},
+        self._draw |= {
             "elect": lambda: {"elect": {"preferred": rng.choice(self._partitions)}},
             "reassign": self._reassign,
         }
@@ -157,25 +128,11 @@ class ScheduleGenerator:
 
     # --- step generators ---------------------------------------------------------------------------
 
-    def _nodes_alone(self) -> Document:
-        return {self._kind: self._nodes()}
-
     def _partition(self) -> Document:
         side = [self._nodes()] + [self._nodes() for _ in range(self.rng.randrange(0, 2))]
         side += [name for name in self._scenario.clients if self.rng.random() < 0.3]
         cut = {"partition": {"one": list(dict.fromkeys(side)), "other": ["rest"]}}
         return {**cut, "direction": "forward"} if self.rng.random() < 0.3 else cut
-
-    def _slow(self) -> Document:
-        return {
-            **self._traffic(),
-            "latency": self._one_of("5ms", "50ms", "300ms", "1500ms"),
-            "jitter": self._one_of("1ms", "20ms", "200ms"),
-        }
-
-    def _clock(self) -> Document:
-        wrong = self.rng.choice(WRONG_CLOCKS)
-        return {"clock": self._nodes(), **wrong}
 
     def _reassign(self) -> Document:
         partition = self.rng.choice(self._partitions)
@@ -239,14 +196,8 @@ class ScheduleGenerator:
 
     # --- random step parameters --------------------------------------------------------------------
 
-    def _one_of(self, *words: str) -> str:
-        return self.rng.choice(words)
-
     def _time_ms(self) -> int:
         return self.rng.randrange(1_000, (self._duration_s - 2) * 1_000)
-
-    def _lasts_ms(self) -> float:
-        return log_uniform(self.rng, LASTS_MS_MIN, LASTS_MS_MAX)
 
     def _broker(self) -> str:
         if self._coordinated and self.rng.random() < 0.4:
@@ -259,9 +210,6 @@ class ScheduleGenerator:
         quorum = ["active-controller", "one(controllers)", "minority(controllers)"]
         brokers = [self._broker(), self._broker(), self._broker(), "minority(brokers)"]
         return self.rng.choice([*quorum, *brokers, *several])
-
-    def _link(self) -> str:
-        return f"{self._nodes()} -> {self._nodes()}"
 
 
 def coordinated_partitions(scenario: Scenario) -> list[str]:

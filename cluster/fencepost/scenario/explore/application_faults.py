@@ -1,0 +1,177 @@
+"""Draw faults for an application in a simulated test, timed by the moments of its own history.
+
+Nothing is known about the application before it runs. So when a machine first reaches a kind of moment, such as a
+commit, the generator may plan faults for that or a later moment of the kind. They include the pairs that the schedules
+of `fencepost test` use: a crash while a request is stuck, and the loss of a leader whose followers are behind.
+
+No fault destroys data, and a broker goes down only if the topics can do without it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
+from random import Random
+
+from fencepost.scenario.explore.chains import CLIENT_TIMEOUT_MS
+from fencepost.scenario.explore.faults import FaultGenerator
+from fencepost.scenario.explore.steps import STRIKES, log_uniform
+from fencepost.scenario.language.document import Document
+
+MOMENTS = {
+    "rebalance": "its group begins a rebalance",
+    "poll": "a poll returns records",
+    "send": "it calls send",
+    "write": "a send is acknowledged",
+    "processed": "it calls sim.processed",
+    "transaction": "it begins a transaction",
+    "before-commit": "it calls commit or commit_transaction",
+    "commit": "its offsets or its transaction are committed",
+}
+
+TARGETS = {
+    "clients": ("kill", "kill", "kill", "stop", "pause"),
+    "brokers": STRIKES,
+    "coordinators": STRIKES,
+    "links": ("hold", "hold", "slow", "drop", "partition"),
+    "requests": ("fail", "lose-reply"),
+}
+"""The verbs for each kind of target. A repeated one is more likely."""
+
+KINDS = (*TARGETS, *dict.fromkeys(verb for verbs in TARGETS.values() for verb in verbs))
+"""The words that restrict the faults."""
+
+MOMENT_IN_PLAY = 0.45
+"""The probability that a kind of moment of a machine gets a fault."""
+
+_WEIGHTS = {"clients": 4, "brokers": 1.5, "coordinators": 1, "links": 1.5, "requests": 2}
+_NUMBER_MAX = 24
+_WITH_DELAY, _WITH_SECOND_FAULT = 0.2, 0.5
+_STUCK_MS = 8_000
+"""How long a request stays stuck before a crash: longer than the default interval of automatic commits."""
+
+_COMMIT_APIS = ("OffsetCommit", "TxnOffsetCommit")
+
+
+@dataclass(slots=True)
+class Machine:
+    """What is known of one machine so far. `can_crash` is false for the test's own machine."""
+
+    name: str
+    can_crash: bool
+    written: list[str] = field(default_factory=list)
+    read: list[str] = field(default_factory=list)
+    coordinators: list[str] = field(default_factory=list)
+    """The keys of its groups and transactions, such as `group:billing`."""
+
+
+@dataclass(frozen=True, slots=True)
+class TimedFault:
+    """A step without a trigger, which fires `delay_ms` after a machine's moment of one kind with this number."""
+
+    step: Document
+    machine: str
+    moment: str
+    number: int
+    delay_ms: int = 0
+
+
+class ApplicationFaultGenerator(FaultGenerator):
+    """`kinds` are words of KINDS, or empty for all. `has_spare_broker`: every topic stays writable without one."""
+
+    def __init__(self, rng: Random, kinds: Collection[str], *, has_spare_broker: bool) -> None:
+        super().__init__(rng)
+        targets = [target for target in TARGETS if target in kinds] or list(TARGETS)
+        verbs = {kind for kind in kinds if kind not in TARGETS}
+        self._verbs = {target: [verb for verb in TARGETS[target] if not verbs or verb in verbs] for target in targets}
+        self._has_spare_broker = has_spare_broker
+        self._machine = Machine("", can_crash=False)
+        self._target = ""
+
+    def later_number(self) -> int | None:
+        """Choose which moment of a kind gets a fault, if any. Early ones are likelier, because every run has them."""
+        return int(log_uniform(self.rng, 1, _NUMBER_MAX)) if self.rng.random() < MOMENT_IN_PLAY else None
+
+    def faults(self, machine: Machine, moment: str, number: int) -> list[TimedFault]:
+        """Return the faults for one moment: none if no kind applies to the machine, else one or a pair."""
+        self._machine = machine
+        targets = [target for target in self._verbs if self._allows(target)]
+        if not targets:
+            return []
+        (target,) = self.rng.choices(targets, [_WEIGHTS[target] for target in targets])
+        step = self._step(target)
+        delay_ms = log_uniform(self.rng, 1, 2_000) if self.rng.random() < _WITH_DELAY else 0
+        timed = [(step, delay_ms)]
+        if self.rng.random() < _WITH_SECOND_FAULT:
+            timed = self._pair(target, step) or timed
+        return [TimedFault(step, machine.name, moment, number, round(delay_ms)) for step, delay_ms in timed]
+
+    def _allows(self, target: str) -> bool:
+        machine = self._machine
+        applies = {
+            "clients": machine.can_crash,
+            "brokers": self._has_spare_broker and bool(machine.written or machine.read),
+            "coordinators": self._has_spare_broker and bool(machine.coordinators),
+            "links": True,
+            "requests": bool(machine.written or machine.coordinators),
+        }
+        return applies[target] and bool(self._verbs.get(target))
+
+    def _step(self, target: str) -> Document:
+        self._target = target
+        verb = self.rng.choice(self._verbs[target])
+        step = {**self._fault(verb), "for": _duration(self._lasts_ms())}
+        if target == "clients" and verb == "pause" and self.rng.random() < 0.5:  # its group goes on without it
+            step["for"] = _duration(CLIENT_TIMEOUT_MS * self.rng.uniform(1.2, 2))
+        if target == "requests":
+            step |= self._requests(verb)
+        return step
+
+    def _requests(self, verb: str) -> Document:
+        """Aim at writes or at commits, with an error that clients retry."""
+        machine = self._machine
+        if machine.written and (not machine.coordinators or self.rng.random() < 0.6):
+            return {}
+        if verb == "fail":
+            return {"apis": list(_COMMIT_APIS), "error": "COORDINATOR_LOAD_IN_PROGRESS"}
+        return {"apis": ["OffsetCommit", "EndTxn"]}
+
+    def _pair(self, target: str, step: Document) -> Sequence[tuple[Document, float]]:
+        """Return a fault that opens a window and one that strikes inside it, or nothing if the kinds lack either."""
+        if target in ("links", "requests") and self._allows("clients"):
+            stuck = {key: value for key, value in step.items() if key != "count"} | {"for": _duration(_STUCK_MS)}
+            return [(stuck, 0), (self._step("clients"), self.rng.uniform(100, _STUCK_MS))]
+        if target == "brokers" and "hold" in self._verbs.get("links", ()):
+            leader = step[self._kind]
+            link = f"{leader} -> {leader.replace('leader(', 'followers(', 1)}"
+            behind_ms = log_uniform(self.rng, 500, 3_000)
+            return [({"hold": link, "apis": ["Fetch"], "for": _duration(behind_ms + 1_000)}, 0), (step, behind_ms)]
+        return ()
+
+    def _broker(self) -> str:
+        return "brokers"
+
+    def _nodes(self) -> str:
+        machine = self._machine
+        if self._target == "brokers":
+            return f"leader({self.rng.choice([*machine.written, *machine.written, *machine.read])})"
+        if self._target == "coordinators":
+            return f"coordinator({self.rng.choice(machine.coordinators)})"
+        return machine.name
+
+    def _partition(self) -> Document:
+        return {"partition": {"one": [self._machine.name], "other": ["brokers"]}}
+
+    def _traffic(self) -> Document:
+        """Target the machine's requests or their responses: all of them, its writes, or its commits."""
+        machine = self._machine
+        choices = [[], *([["Produce"]] * 2 if machine.written else [])]
+        choices += [["OffsetCommit", "EndTxn"]] if machine.coordinators else []
+        apis = self.rng.choice(choices)
+        link = self._one_of(f"{machine.name} -> brokers", f"brokers -> {machine.name}")
+        return {self._kind: link, **({"apis": apis} if apis else {})}
+
+
+def _duration(milliseconds: float) -> str:
+    """Round, so that a pasted fault is easy to read."""
+    return f"{milliseconds / 1000:.0f}s" if milliseconds >= 2_000 else f"{round(milliseconds, -2):.0f}ms"

@@ -1,0 +1,84 @@
+"""Reads and writes the value of `faults=`: "random", a list of kinds, or a list of faults."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from pydantic import ValidationError
+
+from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.lab.quantities import parse_duration_us
+from fencepost.scenario.explore.application_faults import KINDS, MOMENTS, TARGETS, TimedFault
+from fencepost.scenario.language.keys.steps import FullStep
+from fencepost.scenario.language.validation_errors import describe_error_detail
+
+FaultsArgument = str | Sequence[str] | Sequence[Mapping[str, Any]]
+
+_EXAMPLE = '{"kill": "billing", "for": "1s", "on": "commit 3 of billing"}'
+_VALID = f'Write "random", a list of kinds ({", ".join(KINDS)}), or a list of faults such as [{_EXAMPLE}].'
+_TRIGGER = re.compile(r"(?P<moment>\S+) (?P<number>[1-9][0-9]*) of (?P<machine>.+?)(?: \+ (?P<delay>\S+))?")
+_STEP_ONLY = ("id", "at", "after", "when", "every")
+
+
+@dataclass(frozen=True, slots=True)
+class FaultChoice:
+    """Random faults of some `kinds` (of all if there are none), or else the `listed` faults."""
+
+    kinds: tuple[str, ...] = ()
+    listed: tuple[TimedFault, ...] | None = None
+
+
+def read_faults(given: FaultsArgument) -> FaultChoice:
+    """Parse the argument. Raises ValueError."""
+    if given == "random":
+        return FaultChoice()
+    items: list[Any] = list(given) if isinstance(given, list | tuple) else []
+    if items and all(isinstance(item, Mapping) for item in items):
+        return FaultChoice(listed=tuple(map(_read_fault, items)))
+    if not items or not all(item in KINDS for item in items):
+        raise ValueError(f"faults={given!r} is not valid. {_VALID}")
+    targets = [kind for kind in items if kind in TARGETS] or list(TARGETS)
+    for verb in items:
+        if verb not in TARGETS and not any(verb in TARGETS[target] for target in targets):
+            valid = ", ".join(dict.fromkeys(verb for target in targets for verb in TARGETS[target]))
+            raise ValueError(f"faults={given!r}: {verb} is no fault of {' or '.join(targets)}. Those are: {valid}.")
+    return FaultChoice(kinds=tuple(items))
+
+
+def _read_fault(given: Mapping[str, Any]) -> TimedFault:
+    step = {key: value for key, value in given.items() if key != "on"}
+    trigger = _TRIGGER.fullmatch(str(given.get("on")))
+    try:
+        if trigger is None or trigger["moment"] not in MOMENTS or not step.keys().isdisjoint(_STEP_ONLY):
+            raise ValueError(f'its only trigger is "on", as in {_EXAMPLE}. The moments are {", ".join(MOMENTS)}')
+        if step.keys().isdisjoint(BY_VERB):
+            raise ValueError("it has no verb, such as kill: `fencepost faults --catalogue` lists them")
+        FullStep.model_validate({"id": "fault", "at": "0s", **step})
+        delay_ms = parse_duration_us(trigger["delay"] or "0s") // 1000
+    except ValidationError as error:
+        raise ValueError(f"faults: {given!r}: {'; '.join(map(describe_error_detail, error.errors()))}") from None
+    except ValueError as error:
+        raise ValueError(f"faults: {given!r}: {error}") from None
+    return TimedFault(step, trigger["machine"], trigger["moment"], int(trigger["number"]), delay_ms)
+
+
+def verb_of(fault: TimedFault) -> str:
+    """Return a fault's verb."""
+    return next(key for key in fault.step if key in BY_VERB)
+
+
+def fault_text(fault: TimedFault) -> str:
+    """Return a fault as an item of `faults=`."""
+    delay = f" + {fault.delay_ms}ms" if fault.delay_ms else ""
+    keys = {**fault.step, "on": f"{fault.moment} {fault.number} of {fault.machine}{delay}"}
+    text = json.dumps(keys, ensure_ascii=False)
+    return repr(keys) if any(isinstance(value, bool) or value is None for value in keys.values()) else text
+
+
+def faults_text(faults: Sequence[TimedFault]) -> str:
+    """Return the argument that injects these faults."""
+    return f"faults=[{', '.join(map(fault_text, faults))}]"

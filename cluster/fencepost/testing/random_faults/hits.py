@@ -1,0 +1,65 @@
+"""Counts which faults of a simulated test hit something. A test whose faults hit nothing has shown nothing."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+
+from fencepost.analysis.cluster.wording import count
+from fencepost.scenario.explore.application_faults import TimedFault
+from fencepost.testing.expectations import Inconclusive
+from fencepost.testing.random_faults.argument import FaultChoice, fault_text, verb_of
+from fencepost.testing.random_faults.player import Firing
+
+SeedHits = list[tuple[str, bool]]
+"""The verb of each fault of one seed, and whether it hit."""
+
+
+class FaultTally:
+    """The faults of one test, over the seeds that this process has run."""
+
+    def __init__(self, choice: FaultChoice) -> None:
+        self._choice = choice
+        self._hit: list[TimedFault] = []
+        self._last: SeedHits = []
+        self._seeds = 0
+
+    def add(self, firings: Iterable[Firing]) -> None:
+        """Count one seed."""
+        self._seeds += 1
+        self._last = []
+        for firing in firings:
+            self._last.append((verb_of(firing.fault), firing.has_hit))
+            if firing.has_hit:
+                self._hit.append(firing.fault)
+
+    def take_last(self) -> SeedHits:
+        """Return the faults of the latest seed, once."""
+        last, self._last = self._last, []
+        return last
+
+    def lack_of_hits(self) -> Inconclusive | None:
+        """Return the error for random faults of which none has hit, or for a listed fault that has not."""
+        seeds = count(self._seeds, "seed")
+        if missed := [fault for fault in self._choice.listed or () if fault not in self._hit]:
+            return Inconclusive(
+                f"In {seeds}, this fault hit nothing: {', '.join(map(fault_text, missed))}. "
+                "Its moment did not come, or it found no target. Correct it, or remove it."
+            )
+        if self._hit:
+            return None
+        return Inconclusive(
+            f"In {seeds}, no fault hit anything, so the test shows nothing about failures. Faults begin when an "
+            "aiokafka client polls, sends or commits. Only a machine of sim.client(...) can be killed, stopped or "
+            "paused, and a broker goes down only if the topics have more replicas than min.insync.replicas."
+        )
+
+
+def hits_text(seeds: Sequence[SeedHits]) -> str:
+    """Summarize the faults of some seeds, such as `5 of 6 faults hit in 2 seeds: kill 3, hold 2`."""
+    fired = Counter(verb for firings in seeds for verb, _ in firings)
+    hit = Counter(verb for firings in seeds for verb, has_hit in firings if has_hit)
+    verbs = ", ".join(f"{verb} {hit[verb]} of {number}" for verb, number in fired.most_common())
+    return f"{hit.total()} of {count(fired.total(), 'fault')} hit in {count(len(seeds), 'seed')}" + (
+        verbs and f": {verbs}"
+    )

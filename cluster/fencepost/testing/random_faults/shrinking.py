@@ -1,0 +1,70 @@
+"""Shrinks the failure of a simulated test to the fewest faults that still cause it, by running the test again."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from traceback import extract_tb
+
+from fencepost.analysis.cluster.wording import count
+from fencepost.scenario import Document
+from fencepost.scenario.explore.application_faults import TimedFault
+from fencepost.scenario.explore.reductions import fewer_steps
+from fencepost.scenario.explore.shrink import shrink
+from fencepost.testing.expectations import CheckFailed, Inconclusive
+from fencepost.testing.random_faults.argument import FaultChoice, fault_text, faults_text
+from fencepost.testing.simulated_run import SimulatedRun
+
+_TRIES_MAX = 30
+
+Failed = tuple[SimulatedRun, BaseException]
+
+
+def shrunk_failure(
+    run: SimulatedRun, error: BaseException, new_run: Callable[[FaultChoice], SimulatedRun], choice: FaultChoice
+) -> Failed:
+    """Return the run to report and its error, with a note on the faults. Listed faults are reported as they are."""
+    assert run.faults is not None
+    firings = list(run.faults.firings.values())
+    hit = [firing.fault for firing in firings if firing.has_hit]
+    lines = [f"  {'hit' if firing.has_hit else 'hit nothing'}: {fault_text(firing.fault)}" for firing in firings]
+    drawn = "\n".join([f"{len(hit)} of this seed's {count(len(firings), 'fault')} hit something:", *lines])
+    if choice.listed is not None or not hit:
+        error.add_note(drawn if firings else "No fault had fired.")
+        return run, error
+    smallest: Failed | None = None
+
+    def fails_alike(faults: Sequence[TimedFault]) -> bool:
+        nonlocal smallest
+        again = new_run(FaultChoice(listed=tuple(faults)))
+        other = again.execute()
+        if other is None or _signature(other) != _signature(error):
+            return False
+        smallest = again, other
+        return True
+
+    def first_alike(candidates: Sequence[Document]) -> int | None:
+        return next((number for number, kept in enumerate(candidates) if fails_alike(kept["steps"])), None)
+
+    fired = [firing.fault for firing in firings]
+    needed = shrink({"steps": fired}, first_alike, tries_max=_TRIES_MAX, reductions=[fewer_steps]).document["steps"]
+    if not needed:  # the first run is the one to trust
+        conclusion = (
+            "The test failed in the same way when it was run again without faults. "
+            "Either it needs none, or it keeps state from one run to the next."
+        )
+    else:
+        run, error = smallest or (run, error)
+        conclusion = (
+            f"The failure needs {count(len(needed), 'fault')}. To repeat it as a regression test, write\n"
+            f"  {faults_text(needed)}"
+        )
+    error.add_note(f"{drawn}\n{conclusion}")
+    return run, error
+
+
+def _signature(error: BaseException) -> tuple[object, ...]:
+    """Return what makes two failures alike: the same violated checks, or the same exception from the same line."""
+    if isinstance(error, CheckFailed | Inconclusive) and error.result:
+        checks = error.result["checks"]
+        return type(error), {check["id"] for check in checks if check["outcome"] == "violated"}
+    return type(error), [(frame.filename, frame.lineno) for frame in extract_tb(error.__traceback__)[-1:]]
