@@ -8,6 +8,8 @@ keep most of what they allocate, so that finds little. A simulation collects at 
 from __future__ import annotations
 
 import gc
+from collections.abc import Iterator
+from contextlib import contextmanager
 from enum import Enum
 
 
@@ -33,6 +35,21 @@ class ProcessKind(Enum):
 def tune_collector(kind: ProcessKind) -> None:
     """Set how often this process collects. Forked processes inherit the setting."""
     gc.set_threshold(kind.value)
+
+
+@contextmanager
+def collection_postponed() -> Iterator[None]:
+    """Collect only after a block, when what it built is garbage, in a process whose collector belongs to the user.
+
+    An earlier collection would move those objects to the oldest generation, and freeing them would visit every module.
+    """
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
 
 
 def keep_existing_objects() -> None:

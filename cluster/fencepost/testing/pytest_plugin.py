@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import itertools
 import re
+import sys
 import zlib
-from collections.abc import Callable, Generator, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -25,6 +27,17 @@ _TOPIC_NAME_MAX = 200
 
 _numbers = itertools.count(1)
 _open_clusters: list[Cluster] = []
+
+
+class _WithoutRewriting:
+    """Imports Fencepost's modules ahead of pytest, which would compile them again to rewrite their assertions."""
+
+    @staticmethod
+    def find_spec(name: str, path: Sequence[str] | None, _target: object = None) -> ModuleSpec | None:
+        return PathFinder.find_spec(name, path) if name.startswith("fencepost.") else None
+
+
+sys.meta_path.insert(0, _WithoutRewriting)  # no hook of a plugin runs before conftest.py, which may import them
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

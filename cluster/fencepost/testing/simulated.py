@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any, cast
 
 import fencepost.server.node.node  # noqa: F401
+from fencepost.runtime.collector import collection_postponed
 from fencepost.testing.random_faults.argument import FaultChoice, FaultsArgument, read_faults
 from fencepost.testing.random_faults.hits import FaultTally
 from fencepost.testing.random_faults.shrinking import shrunk_failure
@@ -142,7 +143,8 @@ def simulated(
             if fencepost_seed is None:
                 setup.tallies.pop(setup.case, None)
             for seed in setup.numbers() if fencepost_seed is None else (fencepost_seed,):
-                _run_seed(setup, functools.partial(SimulatedRun, call, document, seed), seed, choice)
+                with collection_postponed():
+                    _run_seed(setup, functools.partial(SimulatedRun, call, document, seed), seed, choice)
 
         # pytest takes the fixtures from the signature, and the test's location from __wrapped__.
         del parameters[position]

@@ -69,7 +69,10 @@ class FaultPlayer:
         @wraps(commit)
         async def call(*arguments: Any, **keywords: Any) -> Any:
             if (process := PROCESS.get(None)) is not None:
+                fired = len(self.firings)
                 self._moments.reach(process.name, "before-commit")
+                if len(self.firings) > fired:
+                    await asyncio.sleep(1 / US_PER_SECOND)  # the fault takes effect before the request is sent
             return await commit(*arguments, **keywords)
 
         return call

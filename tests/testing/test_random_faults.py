@@ -1,0 +1,163 @@
+"""`faults=` finds a failure without a named fault, shrinks it, and never passes a test whose faults hit nothing."""
+
+import asyncio
+import re
+from ast import literal_eval
+from random import Random
+
+import pytest
+from aiokafka import AIOKafkaProducer
+from tests.testing.test_pytest_fixtures import run_pytest
+from tests.testing.unguided_bugs import simulated_test
+
+from fencepost import CheckFailed, Inconclusive, simulated
+from fencepost.scenario.explore.application_faults import KINDS, MOMENTS, ApplicationFaultGenerator, Machine
+from fencepost.testing.random_faults.argument import faults_text, read_faults, verb_of
+
+pytestmark = pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+
+SMALL = {"config": {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}}
+
+
+def drawn(kinds=(), *, can_crash=True, has_spare_broker=True):
+    generator = ApplicationFaultGenerator(Random(1), kinds, has_spare_broker=has_spare_broker)
+    machine = Machine("billing", can_crash, ["invoices-0"], ["orders-0"], ["group:billing"])
+    return [
+        fault for number in range(1, 40) for moment in MOMENTS for fault in generator.faults(machine, moment, number)
+    ]
+
+
+def targets(faults):
+    return {fault.step[verb_of(fault)] for fault in faults if verb_of(fault) != "partition"}
+
+
+def test_drawn_faults_are_read_back_from_their_text():
+    faults = drawn()
+    assert {verb_of(fault) for fault in faults} == set(KINDS[5:])
+    assert read_faults(literal_eval(faults_text(faults).removeprefix("faults="))).listed == tuple(faults)
+
+
+@pytest.mark.parametrize("verb", KINDS[5:])
+def test_list_restricts_the_verbs(verb):
+    assert {verb_of(fault) for fault in drawn([verb])} == {verb}
+
+
+def test_list_restricts_the_targets():
+    assert targets(drawn(["clients"])) == {"billing"}
+    assert targets(drawn(["coordinators", "kill"])) == {"coordinator(group:billing)"}
+
+
+def test_own_machine_and_a_broker_without_a_spare_stay_up():
+    assert "billing" not in targets(drawn(can_crash=False))
+    assert targets(drawn(["kill", "stop", "pause", "isolate"], has_spare_broker=False)) == {"billing"}
+
+
+@pytest.mark.parametrize(
+    ("faults", "message"),
+    [
+        ("randon", 'Write "random", a list of kinds (clients, brokers, coordinators, links, requests, kill'),
+        (["kil"], "a list of kinds"),
+        ([], "a list of kinds"),
+        (True, "a list of kinds"),
+        (["kill", {"kill": "b1"}], "a list of kinds"),
+        (["links", "kill"], "kill is no fault of links. Those are: hold, slow"),
+        ([{"kill": "b1"}], "The moments are rebalance, poll"),
+        ([{"kill": "b1", "on": "commit 0 of billing"}], "The moments are"),
+        ([{"kil": "b1", "on": "commit 1 of billing"}], "it has no verb"),
+        ([{"kill": "b1", "for": "soon", "on": "commit 1 of billing"}], "soon"),
+    ],
+)
+def test_wrong_value_names_the_valid_ones(faults, message):
+    with pytest.raises(ValueError, match=re.escape(message)):
+        simulated(faults=faults)
+
+
+@pytest.mark.thorough
+def test_failure_is_shrunk_to_faults_that_repeat_it_and_that_the_fix_survives():
+    name = "commits_when_it_is_cancelled"
+    with pytest.raises(CheckFailed) as found:
+        simulated_test(name, False, ["clients"], **SMALL)()
+    notes = "\n".join(found.value.__notes__)
+    seed = int(re.search(r"FENCEPOST_SEED=(\d+)", notes)[1])
+    faults = literal_eval(re.search(r"faults=(\[.*)", notes)[1])
+    assert [fault.get("stop") for fault in faults] == ["billing"]
+    with pytest.raises(CheckFailed) as again:
+        simulated_test(name, False, faults, **SMALL)(fencepost_seed=seed)
+    assert again.value.result["checks"] == found.value.result["checks"]
+    simulated_test(name, True, faults, seeds=1, **SMALL)()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", ["commits_the_whole_poll", "commits_offsets_after_the_transaction"])
+def test_correct_application_passes(name):
+    simulated_test(name, True, seeds=5, **SMALL)()
+
+
+async def produce(sim):
+    async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, enable_idempotence=True) as producer:
+        for _ in range(30):
+            await producer.send_and_wait("orders", b"tea")
+            await asyncio.sleep(0.1)
+
+
+@pytest.mark.parametrize(
+    "faults",
+    [
+        ["clients"],
+        [{"kill": "b1", "on": "send 99 of app"}],
+        [{"kill": "b1", "on": "send 1 of app"}, {"hold": "app -> brokers", "apis": ["EndTxn"], "on": "send 2 of app"}],
+    ],
+)
+def test_faults_that_hit_nothing_are_inconclusive(faults):
+    with pytest.raises(Inconclusive, match=r"hit (nothing|anything)"):
+        simulated(topics={"orders": 1}, seeds=1, faults=faults)(produce)()
+
+
+def test_listed_fault_with_an_unknown_target_fails_the_test():
+    with pytest.raises(ValueError, match="b9"):
+        simulated(topics={"orders": 1}, seeds=1, faults=[{"kill": "b9", "on": "send 1 of app"}])(produce)()
+
+
+@pytest.mark.thorough
+def test_failure_that_needs_no_fault_says_so():
+    @simulated(topics={"orders": 1}, faults=["requests"])
+    async def test(sim):
+        await produce(sim)
+        raise KeyError
+
+    notes = []
+    for seed in range(1, 5):
+        with pytest.raises(KeyError) as found:
+            test(fencepost_seed=seed)
+        notes += found.value.__notes__
+    assert any("again without faults" in note for note in notes)
+    assert not any("faults=[" in note for note in notes)
+
+
+PYTEST = """
+import sys
+
+import pytest
+from aiokafka import AIOKafkaProducer
+
+import fencepost
+
+
+@pytest.mark.parametrize("sends", [0, 3])
+@fencepost.simulated(topics={"orders": 1}, seeds=2, faults=[{"kill": "b1", "on": "send 2 of app"}])
+async def test_shop(sim, sends):
+    assert "_pytest" not in type(sys.modules[type(sim).__module__].__loader__).__module__
+    async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, enable_idempotence=True) as producer:
+        for _ in range(sends):
+            await producer.send_and_wait("orders", b"tea")
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+def test_pytest_counts_the_hits_of_each_case_and_rewrites_no_module_of_fencepost(tmp_path):
+    (tmp_path / "test_shop.py").write_text(PYTEST)
+    output = run_pytest(tmp_path).stdout
+    assert "1 failed, 3 passed" in output and "Inconclusive" in output, output
+    assert "test_shop[0]: 0 of 0 faults hit in 2 seeds" in output, output
+    assert "test_shop[3]: 2 of 2 faults hit in 2 seeds: kill 2 of 2" in output, output
