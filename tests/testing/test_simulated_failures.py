@@ -10,6 +10,7 @@ from time import sleep
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from confluent_kafka import Producer
+from kafka import KafkaConsumer, KafkaProducer
 
 from fencepost import CheckFailed, Sim, simulated
 from fencepost.runtime.sim import SimEscape
@@ -27,6 +28,8 @@ async def crash() -> None:
         (lambda: threading.Thread(target=int).start(), "a thread"),
         (lambda: sleep(1), "time.sleep"),
         (lambda: Producer({}), "confluent_kafka's Producer"),
+        (KafkaProducer, "would leave the simulation"),
+        (lambda: KafkaConsumer("orders").poll(1000), "would leave the simulation"),
     ],
 )
 def test_caught_sim_escape_still_fails_the_test(escape, reason) -> None:

@@ -3,12 +3,16 @@
 import asyncio
 import gc
 import pickle
+import signal
+import subprocess
+import sys
 from contextlib import closing, contextmanager, nullcontext
 
 import aiokafka
 import confluent_kafka
 import kafka
 import pytest
+from confluent_kafka.aio import AIOConsumer, AIOProducer
 
 import fencepost
 from fencepost.base.trace.recorder import checksum_of
@@ -38,17 +42,17 @@ def topic(cluster, fencepost_group):
 @pytest.fixture
 def recorded(cluster, topic, monkeypatch):
     """Return a function that lists one field of the events of one kind."""
-    rows, send = [], outbox.send_command
+    events, encode = [], outbox._line
 
-    def send_and_keep(*arguments, **keywords):
-        send(*arguments, **keywords)
-        rows.extend(keywords["events"])
+    def encode_and_keep(instance, event):
+        events.append(event)
+        return encode(instance, event)
 
     def values(kind, field):
         outbox.flush_histories(cluster.name)
-        return [row[field] for row in rows if row["kind"] == kind]
+        return [getattr(event, field) for event in events if event.kind == kind]
 
-    monkeypatch.setattr(outbox, "send_command", send_and_keep)
+    monkeypatch.setattr(outbox, "_line", encode_and_keep)
     return values
 
 
@@ -82,6 +86,44 @@ def with_kafka_python(cluster, topic):
         consumer.commit()
 
 
+def with_confluent_subclasses(cluster, topic):
+    class Shop(confluent_kafka.Producer):
+        def produce(self, order):
+            super().produce(topic, order)
+
+    class Orders(confluent_kafka.Consumer):
+        def __next__(self):
+            return self.poll(30)
+
+    producer = cluster.watch(Shop({"bootstrap.servers": cluster.bootstrap}))
+    for order in ORDERS:
+        producer.produce(order)
+    producer.flush()
+    config = {"bootstrap.servers": cluster.bootstrap, "group.id": topic, "auto.offset.reset": "earliest"}
+    with closing(cluster.watch(Orders(config))) as consumer:
+        consumer.subscribe([topic])
+        cluster.processed(next(consumer))
+        consumer.seek(confluent_kafka.TopicPartition(topic, 0, 2))
+        cluster.processed(next(consumer))
+        consumer.commit(asynchronous=False)
+
+
+def with_confluent_asyncio(cluster, topic):
+    async def main():
+        async with cluster.watch(AIOProducer({"bootstrap.servers": cluster.bootstrap})) as producer:
+            for order in ORDERS:
+                await producer.produce(topic, order)
+        config = {"bootstrap.servers": cluster.bootstrap, "group.id": topic, "auto.offset.reset": "earliest"}
+        async with cluster.watch(AIOConsumer(config)) as consumer:
+            await consumer.subscribe([topic])
+            cluster.processed(await consumer.poll(30))
+            await consumer.seek(confluent_kafka.TopicPartition(topic, 0, 2))
+            cluster.processed((await consumer.consume(1, 30))[0])
+            await consumer.commit(asynchronous=False)
+
+    asyncio.run(main())
+
+
 def with_aiokafka(cluster, topic):
     async def main():
         async with cluster.aio.watch(aiokafka.AIOKafkaProducer(bootstrap_servers=cluster.bootstrap)) as producer:
@@ -97,7 +139,9 @@ def with_aiokafka(cluster, topic):
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("application", [with_confluent, with_kafka_python, with_aiokafka])
+@pytest.mark.parametrize(
+    "application", [with_confluent, with_confluent_subclasses, with_confluent_asyncio, with_kafka_python, with_aiokafka]
+)
 def test_history_of_a_consumer_that_seeks_past_a_record(cluster, topic, recorded, application):
     application(cluster, topic)
     assert recorded("SendCalled", "checksum") == [checksum_of(None, order) for order in ORDERS]
@@ -128,6 +172,89 @@ def test_confluent_producer_keeps_its_callbacks_and_errors(cluster, topic, recor
     assert len(producer) == 0
     assert calls == ["default", "named", "positional"]
     assert recorded("SendEnded", "error") == ["MSG_SIZE_TOO_LARGE", "", "", ""]
+
+
+def test_delivery_callback_that_a_wrapper_added_is_called(cluster, topic):
+    reports = []
+
+    class Shop(confluent_kafka.Producer):
+        def __init__(self, config):
+            self.serializer = str.encode
+            super().__init__(config | {"on_delivery": self.on_delivery, "error_cb": print})
+
+        def on_delivery(self, error, message):
+            reports.append(error.name())
+
+    config = {"bootstrap.servers": cluster.bootstrap}
+    producer = cluster.watch(Shop(config), config)
+    cluster.fail("b1", apis=["Produce"], error="MESSAGE_TOO_LARGE", count=1)
+    producer.produce(topic, b"tea")
+    producer.flush()
+    assert reports == ["MSG_SIZE_TOO_LARGE"]
+
+
+def test_other_callback_of_a_wrapper_is_not_called_on_delivery(cluster, topic):
+    errors = []
+    producer = cluster.watch(confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap}, error_cb=errors.append))
+    producer.produce(topic, b"tea")
+    assert (producer.flush(), errors) == (0, [])
+
+
+def test_producer_that_reports_only_errors_has_its_acknowledgements_recorded(cluster, topic, recorded):
+    reports = []
+    config = {"bootstrap.servers": cluster.bootstrap, "delivery.report.only.error": True}
+    producer = cluster.watch(confluent_kafka.Producer(config))
+    producer.produce(topic, b"tea", on_delivery=lambda *report: reports.append(report))
+    producer.flush()
+    assert (reports, recorded("SendEnded", "outcome")) == ([], ["acknowledged"])
+
+
+def test_only_the_same_record_repeats_a_send_that_a_full_queue_rejected(cluster, topic, recorded):
+    config = {"bootstrap.servers": cluster.bootstrap, "queue.buffering.max.messages": 1}
+    producer = cluster.watch(confluent_kafka.Producer(config))
+    producer.produce(topic, b"tea")
+    for order in (b"milk", b"rice"):
+        with pytest.raises(BufferError):
+            producer.produce(topic, order)
+    producer.flush()
+    producer.produce(topic, b"rice")
+    producer.flush()
+    assert recorded("SendRepeated", "serial") == [2]
+
+
+def test_record_that_cannot_be_deserialized_was_polled(cluster, topic, recorded):
+    write_order(cluster, topic)
+    config = {"bootstrap.servers": cluster.bootstrap, "group.id": topic, "value.deserializer": lambda *_: 1 / 0}
+    with closing(cluster.watch(confluent_kafka.DeserializingConsumer(config))) as consumer:
+        consumer.assign([confluent_kafka.TopicPartition(topic, 0, 0)])
+        with pytest.raises(confluent_kafka.error.ValueDeserializationError):
+            consumer.poll(30)
+    assert recorded("RecordsPolled", "offsets") == [(0,)]
+
+
+_KILLED_CONSUMER = """
+import os, pickle, signal, sys
+from confluent_kafka import Consumer
+
+cluster, topic = pickle.load(sys.stdin.buffer)
+config = {"bootstrap.servers": cluster.bootstrap, "group.id": topic, "auto.offset.reset": "earliest"}
+consumer = cluster.watch(Consumer(config), config)
+consumer.subscribe([topic])
+for _ in range(3000):
+    consumer.poll(30)
+os.kill(os.getpid(), signal.SIGKILL)
+"""
+
+
+def test_polls_of_a_process_that_is_killed_reach_the_trace(cluster, topic):
+    producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap})
+    for _ in range(4000):
+        producer.produce(topic, b"tea")
+    producer.flush()
+    killed = subprocess.run([sys.executable, "-c", _KILLED_CONSUMER], input=pickle.dumps((cluster, topic)), check=False)
+    assert killed.returncode == -signal.SIGKILL
+    [group] = cluster.check("no-lost-acks")["groups"]
+    assert (group["delivered"], group["pending"]) == (3000, 1000)
 
 
 def test_confluent_batch_is_recorded_and_keeps_its_callbacks_and_errors(cluster, topic, recorded):
@@ -176,12 +303,14 @@ def test_unsent_history_fails_the_next_check_and_not_the_client(cluster, topic, 
     def fail(*_, **__):
         raise fencepost.LabError("It is unreachable.", "")
 
-    monkeypatch.setattr(outbox, "send_command", fail)
+    outbox.close_histories(cluster.name)
+    monkeypatch.setattr(outbox, "open_stream", fail)
     producer = cluster.watch(confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap}))
     producer.produce(topic, b"tea")
     assert producer.flush() == 0
     with pytest.raises(fencepost.LabError, match="incomplete"):
         cluster.check()
+    outbox.close_histories(cluster.name)
     assert pickle.loads(pickle.dumps(cluster)).is_true("acked == 1")
 
 

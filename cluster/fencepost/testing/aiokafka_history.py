@@ -8,7 +8,6 @@ only the brokers report them.
 from __future__ import annotations
 
 import asyncio
-import gc
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -26,6 +25,7 @@ from fencepost.base.trace.recorder import (
     checksum_of_data,
     checksum_of_send,
 )
+from fencepost.testing.future_error import error_of
 
 Method = Callable[..., Any]
 
@@ -34,13 +34,6 @@ _APPENDED = "_fencepost_checksums"
 _SEND_PARAMETERS = "topic", "value", "key", "partition", "timestamp_ms"
 _serialized: ContextVar[dict[str, Any] | None] = ContextVar("serialized", default=None)
 """The arguments of the current task's send, in which a serializer replaces the key or the value by its result."""
-
-
-def watch(client: Any, recorder: Recorder) -> None:
-    """Record one producer or consumer from now on. It may have started already."""
-    calls = attach(client, recorder)
-    for name, wrapper in wrappers(type(client), type(calls)):
-        setattr(client, name, MethodType(wrapper, client))
 
 
 def attach(client: Any, recorder: Recorder, *, has_serializer: bool = False) -> Calls:
@@ -182,7 +175,7 @@ class ProducerCalls(Calls):
             self._recorder.send_failed(serial, error, may_be_stored=may_be_stored)
 
     def _on_outcome(self, serials: Sequence[int], future: asyncio.Future[Any]) -> None:
-        error = asyncio.CancelledError() if future.cancelled() else _error_of(future)
+        error = error_of(future)
         if error is not None:
             self._fail(serials, type(error).__name__, may_be_stored=True)
             return
@@ -277,12 +270,6 @@ class ConsumerCalls(Calls):
             if offset:  # aiokafka does not seek to a committed offset of 0
                 self._recorder.seek(topic, partition, offset)
         return committed
-
-
-def _error_of(future: asyncio.Future[Any]) -> BaseException | None:
-    """Return a future's error. Its `exception` would suppress asyncio's warning that it was never retrieved."""
-    errors = (one for one in gc.get_referents(future) if isinstance(one, BaseException))
-    return next(errors, None) or future.exception()
 
 
 def _are_equal(one: object, other: object) -> bool:

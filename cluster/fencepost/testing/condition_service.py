@@ -10,7 +10,7 @@ import re
 import time
 from collections.abc import Mapping
 from datetime import datetime
-from functools import cached_property
+from functools import cached_property, partial
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
@@ -30,6 +30,7 @@ from fencepost.runtime.live.launch_spec import LOG_FILE
 from fencepost.testing.processing import processed_event, require_partition
 from fencepost.testing.timeline import NotableEvents, TimelineEntry, section
 from fencepost.testing.watching.intake import Intake
+from fencepost.testing.watching.stream import read_histories
 
 if TYPE_CHECKING:
     from fencepost.scenario.language.conditions.expressions import Vocabulary
@@ -66,6 +67,7 @@ class ConditionService:
         self._timeline = NotableEvents(self.state.name)
         self._since_us = 0
         self._intake = Intake()
+        supervisor.streams["histories"] = partial(read_histories, self._intake, self._target.emit)
         self._changed = asyncio.Event()
         self._loading: asyncio.Future[ModuleType] | None = None
         self._target.subscribe(self._on_event)

@@ -6,6 +6,8 @@ A call that cannot be replayed from a seed raises SimEscape with a remedy. Other
 from __future__ import annotations
 
 import asyncio
+import select
+import selectors
 import socket
 import subprocess
 import threading
@@ -28,6 +30,7 @@ from fencepost.testing.simulated_process import PROCESS_PATCHES, PROCESS_STAND_I
 from fencepost.testing.virtual_datetime import DATETIME_STAND_INS, virtual_datetime
 
 _OWN_THREADS = "It runs threads of its own. Use aiokafka in the simulation, or fencepost.Cluster with any client."
+_OWN_SOCKETS = "Use aiokafka in the simulation, or fencepost.Cluster with any client."
 _OWN_CLOCK = (
     "time_machine has no effect on the virtual clock of a simulated test, which starts on 1 January 2026. "
     "To let time pass, use `await asyncio.sleep()`."
@@ -54,7 +57,13 @@ def application_guards() -> Iterator[None]:
     """Apply the patches for the duration of a run."""
     if _time_machine is not None and _time_machine.escape_hatch.is_travelling():
         warn(_OWN_CLOCK, TimeTravelIgnored, stacklevel=1)
-    patches = [*_rejections(), *_time_travel_warnings(), *_anyio_patches(), *PROCESS_PATCHES]
+    patches = [
+        *_rejections(),
+        *_blocking_waits(),
+        *_time_travel_warnings(),
+        *_anyio_patches(),
+        *PROCESS_PATCHES,
+    ]
     with patched(patches), _aliases().replaced(), virtual_datetime():
         yield
 
@@ -75,6 +84,14 @@ def _rejections() -> Iterator[Patch]:
         (confluent_kafka.admin.AdminClient, "__init__", "confluent_kafka's AdminClient", _OWN_THREADS),
     ):
         yield owner, name, _rejecting(getattr(owner, name), what, remedy)
+
+
+def _blocking_waits() -> Iterator[Patch]:
+    """kafka-python handles the error of its socket, and waits for a timeout that never expires in frozen time."""
+    yield select, "select", _rejecting(select.select, "a wait for real sockets", _OWN_SOCKETS)
+    for name in ("SelectSelector", "PollSelector", "EpollSelector", "KqueueSelector"):
+        if selector := getattr(selectors, name, None):
+            yield selector, "select", _rejecting(selector.select, "a wait for real sockets", _OWN_SOCKETS)
 
 
 def _time_travel_warnings() -> Iterator[Patch]:
@@ -99,7 +116,8 @@ def _aliases() -> Aliases:
         initialize = _rejecting(client.__init__, f"confluent_kafka's {client.__name__}", _OWN_THREADS)
         return type(client.__name__, (client,), {"__init__": initialize})
 
-    clients = {client: guarded(client) for client in (confluent_kafka.cimpl.Producer, confluent_kafka.cimpl.Consumer)}
+    available = (getattr(confluent_kafka.cimpl, name, None) for name in ("Producer", "Consumer", "ShareConsumer"))
+    clients = {client: guarded(client) for client in available if client is not None}
     return Aliases({**STAND_INS, **DATETIME_STAND_INS, **PROCESS_STAND_INS, **clients})
 
 

@@ -73,12 +73,15 @@ class Recorder:
         self._emit = emit
         self._serials = count()
         self._latest_send = -1
+        self._is_closed = False
         self.assignment: frozenset[Partition] = frozenset()
         emit(opened)
 
     def closed(self) -> None:
-        """Record that the application has closed the client."""
-        self._emit(histories.ClientClosed())
+        """Record that the application has closed the client, unless it had done so before."""
+        if not self._is_closed:
+            self._is_closed = True
+            self._emit(histories.ClientClosed())
 
     def call_failed(self, call: str, error: str) -> None:
         """Record an error of a call such as start or poll."""

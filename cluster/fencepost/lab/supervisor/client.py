@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import socket
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -16,27 +16,46 @@ from fencepost.lab.platform_support import is_posix, require_posix
 
 def send_command(name: str, command: str, **arguments: Any) -> Any:
     """Send a command and return its result. Raises LabError if it fails or the cluster is not running."""
-    require_posix()
-    directory = cluster_home(name)
-    try:
-        with socket.socket(socket.AF_UNIX) as connection, reachable_socket(directory) as address:
-            connection.connect(address)
-            connection.sendall(json.dumps({"command": command, **arguments}).encode() + b"\n")
-            with connection.makefile("rb") as reader:
-                line = reader.readline()
-    except (FileNotFoundError, ConnectionRefusedError) as error:
-        others = [other for other in cluster_names() if other != name and is_running(other)]
-        remedy = f"Running: {', '.join(others)}; choose with --name." if others else "Start one: fencepost up."
-        raise LabError(f"No cluster called {name} is running. {last_end(name)}".rstrip(), remedy) from error
-    except OSError as error:
-        cause = f"The supervisor of {name} is unreachable: {error.strerror or error}."
-        raise LabError(cause, f"Its socket is in {directory}; it may belong to another user.") from error
+    request = {"command": command, **arguments}
+    with _explained_errors(name), _connect(name, request) as connection, connection.makefile("rb") as reader:
+        line = reader.readline()
     if not line:
         raise LabError(f"The supervisor of {name} exited before it responded.", "See `fencepost ps`.")
     response = json.loads(line)
     if "error" in response:
         raise LabError(response["error"]["cause"], response["error"]["remedy"], response["error"]["exit_code"])
     return response["result"]
+
+
+def open_stream(name: str, stream: str) -> socket.socket:
+    """Return a connection to one of the supervisor's `streams`. Raises LabError if the cluster is not running."""
+    with _explained_errors(name):
+        return _connect(name, {"stream": stream})
+
+
+def _connect(name: str, request: dict[str, Any]) -> socket.socket:
+    require_posix()
+    line = json.dumps(request).encode() + b"\n"
+    with ExitStack() as on_error, reachable_socket(cluster_home(name)) as address:
+        connection = on_error.enter_context(socket.socket(socket.AF_UNIX))
+        connection.setblocking(True)  # an application may have set a default timeout
+        connection.connect(address)
+        connection.sendall(line)
+        on_error.pop_all()
+        return connection
+
+
+@contextmanager
+def _explained_errors(name: str) -> Iterator[None]:
+    try:
+        yield
+    except (FileNotFoundError, ConnectionRefusedError) as error:
+        others = [other for other in cluster_names() if other != name and is_running(other)]
+        remedy = f"Running: {', '.join(others)}; choose with --name." if others else "Start one: fencepost up."
+        raise LabError(f"No cluster called {name} is running. {last_end(name)}".rstrip(), remedy) from error
+    except OSError as error:
+        cause = f"The supervisor of {name} is unreachable: {error.strerror or error}."
+        raise LabError(cause, f"Its socket is in {cluster_home(name)}; it may belong to another user.") from error
 
 
 def is_running(name: str) -> bool:

@@ -49,6 +49,7 @@ from fencepost.runtime.live.launcher import NodeExit
 _LINE_BYTES_MAX = 1 << 20
 
 Command = Callable[[dict[str, Any]], Awaitable[Any]]
+Stream = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
 
 
 class Supervisor:
@@ -123,6 +124,8 @@ class Supervisor:
         """What runs beside the nodes, such as sample clients. It is closed before they stop."""
         self.schema_registry = ""
         """The URL of its schema registry, if it has one."""
+        self.streams: dict[str, Stream] = {}
+        """The handlers that take over a connection whose request names a `stream` instead of a command."""
         self.ready = asyncio.Event()
         self.http: Mapping[str, str] = {}
         """The `url`, `token` and `ui` address of its web server, if it has one."""
@@ -224,7 +227,9 @@ class Supervisor:
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
             request = _request_in(await reader.readuntil(b"\n"))
-            if request is not None:
+            if request is not None and (stream := self.streams.get(str(request.get("stream")))):
+                await stream(reader, writer)
+            elif request is not None:
                 writer.write(json.dumps(await self._respond(request)).encode() + b"\n")
                 await writer.drain()
         except (ConnectionError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):

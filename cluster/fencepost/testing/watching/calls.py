@@ -1,4 +1,4 @@
-"""What the wrappers of blocking clients have in common."""
+"""What the wrappers of confluent-kafka and kafka-python have in common."""
 
 from __future__ import annotations
 
@@ -36,14 +36,18 @@ def number(value: object) -> int:
     return value if isinstance(value, int) and 0 <= value < 2**63 else -1
 
 
-class RecordedClient:
-    """Records the methods that confluent-kafka and kafka-python share. `_unwatched` has the library's own."""
+class RecordingClass:
+    """The base of the classes that record a client's methods. `_unwatched` has the library's own methods.
+
+    Their methods are copied into the application's class hierarchy, so the names of private ones have a prefix.
+    """
 
     _fencepost: Recorder
+    _unwatched: Any
 
-    @property
-    def _unwatched(self) -> Any:
-        return super()
+
+class RecordedClient(RecordingClass):
+    """Records the methods that the blocking clients of confluent-kafka and kafka-python share."""
 
     def close(self, *arguments: Any, **keywords: Any) -> Any:
         try:
@@ -51,22 +55,29 @@ class RecordedClient:
         finally:
             self._fencepost.closed()
 
+    def __exit__(self, *failure: object) -> Any:
+        try:
+            return self._unwatched.__exit__(*failure)
+        finally:
+            self._fencepost.closed()  # a class that is written in C does not call `close`
+
 
 class RecordedTransactions(RecordedClient):
     """Records the beginning and the end of a producer's transactions."""
 
-    def begin_transaction(self) -> None:
+    def begin_transaction(self, *arguments: Any, **keywords: Any) -> Any:
         with on_error(partial(self._fencepost.call_failed, "begin_transaction")):
-            self._unwatched.begin_transaction()
+            result = self._unwatched.begin_transaction(*arguments, **keywords)
         self._fencepost.transaction_began()
+        return result
 
     def commit_transaction(self, *arguments: Any, **keywords: Any) -> Any:
-        return self._record_end("committed", partial(self._unwatched.commit_transaction, *arguments, **keywords))
+        return self._fencepost_end("committed", partial(self._unwatched.commit_transaction, *arguments, **keywords))
 
     def abort_transaction(self, *arguments: Any, **keywords: Any) -> Any:
-        return self._record_end("aborted", partial(self._unwatched.abort_transaction, *arguments, **keywords))
+        return self._fencepost_end("aborted", partial(self._unwatched.abort_transaction, *arguments, **keywords))
 
-    def _record_end(self, outcome: Literal["committed", "aborted"], call: Callable[[], Any]) -> Any:
+    def _fencepost_end(self, outcome: Literal["committed", "aborted"], call: Callable[[], Any]) -> Any:
         with on_error(partial(self._fencepost.transaction_finished, "unknown")):
             result = call()
         self._fencepost.transaction_finished(outcome)

@@ -69,10 +69,14 @@ class Intake:
             remedy = "No event of this request was recorded. The HTTP reference lists the events and their fields."
             raise LabError(f"Invalid history: {error}.", remedy, USAGE) from None
         for name, event in events:
-            if name not in self._begun:
-                self._begun.add(name)
-                yield name, opened[name]
-            yield name, event
+            yield from ((name, accepted) for accepted in self.with_opening(name, opened[name], event))
+
+    def with_opening(self, name: str, opened: histories.ClientOpened, event: TraceEvent) -> Sequence[TraceEvent]:
+        """Return an event of an instance, preceded by `opened` if it is the instance's first in this test."""
+        if name in self._begun:
+            return (event,)
+        self._begun.add(name)
+        return opened, event
 
 
 def _opening(name: str, keys: Mapping[str, Any]) -> histories.ClientOpened:
@@ -107,14 +111,20 @@ def _converted(keys: Mapping[str, Any], kind: type[_E]) -> _E:
         event = msgspec.convert(keys, kind)
     except msgspec.ValidationError as error:
         raise ValueError(f"{kind.kind}: {error}") from None
+    validate(event)
+    return event
+
+
+def validate(event: TraceEvent) -> None:
+    """Raise ValueError for values that the types of an event's fields do not rule out."""
     fields = msgspec.structs.asdict(event)
     if len({len(value) for value in fields.values() if isinstance(value, tuple)}) > 1:
-        raise ValueError(f"the lists of {kind.kind} must have the same length")
+        raise ValueError(f"the lists of {event.kind} must have the same length")
     for name, value in fields.items():
-        if (choices := _CHOICES.get((kind, name))) and value not in choices:
-            raise ValueError(f"the {name} of {kind.kind} is one of {', '.join(choices)}")
+        if (choices := _CHOICES.get((type(event), name))) and value not in choices:
+            raise ValueError(f"the {name} of {event.kind} is one of {', '.join(choices)}")
         if name == "partitions" and not all(map(_PARTITION.fullmatch, value)):
-            raise ValueError(f"the partitions of {kind.kind} have names such as orders-0")
-        if any(type(one) is int and one not in _NUMBERS for one in (value if isinstance(value, tuple) else [value])):
-            raise ValueError(f"{name} of {kind.kind} must fit into 64 bits")
-    return event
+            raise ValueError(f"the partitions of {event.kind} have names such as orders-0")
+        items = value if isinstance(value, tuple) else [value]
+        if any(type(item) is int and item not in _NUMBERS for item in items):
+            raise ValueError(f"{name} of {event.kind} must fit into 64 bits")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from functools import cache, partial
+from functools import partial
 from itertools import chain
 from typing import Any
 
@@ -17,20 +17,15 @@ from fencepost.testing.watching.calls import (
     number,
     on_error,
 )
+from fencepost.testing.watching.in_place import library_class, methods_of, record_in_place
 
 
 def watch(client: Any, recorder: Recorder) -> None:
     """Record one producer or consumer from now on."""
-    client._fencepost = recorder
-    client.__class__ = _subclass(client.__class__, recorder.opened.role)
-
-
-@cache
-def _subclass(own: type, role: str) -> type:
-    """Put the recording just above the library's class, because an application's subclass may change the arguments."""
-    library = next(one for one in own.__mro__ if one.__module__.startswith("kafka."))
-    recorded = type(library.__name__, (_RecordedProducer if role == "producer" else _RecordedConsumer, library), {})
-    return recorded if own is library else type(own.__name__, (own, recorded), {})
+    recording = _RecordedProducer if recorder.opened.role == "producer" else _RecordedConsumer
+    record_in_place(
+        client, library_class(client, "kafka"), recorder, methods_of(recording), _fencepost_is_iterating=False
+    )
 
 
 class _RecordedProducer(RecordedTransactions):
@@ -46,22 +41,24 @@ class _RecordedProducer(RecordedTransactions):
         future.add_errback(lambda error: recorder.send_failed(serial, error_name(error)))
         return future
 
-    def send_offsets_to_transaction(self, offsets: Any, *arguments: Any, **keywords: Any) -> Any:
-        group = next(chain(arguments, keywords.values()), "")  # an ID before version 3, and its metadata since
+    def send_offsets_to_transaction(self, *arguments: Any, **keywords: Any) -> Any:
+        offsets = argument(arguments, keywords, 0, "offsets")
+        others = (value for value in chain(arguments, keywords.values()) if value is not offsets)
+        group = next(others, "")  # an ID before version 3, and its metadata since
         self._fencepost.offsets_sent(str(getattr(group, "group_id", group)), _offsets(offsets))
         with on_error(partial(self._fencepost.call_failed, "send_offsets_to_transaction")):
-            return self._unwatched.send_offsets_to_transaction(offsets, *arguments, **keywords)
+            return self._unwatched.send_offsets_to_transaction(*arguments, **keywords)
 
 
 class _RecordedConsumer(RecordedClient):
     config: Mapping[str, Any]
-    _fencepost_is_iterating = False
+    _fencepost_is_iterating: bool
 
     def poll(self, *arguments: Any, **keywords: Any) -> Any:
         with on_error(partial(self._fencepost.call_failed, "poll")):
             batches = self._unwatched.poll(*arguments, **keywords)
         # The iterator polls ahead, and may discard records before the application gets them.
-        self._record_poll(() if self._fencepost_is_iterating else chain.from_iterable(batches.values()))
+        self._fencepost_polled(() if self._fencepost_is_iterating else chain.from_iterable(batches.values()))
         return batches
 
     def __next__(self) -> Any:
@@ -70,21 +67,21 @@ class _RecordedConsumer(RecordedClient):
             record = self._unwatched.__next__()
         finally:
             self._fencepost_is_iterating = False
-        self._record_poll([record])
+        self._fencepost_polled([record])
         return record
 
-    def _record_poll(self, records: Iterable[Any]) -> None:
+    def _fencepost_polled(self, records: Iterable[Any]) -> None:
         is_raw = not self.config["key_deserializer"] and not self.config["value_deserializer"]
         self._fencepost.assigned(self._unwatched.assignment())
         self._fencepost.polled(
             PolledRecord(
-                one.topic,
-                one.partition,
-                one.offset,
-                number(one.timestamp),
-                checksum_of(one.key, one.value) if is_raw else -1,
+                record.topic,
+                record.partition,
+                record.offset,
+                number(record.timestamp),
+                checksum_of(record.key, record.value) if is_raw else -1,
             )
-            for one in records
+            for record in records
         )
 
     def commit(self, *arguments: Any, **keywords: Any) -> Any:
@@ -96,17 +93,17 @@ class _RecordedConsumer(RecordedClient):
 
     def seek(self, partition: Partition, offset: int) -> None:
         self._unwatched.seek(partition, offset)
-        self._record_seek([partition], offset)
+        self._fencepost_sought([partition], offset)
 
     def seek_to_beginning(self, *partitions: Partition) -> None:
         self._unwatched.seek_to_beginning(*partitions)
-        self._record_seek(partitions, EARLIEST)
+        self._fencepost_sought(partitions, EARLIEST)
 
     def seek_to_end(self, *partitions: Partition) -> None:
         self._unwatched.seek_to_end(*partitions)
-        self._record_seek(partitions, LATEST)
+        self._fencepost_sought(partitions, LATEST)
 
-    def _record_seek(self, partitions: Sequence[Partition], offset: int) -> None:
+    def _fencepost_sought(self, partitions: Sequence[Partition], offset: int) -> None:
         assigned = sorted(self._unwatched.assignment())
         self._fencepost.assigned(assigned)
         for topic, partition in partitions or assigned:

@@ -1,17 +1,22 @@
-"""Send the events of this process's watched clients to a supervisor, in the order in which they happened."""
+"""Send the events of this process's watched clients to a supervisor, in the order in which they happened.
+
+An event is written to a socket at once, without waiting for a response. The kernel then holds it, so it arrives even if
+this process is killed. `stream` describes the protocol.
+"""
 
 from __future__ import annotations
 
+import atexit
 import json
 import os
 import re
+import socket
 import threading
 from collections import deque
 from collections.abc import Iterator
 from functools import partial
 from itertools import count
 from queue import SimpleQueue
-from typing import Any
 
 import msgspec
 
@@ -19,11 +24,11 @@ from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.histories import ClientOpened, RecordsPolled
 from fencepost.base.trace.recorder import Recorder
 from fencepost.lab.errors import LabError
-from fencepost.lab.supervisor.client import send_command
+from fencepost.lab.supervisor.client import open_stream
 
-_REQUEST_BYTES = 200_000
 _RECORDS_PER_EVENT = 2_000
 _NAME_MAX = 100
+_DISCONNECTED = "Its supervisor has closed the connection."
 
 _outboxes: dict[tuple[int, str], Outbox] = {}
 """By process ID and cluster. A `Cluster` holds no thread or lock, so that a child process can be given one."""
@@ -51,17 +56,28 @@ def close_histories(cluster: str) -> None:
         outbox.close()
 
 
+@atexit.register
+def _write_remaining_events() -> None:
+    for (pid, _), outbox in list(_outboxes.items()):
+        if pid == os.getpid():
+            outbox.write_backlog()
+
+
 class Outbox:
-    """A thread sends the events, so that a send neither waits nor fails because it is recorded."""
+    """One connection to a supervisor. A client's call never fails because it is recorded.
+
+    If the supervisor falls behind, a poll waits for it. The events of other calls are left to a thread.
+    """
 
     def __init__(self, cluster: str) -> None:
         self._cluster = cluster
         self._numbers = count(1)
-        self._events: deque[tuple[str, ClientOpened, TraceEvent]] = deque()
-        self._wakeups: SimpleQueue[None] = (
-            SimpleQueue()
-        )  # safe in the destructors and signal handlers that close clients
-        self._sending = threading.Lock()
+        self._backlog: deque[bytes] = deque()
+        self._wakeups: SimpleQueue[None] = SimpleQueue()  # safe in destructors and signal handlers
+        self._writing = threading.Lock()
+        self._connection: socket.socket | None = None
+        self._is_confirmed = True
+        """Whether the supervisor has confirmed every event that was written."""
         self._error: LabError | None = None
         self._is_open = True
         threading.Thread(target=self._run, name="fencepost-histories", daemon=True).start()
@@ -69,55 +85,102 @@ class Outbox:
     def recorder(self, opened: ClientOpened) -> Recorder:
         """Return the recorder for a new instance."""
         label = re.sub(r"[^\w.-]", "_", opened.client or opened.group or opened.role)[:_NAME_MAX]
-        return Recorder(partial(self._add, f"{label}#{os.getpid()}.{next(self._numbers)}", opened), opened)
+        return Recorder(partial(self._add, f"{label}#{os.getpid()}.{next(self._numbers)}"), opened)
+
+    def write_backlog(self) -> None:
+        """Write every waiting event."""
+        with self._writing:
+            self._write(waits=True)
 
     def flush(self) -> None:
-        """Send the waiting events. Raises LabError if any event since the last call was not recorded."""
-        self._send()
-        error, self._error = self._error, None
-        if error is not None:
-            raise LabError(f"The history of a watched client is incomplete. {error.cause}", error.remedy)
+        """Wait until the supervisor has every event so far. Raises LabError if any was not recorded."""
+        with self._writing:
+            self._write(waits=True)
+            self._confirm()
+        if self._error is not None:
+            cause = f"The history of a watched client is incomplete. {self._error.cause}"
+            error = LabError(cause, self._error.remedy)
+            if self._connection is not None:  # without a connection, later events are missing too
+                self._error = None
+            raise error
 
     def close(self) -> None:
-        """End the thread."""
+        """End the thread and the connection."""
         self._is_open = False
         self._wakeups.put(None)
 
-    def _add(self, instance: str, opened: ClientOpened, event: TraceEvent) -> None:
-        if not self._is_open or event is opened:  # each request describes its instances
+    def _add(self, instance: str, event: TraceEvent) -> None:
+        if not self._is_open:
             return
-        if isinstance(event, RecordsPolled):
-            self._events.extend([(instance, opened, part) for part in _parts(event)])
-            self._send()  # or else a check could see the commit of these records without their poll
-        else:
-            self._events.append((instance, opened, event))
+        is_poll = isinstance(event, RecordsPolled)
+        for part in _parts(event) if isinstance(event, RecordsPolled) else (event,):
+            self._backlog.append(_line(instance, part))
+        # A poll must not stay behind, or else a check could see the commit of its records without it.
+        if self._writing.acquire(blocking=is_poll):
+            try:
+                self._write(waits=is_poll)
+            finally:
+                self._writing.release()
+        if self._backlog:
             self._wakeups.put(None)
 
     def _run(self) -> None:
         while self._is_open:
-            self._send()
             self._wakeups.get()
+            self.write_backlog()
+        with self._writing:
+            self._disconnect(LabError(_DISCONNECTED, ""))
 
-    def _send(self) -> None:
-        with self._sending:
-            remaining = len(self._events)  # a busy producer must not keep the caller here
-            while remaining:
-                instances: dict[str, Any] = {}
-                rows: list[dict[str, Any]] = []
-                size = 0
-                while len(rows) < remaining and size < _REQUEST_BYTES:
-                    instance, opened, event = self._events.popleft()
-                    instances[instance] = msgspec.structs.asdict(opened)
-                    rows.append({"instance": instance, "kind": event.kind, **msgspec.structs.asdict(event)})
-                    size += len(json.dumps(rows[-1]))
-                remaining -= len(rows)
-                try:
-                    send_command(self._cluster, "histories", instances=instances, events=rows)
-                except LabError as error:
-                    self._error = error
+    def _write(self, *, waits: bool) -> None:
+        """Write the backlog, or without `waits` as much of it as the socket takes. The caller holds the lock."""
+        data = b"".join([self._backlog.popleft() for _ in range(len(self._backlog))])
+        if not data or (self._connection is None and self._error is not None):
+            return
+        self._is_confirmed = False
+        try:
+            self._connection = self._connection or open_stream(self._cluster, "histories")
+            if waits:
+                self._connection.sendall(data)
+            elif (written := self._connection.send(data, socket.MSG_DONTWAIT)) < len(data):
+                self._backlog.appendleft(data[written:])
+        except BlockingIOError:
+            self._backlog.appendleft(data)
+        except OSError:
+            self._disconnect(LabError(_DISCONNECTED, "See `fencepost ps`."))
+        except LabError as error:
+            self._disconnect(error)
+
+    def _confirm(self) -> None:
+        if self._is_confirmed or self._connection is None:
+            return
+        try:
+            self._connection.sendall(b"\n")
+            with self._connection.makefile("rb") as reader:
+                problem = msgspec.json.decode(reader.readline(), type=str)
+        except (OSError, msgspec.DecodeError):
+            self._disconnect(LabError(_DISCONNECTED, "See `fencepost ps`."))
+            return
+        self._is_confirmed = True
+        if problem:
+            self._error = LabError(problem, "Check the arguments of the client's latest calls.")
+
+    def _disconnect(self, error: LabError) -> None:
+        connection, self._connection, self._error = self._connection, None, error
+        if connection is not None:
+            connection.close()
+
+
+def _line(instance: str, event: TraceEvent) -> bytes:
+    try:
+        return msgspec.json.encode((instance, event)) + b"\n"
+    except (UnicodeEncodeError, TypeError):  # an argument such as an invalid topic name, which the library rejects
+        return (
+            json.dumps((instance, {"kind": event.kind, **msgspec.structs.asdict(event)}), default=str).encode() + b"\n"
+        )
 
 
 def _parts(event: RecordsPolled) -> Iterator[RecordsPolled]:
+    """Split a large poll, because the supervisor limits the length of a line."""
     for first in range(0, len(event.offsets), _RECORDS_PER_EVENT):
         part = slice(first, first + _RECORDS_PER_EVENT)
         yield RecordsPolled(
