@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from fencepost.testing.expectations import CheckFailed, FaultMissed, Inconclusive, PartialPass
     from fencepost.testing.simulated import Sim, simulated
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 __all__ = [
     "AioCluster",

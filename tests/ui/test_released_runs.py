@@ -1,0 +1,21 @@
+"""The saved runs in the released samples of formats 3 to 6 open whole. `test_page_server` has those of 1 and 2."""
+
+import json
+import tarfile
+from pathlib import Path
+
+import pytest
+from tests.ui.test_page_server import client, steps_of, watched  # noqa: F401  # `client` is a fixture
+
+RELEASED = Path(__file__).parents[1] / "server" / "storage" / "released"
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("release", ["16bf350", "7aba530", "3186b33", "1a96a38"])
+def test_released_run_plays_to_its_stored_result(client, tmp_path, release):  # noqa: F811
+    with tarfile.open(RELEASED / f"data-{release}.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    stored = json.loads((tmp_path / "run" / "result.json").read_text())
+    messages = watched(client, run=str(tmp_path / "run"))
+    state = {key: value for frame in steps_of(messages) for key, value in frame.get("changes", {}).items()}
+    assert state["client/p1/acked"] == messages[-1]["end"]["acked"] == stored["acked"] > 0
