@@ -73,7 +73,7 @@ CASES = {
     "drops-all": (lambda _: [], INVOICES, {}, "CheckFailed: The goal is not met", "4 records lost"),
     "may-drop": (lambda n: invoice(n) * (n != 2), INVOICES | {"guarantee": "at-most-once"}, {}, "passed", ""),
     "may-not-drop-all": (lambda _: [], INVOICES | {"guarantee": "at-most-once"}, {}, "Inconclusive", "nothing has"),
-    "starts-late": (invoice, INVOICES, {"auto_offset_reset": "latest"}, "CheckFailed", "4 of 4 records unfinished"),
+    "starts-late": (invoice, INVOICES, {"auto_offset_reset": "latest"}, "CheckFailed", "did not fetch it"),
     "repeats": (lambda n: invoice(n) * 2, INVOICES | EXACTLY, {}, "CheckFailed", "4 duplicates"),
     "may-repeat": (lambda n: invoice(n) * 2, INVOICES, {}, "passed", ""),
     "invents": (lambda n: invoice(n) + invoice(9), INVOICES, {}, "CheckFailed", "4 phantom records"),

@@ -85,7 +85,7 @@ def test_fetches_and_aborts_of_other_clients_are_no_cause(reader):
     [
         ({"after": 1, "input": {"order": 2, "price": 5}}, None, "passed"),
         ({"after": 1, "input": {"order": 2, "price": 5}}, 1, "1 record lost: orders-0 offset 1"),
-        ("after 1, order 2 failed", 1, "has the IDs of several inputs"),
+        ("after 1, order 2 failed", 1, "has several IDs"),
         ("failed", None, "Give it the key or a header of its input"),
     ],
     ids=json.dumps,

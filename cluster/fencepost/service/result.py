@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, NamedTuple
 
 from fencepost.analysis.plurals import noun_for
@@ -13,7 +13,9 @@ from fencepost.scenario.language.programs.program import Capability
 
 Status = Literal["pass", "warn", "fail", "inconclusive", "skip"]
 Severity = Literal["fail", "warn", "allowed"]
-Kind = Literal["lost", "duplicated", "reordered", "phantom", "dropped", "value", "crash", "stall", "check", "partial"]
+Kind = Literal[
+    "lost", "duplicated", "reordered", "phantom", "dropped", "value", "crash", "stall", "check", "partial", "match"
+]
 SeenBy = Literal["broker", "feed", "sink", "results", "your log", "fault", "final read"]
 InputOutcome = Literal["complete", "missing", "repeated", "dead-lettered"]
 
@@ -98,6 +100,12 @@ class ServiceFinding:
     cells: tuple[Cell, ...] = ()
     histories: tuple[InputHistory, ...] = ()
     """Those of the first inputs."""
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the finding's object in a JSON result."""
+        fields = asdict(self)
+        fields["cause"]["look_for"] = self.cause.look_for
+        return fields
 
 
 class CheckAnswer(NamedTuple):
@@ -197,6 +205,8 @@ class ServiceResult:
     dead_lettered: int = 0
     is_error: bool = False
     destinations: tuple[DestinationOutcomes, ...] = ()
+    id_locations: dict[str, str] = field(default_factory=dict)
+    """Where the IDs were read in each destination."""
 
     @property
     def status(self) -> Status:

@@ -47,6 +47,8 @@ class GoalKeys(TypedDict, total=False):
     ignore: Mapping[str, Any]
     first_per: str | list[str]
     dead_letter: str | list[str]
+    dead_letter_id: str
+    dead_letter_encoding: Literal["base64", "hex"]
     latest: Mapping[str, Any] | list[Any]
     require: Mapping[str, Any] | list[Any]
     totals: Mapping[str, Any] | list[Any]

@@ -37,7 +37,8 @@ from fencepost.scenario.run.evaluation import evaluate_trace, named_check
 from fencepost.testing.expectations import DEFAULT_CHECK
 from fencepost.testing.goals.goal import Goal, read_goal
 from fencepost.testing.goals.observation import Observation
-from fencepost.testing.goals.verdict import goal_text, invariants_of, with_goal
+from fencepost.testing.goals.report import GoalResult
+from fencepost.testing.goals.verdict import GoalOutcome, check_goal, invariants_of, own_check
 from fencepost.testing.goals.waiting import final_result
 from fencepost.testing.html_report import render_report
 
@@ -81,20 +82,49 @@ class LiveChecks:
     ) -> dict[str, Any]:
         """Evaluate a goal, retrying while the application is working. Raises LabError."""
         goal = read_goal(keys, vocabulary.topics)
-        checks = invariants_of(goal)
-        self._latest = {start.time_us: (checks, {}, goal)}
+        self._latest = {start.time_us: (invariants_of(goal), {}, goal)}
+        result = await self._await_goal(goal, start, timeout_s)
+        return {**result.to_json(), "text": result.text}
 
-        async def evaluate() -> RunResult:
-            return (await self._evaluate(checks, {}, start, goal)).result
+    async def _await_goal(self, goal: Goal, start: TraceCheckpoint, timeout_s: float) -> GoalResult:
+        observation = Observation(goal, self._target.spec, start.time_us, start.state())
+        unread = start
 
-        result = await final_result(evaluate, timeout_s)
-        return {**result.to_json(), "text": goal_text(result)}
+        async def catch_up() -> None:
+            nonlocal unread
+            await self._settle(start)
+            end, now_us = self._log.end(), self._target.now_us()
+            events = [*unread.snapshot, *await self._log.events_since(unread)]
+            unread = TraceCheckpoint(end)
+            await asyncio.to_thread(observation.add, events, now_us)
+
+        async def check(is_last: bool) -> GoalOutcome:
+            await observation.read_logs(self._target)
+            return await asyncio.to_thread(check_goal, goal, observation, is_last=is_last)
+
+        async def evaluate_invariants() -> RunResult:
+            return (await self._evaluate(invariants_of(goal), {}, start)).result
+
+        try:
+            return await final_result(
+                goal,
+                observation,
+                catch_up=catch_up,
+                check=check,
+                evaluate_invariants=evaluate_invariants,
+                timeout_s=timeout_s,
+            )
+        except HistoryGone as gone:
+            run = await evaluate_invariants()
+            return GoalResult(_without_history(replace(run, checks=(own_check(goal), *run.checks)), str(gone)))
 
     async def report(self, vocabulary: Vocabulary, start: TraceCheckpoint) -> str:
         """Return the HTML report, with the latest checks evaluated again."""
         since_us = start.time_us
         checks, bindings, goal = self._latest.get(since_us, ([named_check(DEFAULT_CHECK)], {}, None))
-        run = await self._evaluate(checks, bindings, start, goal)
+        run = await self._evaluate(checks, bindings, start)
+        if goal is not None:
+            run = Run((await self._await_goal(goal, start, timeout_s=0)).run, run.trace)
         written = {partition.topic for partition in _first_offsets(run.trace, since_us)}
         topics = {
             name: {"partitions": count, "replication-factor": len(self._state.replicas(TopicPartition(name, 0)))}
@@ -109,23 +139,20 @@ class LiveChecks:
         trace = [*run.trace[:index], began, *run.trace[index:]]
         return await asyncio.to_thread(render_report, document, Run(run.result, trace))
 
-    async def _evaluate(
-        self, checks: Sequence[PlannedCheck], bindings: Bindings, start: TraceCheckpoint, goal: Goal | None = None
-    ) -> Run:
+    async def _settle(self, start: TraceCheckpoint) -> None:
+        """Wait until the trace has all that has happened. Raises HistoryGone if it has a gap since `start`."""
         await self._supervisor.faults.refresh()
         await self._target.settle()
+        if (gap := self._target.tracing.merge.gap) is not None and gap.until_us >= start.time_us:
+            raise HistoryGone(gap.cause)
+
+    async def _evaluate(self, checks: Sequence[PlannedCheck], bindings: Bindings, start: TraceCheckpoint) -> Run:
         try:
-            if (gap := self._target.tracing.merge.gap) is not None and gap.until_us >= start.time_us:
-                raise HistoryGone(gap.cause)
-            run = await self._replay(checks, bindings, start, await self._log.events_since(start))
+            await self._settle(start)
+            return await self._replay(checks, bindings, start, await self._log.events_since(start))
         except HistoryGone as gone:
             run = await self._replay(checks, bindings, self._log.checkpoint(), [])
             return Run(_without_history(run.result, str(gone)), run.trace)
-        if goal is None:
-            return run
-        seen = await asyncio.to_thread(Observation, goal, self._target.spec, run.trace, start.time_us, start.state())
-        await seen.read_logs(self._target)
-        return Run(await asyncio.to_thread(with_goal, run.result, goal, seen), run.trace)
 
     async def _replay(
         self, checks: Sequence[PlannedCheck], bindings: Bindings, start: TraceCheckpoint, events: Sequence[Traced]

@@ -22,7 +22,6 @@ from fencepost.scenario import Broken, Lab
 from fencepost.scenario.language.conditions.values import TOTALS
 from fencepost.testing.expectations import CheckFailed, CheckKeys, GoalKeys, Inconclusive, expectations, require_pass
 from fencepost.testing.goals.in_simulation import simulated_result
-from fencepost.testing.goals.verdict import goal_text
 from fencepost.testing.pending_fault import PendingFault
 from fencepost.testing.processing import processed_event, require_partition
 from fencepost.testing.unawaited import Unawaited, must_await
@@ -142,7 +141,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         if self._end_faults is not None:
             await self._in_lab(partial(self._end_faults, goal.get("group")))
         result = await self._in_lab(lambda: simulated_result(self._lab, self.seed, goal, timeout))
-        return require_pass(result.to_json(), goal_text(result))
+        return require_pass(result.to_json(), result.text)
 
     def processed(
         self, record: object, partition: int | None = None, offset: int | None = None, *, group: str = ""

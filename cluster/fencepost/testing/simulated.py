@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any, cast
 
 import fencepost.server.node.node  # noqa: F401
+from fencepost.base.trace.programs import TRACE_RECORDS
 from fencepost.runtime.collector import collection_postponed
 from fencepost.testing.random_faults.argument import FaultChoice, FaultsArgument, read_faults
 from fencepost.testing.random_faults.hits import FaultTally
@@ -114,7 +115,7 @@ def simulated(
         "brokers": brokers,
         "controllers": controllers,
         "profile": profile,
-        "config": {"default.replication.factor": replicas, **(config or {})},
+        "config": {"default.replication.factor": replicas, TRACE_RECORDS: "true", **(config or {})},
         "topics": {
             name: {"partitions": partitions, "replication-factor": replicas}
             for name, partitions in (topics or {}).items()

@@ -220,7 +220,7 @@ def dead_letter(one):
 
 
 @pytest.mark.parametrize(
-    ("surplus", "status"), [(-1, "fail"), (0, "pass"), (2, "inconclusive"), (5, "pass"), (6, "fail")]
+    ("surplus", "status"), [(-1, "fail"), (0, "pass"), (2, "inconclusive"), (5, "warn"), (6, "fail")]
 )
 def test_dead_letters_do_not_excuse_any_total(check, surplus, status):
     def count(inputs):

@@ -19,12 +19,13 @@ from fencepost.protocol.records import Compression, build_batch
 from fencepost.protocol.records.traced import batch_received
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.processes.logs import LogReader
-from fencepost.service.recording.dead_letter_ids import dead_letter_numbers
+from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.recording.sightings import LogLine, SentBatch, SinkRequest, sent_batches
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import ServiceResult
 from fencepost.service.suite.report import ScheduleOutcome, SuiteReport
+from fencepost.service.verdict.assessment import assess
 from fencepost.service.verdict.expectation import apply_contract
 from fencepost.service.verdict.findings import Comparison
 from fencepost.service.verdict.missing_output import lost_or_late
@@ -238,9 +239,12 @@ OWN, QUOTED = FIRST_ID + 1, f"rolled back since order {FIRST_ID} failed"
     ],
 )
 def test_dead_letter_belongs_to_its_own_input_and_not_to_one_that_it_quotes(key, value, numbers):
-    records = RecordFormat(VERIFY, FIRST_ID)
-    inputs = [TrackedInput(number, records.make(number), 0) for number in range(2)]
-    assert dead_letter_numbers(ServiceRecord(key, value.encode(), (), "dead"), records, inputs) == numbers
+    verify = Verify.model_validate({"input": "in", "output": ["out", "dead"], "contract": {"dead-letter": "dead"}})
+    records, letter = RecordFormat(verify, FIRST_ID), ServiceRecord(key, value.encode(), (), "dead")
+    inputs = [TrackedInput(number, records.make(number), 0, offsets=[number]) for number in range(2)]
+    invoices = [replace(entry.record, topic="out") for entry in inputs if entry.number not in numbers]
+    recording = Recording(FIRST_ID, 60, inputs, 2, [*invoices, letter], Ending(0, 0))
+    assert assess(recording, verify).numbers(letter) == numbers
 
 
 def test_id_that_every_dead_letter_quotes_in_plain_text_is_no_duplicate():

@@ -72,6 +72,11 @@ class TraceLog:
         earlier = [Traced(min(one.time_us, now_us - 1), one.node, one.event) for one in self._compactor.snapshot()]
         return TraceCheckpoint(self._segments.end, now_us, earlier, pickle.dumps(self.state))
 
+    def end(self) -> int:
+        """Return the position after the latest event."""
+        self._flush()
+        return self._segments.end
+
     async def events_since(self, checkpoint: TraceCheckpoint) -> list[Traced]:
         """Return the events after a checkpoint. Raises HistoryGone."""
         self._flush()

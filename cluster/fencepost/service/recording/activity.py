@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from bisect import bisect_right
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Literal, NamedTuple, TypeVar
 
 from msgspec import Struct
@@ -263,12 +263,19 @@ class Activity(ABC):
         early = (one for one in self.batches if one.event.transactional_id and one.appended_us < begun_before_us)
         return any(ended_us is None or ended_us > at_us for ended_us in (self.fate(one).decided_us for one in early))
 
-    def unconsumed_topic(self, written_until_us: int, at_us: int) -> str:
+    def committed_topics(self) -> set[str]:
+        """Return the topics in which the program has committed an offset."""
+        committed = (key for key in self.partitions_read() if any(cursor.commits for cursor in self.cursors(key)))
+        return {key.topic for key in committed}
+
+    def unconsumed_topic(self, written_until_us: int, at_us: int, further_topics: Collection[str] = ()) -> str:
         """Return a topic in which the program had left records for itself, such as a retry topic, or an empty string.
 
-        Only records count that were written up to a time, or that it may have forwarded those to.
+        Only the topics in which it commits count, and `further_topics`. Only records count that were written up to a
+        time, or that it may have forwarded those to.
         """
-        partitions = {batch.key for batch in self.batches}
+        topics = self.committed_topics().union(further_topics)
+        partitions = {batch.key for batch in self.batches if batch.event.topic in topics}
         consumed = {key for key in partitions if any(one.owned_since_us or one.commits for one in self.cursors(key))}
         batches = [one for one in self.batches if one.key in consumed]
         batches = [one for one in batches if self.fate(one).may_be_visible]

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import ast
-import csv
 import json
 from collections.abc import Iterable, Mapping
 
 from fencepost.service.recording.output_numbers import as_number
-from fencepost.service.recording.records import ServiceRecord, json_field, readable, readable_value
-
-_COLUMN_SEPARATORS = "|\t,"
+from fencepost.service.recording.records import ServiceRecord, readable, readable_value
+from fencepost.service.recording.value_formats import json_field, row_columns, separated_columns
 
 
 def field_text(record: ServiceRecord, name: str) -> str | None:
@@ -26,7 +23,7 @@ def field_text(record: ServiceRecord, name: str) -> str | None:
     if name == "value":
         return text
     if kind == "column":
-        return next(iter(_row(text)[int(argument) - 1 :]), None)
+        return next(iter(row_columns(text)[int(argument) - 1 :]), None)
     value = json_field(text, argument or name, or_camel_case=True)
     return value if value is None or isinstance(value, str) else json.dumps(value, sort_keys=True, ensure_ascii=False)
 
@@ -73,34 +70,8 @@ def field_names(record: ServiceRecord) -> list[str]:
 def field_values(text: str) -> list[str]:
     """Return the top-level values of a JSON object, or else the columns of a row."""
     document = json_field(text, "")
-    return [json.dumps(value) for value in document.values()] if isinstance(document, dict) else _columns(text)
+    return [json.dumps(value) for value in document.values()] if isinstance(document, dict) else separated_columns(text)
 
 
 def _keys(document: object) -> list[str]:
     return list(filter(None, document)) if isinstance(document, dict) else []
-
-
-def _row(text: str) -> list[str]:
-    """Return the columns of a line, which may be a tuple or a list as Python prints it."""
-    if text[:1] + text[-1:] not in ("()", "[]") or "," not in text:
-        return _columns(text)
-    try:
-        items = ast.parse(text, mode="eval").body
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
-        items = None
-    if not isinstance(items, ast.Tuple | ast.List):
-        return _columns(text)
-    return [
-        str(one.value) if isinstance(one, ast.Constant) else ast.get_source_segment(text, one) or ""
-        for one in items.elts
-    ]
-
-
-def _columns(text: str) -> list[str]:
-    separator = next((each for each in _COLUMN_SEPARATORS if each in text), None)
-    if separator is None:
-        return text.split()
-    try:
-        return [column.strip() for column in next(csv.reader([text], delimiter=separator, skipinitialspace=True))]
-    except csv.Error:  # a line break or a huge column, so it is not a row
-        return []

@@ -9,6 +9,8 @@ from typing import Any
 
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity, InjectedFault
+from fencepost.service.recording.given_ids import GivenIdFormat, GivenIds
+from fencepost.service.recording.id_fields import IdScheme
 from fencepost.service.recording.produced import find_copies
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.recording.saved_activity import ActivityExtract, extract_activity
@@ -81,15 +83,23 @@ class Recording:
     log_tail: Sequence[str] = ()
     activity: ActivityExtract = field(default_factory=ActivityExtract)
     scenario: RecordedScenario = field(default_factory=RecordedScenario)
+    given_ids: GivenIdFormat | None = None
+    """Set if a user's test wrote the input. Each input then has its ID as its `label`."""
+
+    def id_scheme(self, records: RecordFormat) -> IdScheme:
+        """Return how to find the IDs of this run's inputs."""
+        if self.given_ids is None:
+            return records
+        return GivenIds(self.given_ids, {entry.label: entry.number for entry in self.inputs})
 
     def with_activity(self, activity: Activity, verify: Verify) -> Recording:
         """Return the recording with all that an evaluation under any contract needs from an activity."""
         records = RecordFormat.for_recording(verify, self.first_id, self.cycle)
-        siblings = defaultdict(list)
+        scheme, siblings = self.id_scheme(records), defaultdict(list)
         for output in self.outputs:
             # Another contract may make a topic a dead-letter topic, in which the ID can be anywhere.
-            count = len(self.inputs)
-            numbers = {*records.numbers(output, count), *records.numbers(output, count, anywhere=True)}
+            parts = {*scheme.id_parts(output), *scheme.id_parts(output, anywhere=True)}
+            numbers = {match.number for _, text in parts for match in scheme.find_ids(text, len(self.inputs))}
             for number in sorted(numbers):
                 siblings[number].append(output)
         copies = () if verify.has_input else find_copies(verify, self.outputs, activity, records.id_text)

@@ -13,13 +13,14 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario.language.programs.program import Encoding, InputTopic, Verify
 from fencepost.service.recording.placeholders import fill
+from fencepost.service.recording.value_formats import json_field, json_text, row_columns
 from fencepost.tools.schemas.serialization import Serialization, make_decoder, make_encoder
 
 ID_BLOCK = 277_200
@@ -67,6 +68,14 @@ class ServiceRecord:
     def order(self) -> tuple[int, int]:
         """Sorts records by when they were written."""
         return self.timestamp, self.offset
+
+
+class IdMatch(NamedTuple):
+    """The ID of the input `number`, from `start` to `end` in a text."""
+
+    start: int
+    end: int
+    number: int
 
 
 def choose_first_id(seed: int, earlier_results: Iterable[str] = ()) -> int:
@@ -144,6 +153,8 @@ class RecordFormat:
         self._step_ms = (verify.event_time or 0) // 1000
         self._location = verify.output_id or verify.id
         self._has_results = verify.results is not None
+        self._output_topics = verify.output
+        self._dead_letter_field = verify.effective_contract.dead_letter_id
         self._sinks = () if verify.output_id else verify.sinks
         self._decode = make_decoder(_serialization(verify.output_encoding, registry_url))
         self.decoding_error = ""
@@ -211,18 +222,17 @@ class RecordFormat:
         }
 
     def numbers(self, record: ServiceRecord, count: int, *, anywhere: bool = False) -> tuple[int, ...]:
-        """Return which of the first `count` inputs an output refers to. `anywhere` ignores the location of the ID."""
-        # All four bytes of an Integer may be printable, and then the value reads as text.
-        may_be_integer = record.topic and (anywhere or self._location in ("auto", "value"))
-        for text in (*self.id_texts(record, anywhere=anywhere), *(_integer(record.value) if may_be_integer else ())):
-            if numbers := self.numbers_in(text, count):
-                return numbers
-        return ()
+        """Return which of the first `count` inputs a record mentions. `anywhere` ignores the location of the ID."""
+        return self.numbers_in(" ".join(text for _, text in self.id_parts(record, anywhere=anywhere)), count)
 
     def numbers_in(self, text: str, count: int) -> tuple[int, ...]:
         """Return those of the first `count` inputs whose IDs are in a text."""
-        candidates = dict.fromkeys(int(found) - self.first_id for found in _ID.findall(text))
-        return tuple(number for number in candidates if 0 <= number < count)
+        return tuple(dict.fromkeys(match.number for match in self.find_ids(text, count)))
+
+    def find_ids(self, text: str, count: int) -> list[IdMatch]:
+        """Return the IDs of the first `count` inputs in a text."""
+        matches = (IdMatch(*found.span(), int(found[1]) - self.first_id) for found in _ID.finditer(text))
+        return [match for match in matches if 0 <= match.number < count]
 
     def without_ids(self, text: str) -> str:
         """Mask this run's IDs in a text."""
@@ -230,24 +240,43 @@ class RecordFormat:
 
     def id_text(self, record: ServiceRecord) -> str:
         """Return what an output has where its ID should be."""
-        return "".join(self.id_texts(record))
+        return "".join(text for _, text in self._parts_at(record, self._location_in(record)))
 
-    def id_texts(self, record: ServiceRecord, *, anywhere: bool = False) -> list[str]:
-        """Return the parts of an output that may hold its ID, most likely first."""
-        is_row = self._has_results and not record.topic
-        kind, _, name = (
-            "auto" if anywhere or record.topic in self._sinks else "value" if is_row else self._location
-        ).partition(":")
+    def id_parts(self, record: ServiceRecord, *, anywhere: bool = False) -> list[tuple[str, str]]:
+        """Return the name and the text of each part of a record that may hold an ID.
+
+        `anywhere` is for a dead letter or a retry, which need not have the ID where an output has it.
+        """
+        location = self._location_in(record)
+        if anywhere:
+            stated = self._dead_letter_field if record.topic in self._output_topics else None
+            location = "auto" if stated is None else location_of(stated)
+        # All four bytes of an Integer may be printable, and then the value reads as text.
+        may_be_integer = record.topic and location in ("auto", "value")
+        as_integer = [("value", text) for text in _integer(record.value)] if may_be_integer else []
+        return list(dict.fromkeys([*self._parts_at(record, location), *as_integer]))
+
+    def _location_in(self, output: ServiceRecord) -> str:
+        is_row, is_column = self._has_results and not output.topic, self._location.startswith("column:")
+        if is_row:
+            return self._location if is_column else "value"
+        return "auto" if is_column or output.topic in self._sinks else self._location
+
+    def _parts_at(self, record: ServiceRecord, location: str) -> list[tuple[str, str]]:
+        kind, _, name = location.partition(":")
+        keys = [("key", text) for text in (_text(record.key), *_integer(record.key))]
+        headers = [(f"header:{header}", _text(content)) for header, content in record.headers]
         if kind == "key":
-            return [_text(record.key), *_integer(record.key)]
+            return keys
         if kind == "header":
-            return [_text(value) for header, value in record.headers if header == name]
+            return [part for part in headers if part[0] == location]
         value = self.value_text(record)
+        if kind == "column":
+            return [(location, column) for column in row_columns(value)[int(name) - 1 : int(name)]]
         if kind == "field":
             found = json_field(value, name, or_camel_case=True)  # the JSON form of Protobuf renames fields
-            return [] if found is None else [str(found)]
-        others = [_text(record.key), *_integer(record.key), *(_text(content) for _, content in record.headers)]
-        return [value] if kind == "value" else [value, *others]
+            return [] if found is None else [(location, json_text(found))]
+        return [("value", value)] if kind == "value" else [("value", value), *keys, *headers]
 
     def decode(self, record: ServiceRecord) -> ServiceRecord:
         """Add the decoded value to an output. One that does not fit the format, such as a dead letter, has none."""
@@ -261,6 +290,11 @@ class RecordFormat:
     def value_text(self, record: ServiceRecord) -> str:
         """Return an output's value as text."""
         return readable_value(self.decode(record))
+
+
+def location_of(field_name: str) -> str:
+    """Return a contract's field as the location of an ID, in which a JSON path needs the prefix `field:`."""
+    return field_name if field_name in ("key", "value") or ":" in field_name else f"field:{field_name}"
 
 
 def readable_value(record: ServiceRecord) -> str:
@@ -307,20 +341,6 @@ def _default_template(location: str) -> str:
         for name in reversed(path.split(".")) if kind == "field" else ["id"]:
             template = f"{{{json.dumps(name)}: {template}}}"
     return template
-
-
-def json_field(text: str, path: str, *, or_camel_case: bool = False) -> Any:
-    """Return the value at a dotted path in JSON text, or None. An empty path selects the whole document."""
-    try:
-        value = json.loads(text)
-    except (ValueError, RecursionError):
-        return None
-    for name in filter(None, path.split(".")):
-        camel_case = re.sub(r"_(.)", lambda match: match[1].upper(), name) if or_camel_case else name
-        if isinstance(value, list):
-            value = {str(index): item for index, item in enumerate(value)}
-        value = value.get(name, value.get(camel_case)) if isinstance(value, dict) else None
-    return value
 
 
 def _with_field(text: str, path: str, record_id: int) -> str:

@@ -138,17 +138,27 @@ class InputTracker:
     def add_output(self, record: ServiceRecord, numbers: Sequence[int], now_us: int) -> bool:
         """Record an output. Return whether it is the first for some input."""
         self.outputs.append(record)
+        self._assign(record, numbers)
+        first_for = [self.inputs[number] for number in numbers if self.inputs[number].output_us is None]
+        for entry in first_for:
+            entry.output_us, entry.first_output = now_us, record
+        return bool(first_for)
+
+    def match_again(self, numbers_of: Callable[[ServiceRecord], Sequence[int]]) -> None:
+        """Assign every output to other inputs. The times at which outputs were seen stay as they are."""
+        self.shared_outputs.clear()
+        for outputs in (self.unmatched, *(entry.outputs for entry in self.inputs)):
+            outputs.clear()
+        for record in self.outputs:
+            self._assign(record, numbers_of(record))
+
+    def _assign(self, record: ServiceRecord, numbers: Sequence[int]) -> None:
         if not numbers:
             self.unmatched.append(record)
         elif len(numbers) > 1:
             self.shared_outputs.add(record)
-        is_new = False
         for number in numbers:
-            entry = self.inputs[number]
-            entry.outputs.append(record)
-            if entry.output_us is None:
-                entry.output_us, entry.first_output, is_new = now_us, record, True
-        return is_new
+            self.inputs[number].outputs.append(record)
 
     def clear_outputs(self, *, rows_only: bool = False) -> None:
         """Clear the outputs, or only those of the results command, before they are read again."""

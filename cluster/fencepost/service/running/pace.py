@@ -20,6 +20,12 @@ if TYPE_CHECKING:  # --recheck needs no ledger
 FIRST_INPUTS = 12
 """The baseline's backlog. These inputs are all available at once, so their outputs show the time per record."""
 
+WORKING_RECORDS = 3
+"""A service is working once it has processed this many inputs."""
+
+FINAL_RECORDS = 12
+"""How many inputs follow the faults, to see whether the service has recovered."""
+
 STALL_S = 45.0  # above the default request timeout plus the longest reconnect backoff of common clients
 _QUIET_S = 15.0
 _SESSION_S = 45.0

@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import AsyncExitStack
 from pathlib import Path
 
+from fencepost.lab.http_proxy import loopback_exemptions
 from fencepost.lab.targets.local.ports import free_port
 from fencepost.scenario.language.programs.program import ANY_PORT, REGISTRY, DockerNetwork, Program
 from fencepost.service.compose.network import PrivateNetwork
@@ -151,6 +152,7 @@ class Surroundings:
         environment = {
             "PYTHONUNBUFFERED": "1",
             **os.environ,
+            **loopback_exemptions(os.environ),
             **dict.fromkeys(BOOTSTRAP_VARIABLES, self._bootstrap),
             **dict.fromkeys(REGISTRY_VARIABLES if self.registry_url else (), str(values[REGISTRY])),
             "FENCEPOST_DIR": str(self.scratch),

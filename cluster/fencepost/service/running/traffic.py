@@ -210,6 +210,7 @@ class Traffic:
     def complete_histories(self) -> None:
         """Record where the inputs were seen, once the service has stopped."""
         activity = self._activity
+        self.seen.matcher.choose(self._target.now_us())
         activity.sightings.log_lines = [line for lines in self._log_lines.values() for line in lines]
         activity.sightings.batches = sent_batches(activity.select(BatchReceived), self.seen.numbers)
         for entry in self.tracker.inputs:
@@ -356,7 +357,7 @@ class Traffic:
             seen.unmatched_us.append(now_us)
 
     def _relayed(self, record: ServiceRecord) -> None:
-        for number in self.records.numbers(record, len(self.tracker.inputs), anywhere=True):
+        for number in self.seen.numbers(record):
             self.tracker.inputs[number].relayed.append(record)
 
     async def _follow(self) -> None:

@@ -12,15 +12,18 @@ from fencepost.lab import Target
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.recording import Ending, Recording
+from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.result import Profile, ServiceFinding, ServiceResult
 from fencepost.service.running import pace, startup
 from fencepost.service.running.deployment import Control, Deployment
 from fencepost.service.running.feed import Feeder
+from fencepost.service.running.pace import FINAL_RECORDS, WORKING_RECORDS
 from fencepost.service.running.probe import CommitProbe
 from fencepost.service.running.profiling import measure_profile, start_s
 from fencepost.service.running.steps import StepProgress
 from fencepost.service.running.traffic import Traffic
 from fencepost.service.verdict import causes
+from fencepost.service.verdict.backlog import uncommitted_topics
 from fencepost.service.verdict.like_baseline.final_values import has_updates
 from fencepost.service.verdict.proposal import propose
 from fencepost.service.verdict.required_fields import wrong_fields
@@ -28,9 +31,8 @@ from fencepost.service.verdict.state_checks import check_state
 from fencepost.service.verdict.windows import inputs_to_close_windows
 
 TICK_S = 0.2
-WORKING_RECORDS = 3
 
-_FINAL_RECORDS, _FINAL_S = 12, 6.0
+_FINAL_S = 6.0
 _CYCLE_S = 20.0
 _AGGREGATED_INPUTS, _AGGREGATED_INPUTS_MIN, _AGGREGATED_S = 600, 120, 60.0
 _READ_BACK_S = 180.0
@@ -223,7 +225,7 @@ class Verifier:
 
     def _fix_input(self) -> None:
         rounds = self.traffic.pace.inputs_in(_AGGREGATED_S, _AGGREGATED_INPUTS_MIN, _AGGREGATED_INPUTS)
-        fewest = len(self._tracker.inputs) + _FINAL_RECORDS
+        fewest = len(self._tracker.inputs) + FINAL_RECORDS
         self._seen.total = self._tracker.round_size * max(rounds, fewest, 2 * self.traffic.records.cycle)
 
     async def _catch_up(self, healed_us: int) -> bool:
@@ -268,7 +270,7 @@ class Verifier:
         """Return how many more inputs to send. The baseline needs two cycles, which are short for a slow service."""
         measured, records, sent = self.traffic.pace, self.traffic.records, len(self._tracker.inputs)
         if not self._verify.is_baseline:
-            return measured.inputs_in(_FINAL_S, WORKING_RECORDS, _FINAL_RECORDS)
+            return measured.inputs_in(_FINAL_S, WORKING_RECORDS, FINAL_RECORDS)
         if not self._verify.contract.has_lists:
             records.shorten_cycle(measured.inputs_in(_CYCLE_S, sent, records.cycle))
         return max(2 * records.cycle - sent, WORKING_RECORDS)
@@ -283,7 +285,7 @@ class Verifier:
     async def _await_outputs(self, healed_us: int) -> bool:
         """Wait until each destination has every input, has moved past it, or has had its full time."""
         seen = self._seen
-        while not seen.has_only_values and (missing := seen.without_output()):
+        while not seen.has_only_values and (missing := self._without_output()):
             # The time starts again when the service consumes one of them, as after a slow rejoin.
             lacking = sum(len(self._tracker.incomplete(entry)) for entry in missing)
             idle_s = await self._tick((lacking, sum(map(seen.is_consumed, missing))))
@@ -300,6 +302,11 @@ class Verifier:
             if is_timed_out:
                 return False
         return True
+
+    def _without_output(self) -> list[TrackedInput]:
+        """Return the inputs to wait for. That another output mentions one does not end the wait."""
+        self._seen.matcher.choose(self._target.now_us())
+        return self._seen.without_output()
 
     async def _await_normal_output(self, healed_us: int) -> bool:
         """Wait until the service does more than dead-letter or drop its new input. Return False on a timeout."""
@@ -331,7 +338,8 @@ class Verifier:
             idle_s = await self._tick(progress)
             is_quiet = idle_s > pace.quiet_timeout_s(self._verify, self.traffic.pace)
             # A destination that has not caught up gets its full time, whatever the others do.
-            if is_quiet and (not seen.has_lagging_state() or idle_s > self._stall_timeout_s()):
+            may_be_late = seen.has_lagging_state() or (not contract.check and uncommitted_topics(self._activity))
+            if is_quiet and (not may_be_late or idle_s > self._stall_timeout_s()):
                 break
         self._has_awaited_state = True
         return True

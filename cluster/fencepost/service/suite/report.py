@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import json
 import shlex
-from collections import Counter
+from collections import ChainMap, Counter
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -17,7 +17,7 @@ from fencepost.scenario.language.programs.contract import Contract
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.result import ServiceResult, Status, counted
 from fencepost.service.suite.pages import CLUSTER_PAGE, PAGE, render
-from fencepost.service.suite.wording import contract_sentence, harm_sentence, short_history
+from fencepost.service.suite.wording import contract_sentence, harm_sentence, locations_sentence, short_history
 from fencepost.service.verdict.proposal import one_line, unchecked
 
 if TYPE_CHECKING:
@@ -40,10 +40,9 @@ class ScheduleOutcome:
 
     def to_json(self) -> dict[str, Any]:
         """Return the schedule's entry in what `--json` prints."""
-        row = {"name": self.name, "status": self.result.status, "summary": self.result.summary, **asdict(self.result)}
-        for finding, fields in zip(self.result.findings, row["findings"], strict=True):
-            fields["cause"]["look_for"] = finding.cause.look_for
-        return row
+        row = {"name": self.name, "status": self.result.status, "summary": self.result.summary}
+        without_findings = asdict(replace(self.result, findings=()))
+        return row | without_findings | {"findings": [finding.to_json() for finding in self.result.findings]}
 
     def lines(self, name_width: int = 0) -> list[str]:
         """Return the status line, and the evidence, cause and fix of each problem."""
@@ -189,7 +188,9 @@ class SuiteReport:
         text = ", ".join(filter(None, ["one output per input" if is_default else "", one_line(self.contract)]))
         gaps = "; ".join(unchecked(self.verify, contract))
         line = f"{'Contract' if is_stated or is_default else 'Proposed contract'}: {text}."
-        return shown(f"{line} It does not check: {gaps}." if gaps else line, _LINE_MAX)
+        line += f" It does not check: {gaps}." if gaps else ""
+        locations = ChainMap(*(outcome.result.id_locations for outcome in self.outcomes))
+        return shown(f"{line} {locations_sentence(locations)}".rstrip(), _LINE_MAX)
 
     @property
     def blind_spot(self) -> str:

@@ -48,6 +48,12 @@ def harm_sentence(result: ServiceResult) -> str:
     return f"The contract held: {summary}." if result.status == "pass" else f"{summary[:1].upper()}{summary[1:]}."
 
 
+def locations_sentence(locations: Mapping[str, str]) -> str:
+    """Return where the IDs were read in each destination, or an empty string if no output has one."""
+    places = [f"{location} in {destination}" for destination, location in sorted(locations.items())]
+    return f"IDs were read from {_listed(places)}." if places else ""
+
+
 def short_history(history: InputHistory) -> list[str]:
     """Return the lines of a history for a terminal. A long one keeps its ends, its proof and its last log lines."""
     lines, everything = history.lines, range(len(history.lines))

@@ -9,13 +9,14 @@ from fencepost.base.ids import TopicPartition
 from fencepost.scenario.language.programs.contract import Latest, Total
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import Activity
-from fencepost.service.recording.dead_letter_ids import dead_letter_numbers
+from fencepost.service.recording.id_fields import FieldFinder, IdScheme
 from fencepost.service.recording.recording import Recording
 from fencepost.service.recording.records import RecordFormat, ServiceRecord
 from fencepost.service.recording.saved_activity import SavedActivity
 from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput
 from fencepost.service.verdict.expectation import apply_contract, is_ignored
 from fencepost.service.verdict.findings import Comparison
+from fencepost.service.verdict.id_locations import OutputMatcher
 from fencepost.service.verdict.like_baseline.final_values import final_values
 from fencepost.service.verdict.missing_output import MissingOutput, lost_or_late
 
@@ -43,6 +44,21 @@ class Assessment:
     changed_us: dict[str, int] = field(default_factory=dict)
     """When new output was last seen in each destination. Only the wait needs it, so it is not saved."""
 
+    given_ids: IdScheme | None = None
+    """The form of the IDs, unless `records` generated them."""
+
+    matcher: OutputMatcher = field(init=False)
+
+    def __post_init__(self) -> None:
+        encoding = self.verify.effective_contract.dead_letter_encoding
+        finder = FieldFinder(self.id_scheme, self.tracker.inputs, encoding)
+        self.matcher = OutputMatcher(self.verify, self.tracker, finder, self.was_repeated)
+
+    @property
+    def id_scheme(self) -> IdScheme:
+        """How to find the IDs of inputs."""
+        return self.given_ids or self.records
+
     @property
     def comparison(self) -> Comparison:
         """The checker that counts outputs per input."""
@@ -62,13 +78,13 @@ class Assessment:
         return self.unmatched_us or self.progress_us if self.has_only_values else self.progress_us
 
     def numbers(self, output: ServiceRecord) -> tuple[int, ...]:
-        """Return the inputs that a record belongs to. A dead letter or a retry may wrap its input in any way."""
-        if self.verify.compare == "values":
-            return ()
-        is_destination = output.topic in ("", *self.verify.output, *self.verify.sinks)
-        if output.topic in self.tracker.dead_letter_topics or not is_destination:
-            return dead_letter_numbers(output, self.records, self.tracker.inputs)
-        return self.records.numbers(output, len(self.tracker.inputs))
+        """Return the inputs that a record belongs to."""
+        return self.matcher.numbers(output)
+
+    def was_repeated(self, entry: TrackedInput) -> bool:
+        """Whether the service got an input more than once."""
+        fetches = len(self.activity.deliveries(entry.source, entry.offsets[0])) if entry.offsets else 0
+        return max(fetches, entry.copies, entry.submissions) > 1
 
     def without_output(self) -> list[TrackedInput]:
         """Return the required inputs that lack output."""
@@ -238,9 +254,8 @@ def assess(recording: Recording, verify: Verify) -> Assessment:
     records = RecordFormat.for_recording(verify, recording.first_id, recording.cycle)
     inputs = [replace(entry, outputs=[]) for entry in recording.inputs]
     yields = (1,) if verify.yields == "learn" else verify.yields
-    tracker = InputTracker(
-        recording.first_id, yields, inputs, required=recording.required, round_size=records.round_size
-    )
+    round_size = 1 if recording.given_ids else records.round_size
+    tracker = InputTracker(recording.first_id, yields, inputs, required=recording.required, round_size=round_size)
     apply_contract(tracker, verify, verify.effective_contract)
     activity = SavedActivity(recording.activity)
     activity.began_us, activity.ended_us = recording.began_us, recording.ending.ended_us
@@ -255,7 +270,8 @@ def assess(recording: Recording, verify: Verify) -> Assessment:
         earlier_results=recording.earlier_results,
         progress_us=list(recording.progress_us),
         unmatched_us=list(recording.unmatched_us),
+        given_ids=recording.id_scheme(records),
     )
-    for output in recording.outputs:
-        tracker.add_output(output, seen.numbers(output), recording.stopped_us)
+    tracker.outputs += recording.outputs
+    seen.matcher.choose(recording.stopped_us)
     return seen

@@ -221,12 +221,12 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
     if closed := closed_connections(activity, start_us, end_us):
         fix = "if Apache Kafka 4 rejects that request too, upgrade the client library. See also the service's log."
         return Cause("unknown", f"unknown. Meanwhile, {closed}.", fix)
-    failure = _last_failure(activity, 0, end_us)
-    if failure is None:
+    # An error that the service overcame, such as one at its start, has nothing to do with the stall.
+    working_us = max(_last_progress_us(activity, end_us), activity.latest_us(OffsetFetched))
+    if (failure := _last_failure(activity, working_us, end_us)) is None:
         return UNKNOWN
-    libraries = sorted({shown(each.software) for each in activity.events(ClientConnected) if each.software})
     text = f"unknown. The last error that the service received was {failure.event.error} from {failure.event.api}."
-    return Cause("unknown", text, f"see its log, and look for known hangs in {', '.join(libraries) or 'its client'}.")
+    return Cause("unknown", text)
 
 
 def closed_connections(activity: Activity, start_us: int, end_us: int) -> str:

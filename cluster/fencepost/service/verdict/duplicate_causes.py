@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from itertools import pairwise
 
+from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.groups import OffsetCommitted, TxnOffsetCommitted
 from fencepost.service.recording.activity import NEVER_US, Activity
 from fencepost.service.result import Cause
@@ -48,7 +49,24 @@ def _repeated(activity: Activity, history: History, copies: list[facts.WriteStor
     if not repeats_us:
         return None
     cause = _explain_reprocessing(activity, writes_to_kafka=bool(copies)) if fetches else causes.RESENT_AFTER_RESTART
+    if fetches and _has_committed_own_offset(activity, fetches[-1], first_us):
+        text = f"{cause.text} After that output, it had committed offset {fetches[-1].offset}, the record's own offset."
+        fix = f"commit the next offset to read, which is offset + 1. If it already does, {cause.fix}"
+        cause = Cause(cause.code, text, fix)
     return because(cause.code, cause.text, cause.fix, *copies[:1], (fetches or exits)[-1], *copies[-1:])
+
+
+def _has_committed_own_offset(activity: Activity, refetch: facts.Fetched, stored_us: int) -> bool:
+    """Whether a record's own offset was committed after its output, by a service that never commits all it fetched."""
+    commits = [commit for cursor in activity.cursors(refetch.partition) for commit in cursor.commits]
+    fetched = activity.select(RecordsFetched)
+    fetches = [fetch for fetch in fetched if (fetch.event.topic, fetch.event.partition) == refetch.partition]
+    has_caught_up = any(
+        all(fetch.event.last_offset < commit.offset for fetch in fetches if fetch.time_us <= commit.time_us)
+        for commit in commits
+    )
+    later = (commit for commit in commits if stored_us <= commit.time_us <= refetch.time_us)
+    return not has_caught_up and any(commit.offset == refetch.offset for commit in later)
 
 
 def _is_of_other_producer(activity: Activity, original: facts.WriteStored, copy: facts.WriteStored) -> bool:

@@ -4,6 +4,7 @@ Each kind of contract has its own checker:
 
     expect, one-of, pattern, ignore, first-per    findings.Comparison
     dead-letter                                   dead_letters
+    the location of the ID                        id_findings
     latest, totals                                state_checks
     require                                       required_fields
     check                                         the user's command, whose answer is an argument
@@ -29,7 +30,7 @@ from fencepost.service.result import (
     Span,
     counted,
 )
-from fencepost.service.verdict import causes, dead_letters, proposal
+from fencepost.service.verdict import causes, dead_letters, id_findings, proposal
 from fencepost.service.verdict.assessment import assess
 from fencepost.service.verdict.causes import explain_no_recovery
 from fencepost.service.verdict.expectation import apply_contract
@@ -64,7 +65,9 @@ class _Evaluation:
             self._tracker.rule = cache(self._tracker.rule)
         if self._equal_outputs is not None:
             self._tracker.equal_outputs = frozenset(map(verify.topic_of, self._equal_outputs))
-        self._missing = self._classify_missing()
+        missing = self._classify_missing()
+        unclear, self._match_doubt = id_findings.unclear_losses(self._seen, missing.lost)
+        self._missing = replace(missing, lost=[entry for entry in missing.lost if entry not in unclear])
         self._unresumed = self._seen.unresumed(self._ending.healed_us)
         self._dropped_in, self._dropped = self._seen.dropped_for_good(self._ending.healed_us)
         self._stall = self._final_stall()
@@ -116,8 +119,9 @@ class _Evaluation:
     def _still_dropping(self, stall: ServiceFinding) -> ServiceFinding:
         ids = tuple(self._tracker.first_id + entry.number for entry in self._dropped)
         place = "" if self._dropped_in == ANYWHERE else f" in {self._dropped_in or RESULTS}"
+        first = self._tracker.id_text(self._dropped[0])
         evidence = (
-            f"{counted(len(ids), 'input')} got no output{place} with no fault active, from ID {ids[0]} to the end."
+            f"{counted(len(ids), 'input')} got no output{place} with no fault active, from ID {first} to the end."
         )
         cause = explain_no_recovery(self._activity, "dropping")
         finding = ServiceFinding("stall", stall.severity, len(ids), "did not recover", cause, evidence, ids)
@@ -157,6 +161,7 @@ class _Evaluation:
             dead_lettered=sum(bool(tracker.dead_letters(entry)) for entry in tracker.inputs),
             is_error=bool(self._answer.error),
             destinations=seen.comparison.outcomes() if self._is_counted else (),
+            id_locations=id_findings.id_locations(seen),
         )
 
     # --- findings ----------------------------------------------------------------------------------
@@ -172,7 +177,8 @@ class _Evaluation:
             found += [each for each in seen.comparison.findings(self._missing.lost) if each.kind == "lost"]
         elif self._is_counted:
             found += seen.comparison.findings(self._missing.lost, expects_aggregates=seen.total is not None)
-            found += dead_letters.partial_outputs(seen)
+            found += dead_letters.outputs_beside_dead_letters(seen)
+            found += id_findings.location_warnings(seen)
             found += like_baseline.findings_by_id(seen, healed_us)
         else:
             found += seen.comparison.uncounted_findings()
@@ -229,9 +235,12 @@ class _Evaluation:
         verify, seen, missing, outputs = self._verify, self._seen, self._missing, self._tracker.outputs
         if missing.retry_topic:
             late = counted(len(missing.late), "record")
-            return f"{late} without output may still be in {missing.retry_topic}; to wait longer, set --stall-timeout"
+            remedy = f"to wait longer, set {verify.setting_name('stall-timeout')}"
+            return f"{late} without output may still be in {missing.retry_topic}; {remedy}"
         if missing.late:
             return f"{counted(len(missing.late), 'record')} without output may be late or lost"
+        if self._match_doubt:
+            return self._match_doubt
         if not outputs or (self._is_counted and not self._tracker.has_matches):
             return "the service has no output to check"
         if self._is_counted and not seen.comparison.checked():
@@ -240,13 +249,11 @@ class _Evaluation:
             return doubt
         if doubt := self._recovery_doubt() or state_doubt or seen.comparison.field_doubt():
             return doubt
-        if doubt := dead_letters.quotation_doubt(seen):
-            return doubt
         if unused_via := sorted(set(verify.via) - {batch.event.topic for batch in self._activity.batches}):
             return f"the service wrote nothing to {unused_via[0]}; check --via"
         if not verify.has_input and not self._activity.batches:
             return "a producer-only service is checked by the brokers' trace, which shows none of its writes"
-        if not verify.has_input and not all(any(seen.records.id_texts(out)) for out in outputs):
+        if not verify.has_input and not all(seen.records.id_text(out) for out in outputs):
             return "some output has nothing where its ID should be; check --id"
         if seen.total is not None and (doubt := like_baseline.value_doubt(seen)):
             return doubt
@@ -263,13 +270,18 @@ class _Evaluation:
                 f"every input after the faults also has output in {topic}; if it holds dead letters, use --dead-letter"
             )
         if self._unresumed:
-            return "the last inputs were dead-lettered, and the run did not wait for normal output; run it again"
+            return f"the last inputs were dead-lettered, and {self._untested_recovery()}"
         if self._has_given_up():
-            return "the last inputs were dropped, and the run did not wait for normal output; run it again"
+            return f"the last inputs were dropped, and {self._untested_recovery()}"
         if self._recording.faults and self._seen.has_left_main_route(self._ending.healed_us):
             main = self._verify.main_output or RESULTS
             return f"nothing reached {main} after the faults. If another topic holds dead letters, use --dead-letter"
         return ""
+
+    def _untested_recovery(self) -> str:
+        if self._recording.given_ids:
+            return "none since the faults has its normal output. Send more valid input to each partition after them"
+        return "the run did not wait for normal output; run it again"
 
     # --- measurements ------------------------------------------------------------------------------
 

@@ -11,7 +11,7 @@ from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import ProduceCompleted, RequestFailed
 from fencepost.base.trace.facts import Fact
 from fencepost.base.trace.programs import BatchReceived, ProgramExited
-from fencepost.service.recording.activity import LostWrite, Write
+from fencepost.service.recording.activity import NEVER_US, LostWrite, Write
 from fencepost.service.recording.sightings import LogLine, SinkRequest
 from fencepost.service.result import Cause, HistoryLine, SeenBy, counted
 
@@ -48,7 +48,7 @@ def describe_status(status: int) -> str:
 
 
 class InputStored(InputFact, frozen=True):
-    """Fencepost wrote the input to a topic. Without an offset, it is not readable there."""
+    """Fencepost or the test wrote the input to a topic. Without an offset, it is not readable there."""
 
     partition: TopicPartition
     offsets: tuple[int, ...]
@@ -78,6 +78,8 @@ class Fetched(InputFact, frozen=True):
     partition: TopicPartition
     offset: int
     is_again: bool = False
+    closed_us: int = NEVER_US
+    """When the connection of this fetch was closed."""
 
     @property
     def text(self) -> str:

@@ -163,7 +163,9 @@ class Comparison:
             if not history.stages or (
                 history.topic and first.outputs_to("")
             ):  # only a wait can show that an outbox will not retry
-                proof += ". If the service retries after a long delay, raise --stall-timeout"
+                proof += (
+                    f". If the service retries after a long delay, raise {self._verify.setting_name('stall-timeout')}"
+                )
             summary, severity = f"{counted(len(group), 'record')} lost", loss_severity(self._verify, cause)
             if severity == "allowed" and cause.code == "unknown" and self._has_unidentified_weak_write():
                 severity = "warn"
@@ -196,16 +198,7 @@ class Comparison:
             topic: len(tracker.outputs_of(entry, topic)) - max(copies, entry.submissions) * max(count, 1)
             for topic, count in due.items()
         }
-        for topic in (name for name in due if name in tracker.dead_letter_topics):
-            surplus[topic] -= self._possible_quotations(entry, topic)
         return {topic: count for topic, count in surplus.items() if count > 0}
-
-    def _possible_quotations(self, entry: TrackedInput, topic: str) -> int:
-        """Count the dead letters with several IDs, unless they are copies of the input's only record."""
-        tracker = self._tracker
-        if len(set(map(tracker.content, entry.outputs))) == 1:
-            return 0
-        return sum(letter in tracker.shared_outputs for letter in entry.outputs_to(topic))
 
     def _duplicated(self) -> Iterator[ServiceFinding]:
         tracker = self._tracker

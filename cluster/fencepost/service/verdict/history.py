@@ -26,6 +26,7 @@ from fencepost.service.recording.activity import NEVER_US, Activity, Commit
 from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput
 from fencepost.service.result import Cause, InputHistory
 from fencepost.service.verdict import facts
+from fencepost.service.verdict.backlog import unstarted_retry_topics
 from fencepost.service.verdict.run_facts import RunFacts
 from fencepost.service.verdict.write_facts import WriteFacts
 
@@ -79,6 +80,7 @@ class Histories:
             *activity.events(TxnOffsetCommitted),
         ]
         self._subscriptions = {(one.group, one.topic) for one in commits}
+        self._backlog_topics = {*verify.via, *activity.committed_topics(), *unstarted_retry_topics(tracker, activity)}
         self._faults = list(self._process_faults())
         self._interruptions = list(self._consumer_interruptions())
 
@@ -153,7 +155,11 @@ class Histories:
         for at, one in enumerate(found):
             is_after_exit = any(found[0].time_us < ended.time_us < one.time_us for ended in run.exits)
             is_again = at >= readers or is_after_exit or connections[at] in connections[:at]
-            yield facts.Fetched(run.of(one), run.process(one.time_us, *connections[at]), partition, offset, is_again)
+            process, closed_us = (
+                run.process(one.time_us, *connections[at]),
+                run.closed_us(one.time_us, *connections[at]),
+            )
+            yield facts.Fetched(run.of(one), process, partition, offset, is_again, closed_us)
 
     def _committed(self, partition: TopicPartition, commit: Commit) -> facts.Committed:
         when = self.run.at(commit.time_us, OffsetCommitted, TxnOffsetResolved)
@@ -161,8 +167,7 @@ class Histories:
 
     def _is_consumed(self, partition: TopicPartition) -> bool:
         """Whether the service processes a partition's records. It reads a changelog only to restore its state."""
-        is_assigned = any(one.owned_since_us or one.commits for one in self.activity.cursors(partition))
-        return is_assigned or partition.topic in self.verify.via
+        return partition.topic in self._backlog_topics
 
     def _arrival(self, entry: TrackedInput) -> facts.InputFact:
         if not entry.record.topic:

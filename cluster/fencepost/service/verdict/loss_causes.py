@@ -53,7 +53,8 @@ def explain_loss(histories: Histories, history: History) -> Cause:
         return because("rows-disappeared", text, fix, *history.select(facts.RowSeen))
     cause = _cause_for_any_group(histories, history, "lost")
     if cause.code in ("unknown", "dependency-error") and (topic := _unlisted_topic(histories, history)):
-        hint = f"the service wrote their IDs to {topic}. If that is a dead-letter topic, name it with --dead-letter."
+        hint = f"the service wrote their IDs to {topic}. If that is a dead-letter topic, name it with "
+        hint += f"{verify.setting_name('dead-letter')}."
         return replace(cause, fix=f"{hint} Otherwise, {cause.fix}" if cause.fix else hint)
     return cause
 
@@ -326,7 +327,8 @@ class _Loss:
     def _interrupted(self) -> Cause | None:
         if self._commit is None:
             return None
-        if joins := self._history.select(facts.Rejoined, self._last_us):
+        # Once the consumer's connection has closed, the member that joins may be its successor.
+        if joins := self._history.select(facts.Rejoined, self._last_us, self._fetches[-1].closed_us):
             text = "the service had fetched them when a rebalance began, and committed past them without their output."
             fix = "when partitions are revoked, finish pending records before you commit."
             return because("dropped-on-revoke", text, fix, self._fetches[-1], joins[0], self._commit)

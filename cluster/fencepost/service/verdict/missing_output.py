@@ -22,6 +22,7 @@ from dataclasses import dataclass
 
 from fencepost.service.recording.activity import Activity
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
+from fencepost.service.verdict.backlog import uncommitted_topics, unstarted_retry_topics
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +59,11 @@ def lost_or_late(
 
     missing = {entry: passed_us(entry) for entry in inputs if tracker.lacks_output(entry)}
     passed = {entry: time_us for entry, time_us in missing.items() if time_us is not None}
-    retry_topic = activity.unconsumed_topic(max(passed.values()), ended_us) if passed else ""
+    retry_topic = ""
+    if passed:
+        # Until the wait is over, a topic without a commit may still turn out to be a backlog.
+        uncommitted = unstarted_retry_topics(tracker, activity) if has_waited_fully else uncommitted_topics(activity)
+        retry_topic = activity.unconsumed_topic(max(passed.values()), ended_us, uncommitted)
     lost: list[TrackedInput] = []
     late: list[TrackedInput] = []
     for entry in missing:

@@ -47,7 +47,7 @@ def equal_outputs(seen: Assessment) -> tuple[str, ...]:
         output.topic
         for entry in seen.tracker.inputs
         if len(contents := [seen.tracker.content(one) for one in entry.outputs]) > 1
-        if not _was_repeated(seen, entry)
+        if not seen.was_repeated(entry)
         for output, content in zip(entry.outputs, contents, strict=True)
         if contents.count(content) > 1
     }
@@ -74,7 +74,7 @@ def propose(seen: Assessment) -> Proposal:
     entries = tracker.inputs[: tracker.required]
     # An input in a dead-letter topic or with repeats shows nothing about the normal number of outputs.
     shown = {one for one in entries if _was_processed(seen, one) and not tracker.dead_letters(one)}
-    shown = {one for one in shown if not _was_repeated(seen, one)} or shown
+    shown = {one for one in shown if not seen.was_repeated(one)} or shown
     counts: dict[str, _Counts] = {}
     for name in verify.destinations:
         topic = verify.topic_of(name)
@@ -122,11 +122,6 @@ def _was_processed(seen: Assessment, entry: TrackedInput) -> bool:
         and not was_skipped(seen, entry)
         and (bool(entry.outputs) or seen.is_consumed(entry, needs_commit=False))
     )
-
-
-def _was_repeated(seen: Assessment, entry: TrackedInput) -> bool:
-    fetches = len(seen.activity.deliveries(entry.source, entry.offsets[0])) if entry.offsets else 0
-    return max(fetches, entry.copies, entry.submissions) > 1
 
 
 def repeating_pattern(counts: _Counts, cycle: int) -> tuple[int, ...] | None:

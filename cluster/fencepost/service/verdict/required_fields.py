@@ -8,7 +8,7 @@ from dataclasses import replace
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.programs.contract import RESULTS, Required
 from fencepost.scenario.language.programs.program import Verify
-from fencepost.service.recording.fields import field_text, has_any_value, is_same
+from fencepost.service.recording.fields import field_text, field_texts, has_any_value, is_same
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.result import Cause
@@ -77,27 +77,43 @@ def _problems(
 ) -> Iterator[tuple[TrackedInput, ServiceRecord, str]]:
     """Compare each output with the inputs whose IDs it has, and with those that the service joins to them.
 
-    An input topic whose records have outputs of their own is merged, and not joined.
+    An input topic whose records have outputs of their own may be merged instead. Its record is then known to be joined
+    only if it has the same key, or its key or value has the other's ID. An output may have its fields, but need not.
     """
     pairs = list(_outputs(verify, tracker, clause))
     merged = {entry.record.topic for entry, output in pairs if output not in tracker.shared_outputs}
     for entry, output in pairs:
-        joined = [one for one in tracker.round_of(entry) if one.record.topic not in merged]
-        named = [one for one in tracker.inputs if output in one.outputs] if output in tracker.shared_outputs else []
-        yield entry, output, _problem(clause, [entry, *joined, *named], output)
+        joined = [peer for peer in tracker.round_of(entry) if peer.record.topic not in merged]
+        named = [peer for peer in tracker.inputs if output in peer.outputs] if output in tracker.shared_outputs else []
+        related = [peer for peer in tracker.round_of(entry) if _are_related(tracker, entry, peer)]
+        yield entry, output, _problem(clause, output, [entry, *joined, *named], related)
 
 
-def _problem(clause: Required, joined: list[TrackedInput], output: ServiceRecord) -> str:
+def _are_related(tracker: InputTracker, entry: TrackedInput, peer: TrackedInput) -> bool:
+    def refers_to(source: TrackedInput, target: TrackedInput) -> bool:
+        return any(tracker.id_text(target) in (text or "") for text in field_texts(source.record, ("key", "value")))
+
+    has_same_key = entry.record.key is not None and entry.record.key == peer.record.key
+    return has_same_key or refers_to(entry, peer) or refers_to(peer, entry)
+
+
+def _problem(clause: Required, output: ServiceRecord, joined: list[TrackedInput], related: list[TrackedInput]) -> str:
     for name in clause.present:
         if _value(output, name) is None:
             return f"without {shown(name)}"
     for source, name in clause.equal.items():
-        given = [text for entry in joined if (text := field_text(entry.record, source)) is not None]
+        has_field, given = _value(output, name) is not None, _values(joined, source)
+        if not given and has_field:
+            given = _values(related, source)
         if given and not any(is_same(text, field_text(output, name)) for text in given):
             return f"whose {shown(name)} should be {shown(given[0])}"
-        if not given and _value(output, name) is not None:
+        if not given and has_field:
             return f"with {shown(name)}, although its input has no {shown(source)}"
     return ""
+
+
+def _values(entries: list[TrackedInput], name: str) -> list[str]:
+    return [text for entry in entries if (text := field_text(entry.record, name)) is not None]
 
 
 def _value(output: ServiceRecord, name: str) -> str | None:

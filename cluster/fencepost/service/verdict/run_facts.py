@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import cached_property
 
-from fencepost.base.trace.clients import ClientConnected
+from fencepost.base.trace.clients import ClientConnected, ClientDisconnected
 from fencepost.base.trace.event import Traced, TraceEvent
 from fencepost.base.trace.facts import Reference
 from fencepost.base.trace.faults import ClientFaulted
@@ -23,6 +23,7 @@ class RunFacts:
         self._starts_us = [one.time_us for one in activity.select(ProgramStarted)]
         self._exits = activity.select(ProgramExited)
         self._connections = activity.select(ClientConnected)
+        self._disconnections = activity.select(ClientDisconnected)
 
     def at(self, time_us: int, *kinds: type[TraceEvent], node: str = "") -> Reference:
         """Return the reference to a time, and to the trace events of some kinds that have it."""
@@ -47,6 +48,11 @@ class RunFacts:
             return f"Process {max(1, self.starts_by(opened[-1].time_us if opened else time_us))}"
         name = self._activity.sightings.processes.get(opened[-1].event.port) if opened else None
         return f"Process {name}" if name else "The service"
+
+    def closed_us(self, time_us: int, node: str, connection: int) -> int:
+        """Return when a connection that was open at a time was closed, or NEVER_US."""
+        later = (closed for closed in self._disconnections if closed.time_us >= time_us and closed.node == node)
+        return next((closed.time_us for closed in later if closed.event.connection == connection), NEVER_US)
 
     @cached_property
     def _runs_one_at_a_time(self) -> bool:

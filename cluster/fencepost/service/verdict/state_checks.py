@@ -35,6 +35,9 @@ _Key = tuple[str | None, ...]
 _SUMS_MAX = 10_000
 _ROUNDING, _RELATIVE_ROUNDING = Decimal("1e-6"), Decimal("1e-13")  # a service may add floating-point numbers
 _QUOTED_MAX = 200
+_HIDDEN_BY_DEAD_LETTERS = Cause(
+    "unknown", "unknown. Either dead-lettered inputs counted, which a replay would repeat, or others counted twice."
+)
 
 
 class StateVerdict(NamedTuple):
@@ -257,7 +260,10 @@ class _TotalChecker(_Checker):
                 self.undecided.append(f"{evidence}, which could be from lost or from repeated input")
             else:
                 wrong[surplus].append((f"{evidence}.", key))
-        self.undecided += self._dead_letter_doubts(right)
+        if doubt := self._dead_letter_doubt(right):
+            self.undecided.append(doubt)
+        else:
+            yield from self._dead_letter_warning(right)
         for surplus, found in wrong.items():
             verify, (evidence, key) = self._seen.verify, found[0]
             finding = wrong_values(verify, self._seen.activity, len(found), surplus, evidence, topics=[self._topic])
@@ -266,30 +272,50 @@ class _TotalChecker(_Checker):
                 finding = replace(finding, cause=cause, histories=(self._comparison.histories.shown(history, cause),))
             yield self._explained(finding, self.inputs.get(key, ()), surplus)
 
-    def _dead_letter_doubts(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> Iterator[str]:
-        """Report totals that fit only some of the dead letters. Repeated or lost input would look the same.
+    def _dead_letter_doubt(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> str:
+        """Describe a total that fits only some of the dead letters. Repeated or lost input would look the same.
 
-        A dependency that fails can leave any of its inputs applied, so those stay uncertain.
+        A dependency that fails can leave any of its inputs applied, so those only lead to a warning.
         """
         tracker, outages = self._seen.tracker, RunFacts(self._seen.activity).outages
         dead = {
             entry
             for entry in filter(tracker.dead_letters, tracker.inputs)
-            if not any(entry.sent_us <= one.end_us and one.time_us <= (entry.output_us or 0) for one in outages)
+            if not any(
+                entry.sent_us <= outage.end_us and outage.time_us <= (entry.output_us or 0) for outage in outages
+            )
         }
+        needing_dead = [key for key in totals if dead and not self._fits(key, totals[key], without=dead)]
+        if not needing_dead or all(self._fits(key, totals[key], applied=dead) for key in totals):
+            return ""
+        return (
+            f"the total of {self.subject(needing_dead[0])} is right only if some dead-lettered inputs counted, "
+            "and others did not; list the invalid inputs in `ignore`"
+        )
 
-        def fits(key: _Key, applied: Collection[TrackedInput]) -> bool:
-            expected, extras = self._sum(
-                key, [one for one in totals[key] if one not in dead or one in applied], applied
-            )
-            return _is_reachable((self._value(self.outputs.get(key, ())) or 0) - expected, extras, abs(expected))
+    def _dead_letter_warning(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> Iterator[ServiceFinding]:
+        """Warn about totals that are right only if dead-lettered inputs counted."""
+        tracker = self._seen.tracker
+        dead = set(filter(tracker.dead_letters, tracker.inputs))
+        if keys := [key for key in totals if dead and not self._fits(key, totals[key], without=dead)]:
+            key = keys[0]
+            expected, _ = self._sum(key, [entry for entry in totals[key] if entry not in dead])
+            evidence = f"{self.subject(key)} ends with {self._value(self.outputs.get(key, ())):f}, but without the"
+            evidence += f" dead-lettered ones, its inputs add up to {expected:f}."
+            summary = f"{counted(len(keys), 'total')} that dead letters may hide"
+            yield ServiceFinding("value", "warn", len(keys), summary, _HIDDEN_BY_DEAD_LETTERS, evidence)
 
-        unexplained = [key for key in totals if dead and not fits(key, ())]
-        if unexplained and not all(fits(key, dead) for key in totals):
-            yield (
-                f"the total of {self.subject(unexplained[0])} is right only if some dead-lettered inputs counted, "
-                "and others did not; list the invalid inputs in `ignore`"
-            )
+    def _fits(
+        self,
+        key: _Key,
+        entries: Sequence[TrackedInput],
+        *,
+        without: Collection[TrackedInput] = (),
+        applied: Collection[TrackedInput] = (),
+    ) -> bool:
+        """Whether a total is right if some inputs did not count, and the `applied` ones did."""
+        expected, extras = self._sum(key, [entry for entry in entries if entry not in without], applied)
+        return _is_reachable((self._value(self.outputs.get(key, ())) or 0) - expected, extras, abs(expected))
 
     def _was_not_written_again(self, key: _Key) -> bool:
         """Whether no output followed the redelivery of a key's last input. Its state may still be right."""

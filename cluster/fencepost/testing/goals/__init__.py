@@ -1,5 +1,9 @@
 """`verify(...)`: a test states what its application must do with its input, as the contract of `fencepost test` does.
 
-`goal` has the keys, `observation` collects the test's records, `matching` assigns outputs to inputs, and `verdict`
-decides. `waiting` repeats that until the application has finished.
+goal           The keys, and their translation into a contract.
+observation    Follows the test's trace, and reads the records of its topics.
+recording      Turns that into the recording that `service/verdict/` evaluates.
+verdict        Decides whether the goal is met now. A result that the application can still change is pending.
+waiting        Repeats that after each change, until the result is final.
+report         Puts the result into words.
 """

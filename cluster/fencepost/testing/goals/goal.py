@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from functools import cached_property
 from typing import Annotated, Any
 
 import re2
@@ -20,6 +21,17 @@ from fencepost.scenario.language.validation_errors import problems_of
 
 _ONLY_FOR_SERVICES = ("check", "cycle", "like_baseline")
 _REMEDY = 'A goal has a group and an input, and may have output: group="billing", input="orders", output="invoices".'
+
+
+class _GoalVerify(Verify):
+    """All of a test's input counts, as a baseline's does, but a test may have faults."""
+
+    @property
+    def is_baseline(self) -> bool:
+        return False
+
+    def setting_name(self, key: str) -> str:
+        return "the timeout" if key == "stall-timeout" else key.replace("-", "_")
 
 
 class Goal(Contract):
@@ -52,14 +64,15 @@ class Goal(Contract):
             return f"{subject} turns {inputs} into {listed(self.output_topics)} ({self.guarantee})"
         return f"{subject} finishes every record of {inputs} ({self.guarantee})"
 
-    def as_verify(self) -> Verify:
-        """Return a goal with output as the keys that the checkers of `fencepost test` read."""
+    @cached_property
+    def verify(self) -> Verify:
+        """A goal with output as the keys that the checkers of `fencepost test` read."""
         keys = {name: getattr(self, name) for name in Contract.model_fields}
         normal = [name for name in self.output_topics if name not in self.dead_letter]
-        states = [*(one.in_ for one in self.latest), *(one.in_ for one in self.totals)]
+        states = [*(clause.in_ for clause in self.latest), *(clause.in_ for clause in self.totals)]
         described = {*self.counted, *states, *(normal[:1] if None in states else ())}
         keys["expect"] = {name: [1] for name in normal if name not in described} | self.expect
-        return Verify(
+        return _GoalVerify(
             input=self.input[0],
             inputs={name: InputTopic() for name in self.input[1:]},
             output=self.output_topics,
@@ -68,7 +81,7 @@ class Goal(Contract):
             ordered=self.ordered,
             id="value",  # any stated location makes an output without an input a failure
             backlog=True,
-        )
+        ).model_copy(update={"output_id": self.output_id})
 
     @model_validator(mode="after")
     def _can_be_checked(self) -> Goal:
@@ -95,7 +108,7 @@ def read_goal(keys: Mapping[str, Any], topics: Collection[str]) -> Goal:
     try:
         goal = Goal.model_validate(document)
         if goal.output_topics:
-            goal.as_verify()
+            _ = goal.verify  # it validates the contract against the topics
     except ValidationError as error:
         problems = (problem.removeprefix("scenario: ") for problem in problems_of(document, error))
         raise LabError(f"Invalid goal: {'; '.join(problems)}.", _REMEDY, USAGE) from None

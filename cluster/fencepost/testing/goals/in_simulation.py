@@ -13,31 +13,40 @@ from fencepost.scenario import Lab
 from fencepost.scenario.run.evaluation import evaluate_trace
 from fencepost.testing.goals.goal import read_goal
 from fencepost.testing.goals.observation import Observation
-from fencepost.testing.goals.verdict import invariants_of, with_goal
+from fencepost.testing.goals.report import GoalResult
+from fencepost.testing.goals.verdict import GoalOutcome, check_goal, invariants_of
 from fencepost.testing.goals.waiting import final_result
 
 
-async def simulated_result(lab: Lab, seed: int, keys: Mapping[str, Any], limit: str) -> RunResult:
+async def simulated_result(lab: Lab, seed: int, keys: Mapping[str, Any], limit: str) -> GoalResult:
     """Return the goal's result once it is final, or after the virtual time `limit`. Raises LabError."""
     goal = read_goal(keys, sorted({key.topic for key in lab.partitions}))
     target = lab.target
     since_us = target.now_us() - lab.now_us()
+    observation = Observation(goal, target.spec, since_us)
 
-    async def evaluate() -> RunResult:
-        trace = list(lab.trace)
-        seen = Observation(goal, target.spec, trace, since_us)
-        replicas = await seen.read_logs(target)
+    async def catch_up() -> None:
+        observation.add(lab.trace[observation.event_count :], target.now_us())
+
+    async def check(is_last: bool) -> GoalOutcome:
+        await observation.read_logs(target)
+        return check_goal(goal, observation, is_last=is_last)
+
+    async def evaluate_invariants() -> RunResult:
         result = evaluate_trace(
             target.spec,
-            trace,
+            list(lab.trace),
             invariants_of(goal),
             since_us=since_us,
             now_us=target.now_us(),
             name="application",
             backend=target.kind,
-            replicas=replicas,
+            replicas=await observation.read_logs(target),
             optional_steps=lab.optional_ids,
         )
-        return with_goal(replace(result, seed=seed, wall_s=0), goal, seen)
+        return replace(result, seed=seed, wall_s=0)
 
-    return await final_result(evaluate, duration_us(limit, "timeout") / US_PER_SECOND)
+    timeout_s = duration_us(limit, "timeout") / US_PER_SECOND
+    return await final_result(
+        goal, observation, catch_up=catch_up, check=check, evaluate_invariants=evaluate_invariants, timeout_s=timeout_s
+    )

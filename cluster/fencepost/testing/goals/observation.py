@@ -3,23 +3,34 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.handlers import dispatch
 from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.cluster.steps import Steps
+from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import LAB, OWN_CLIENTS
-from fencepost.base.trace.clients import RecordProcessed, RecordsFetched
-from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.base.trace.clients import ProduceAppended, RecordProcessed, RecordsFetched
+from fencepost.base.trace.events import PhaseBegan, StepEnded, Traced
+from fencepost.base.trace.groups import GroupStateChanged
+from fencepost.base.trace.histories import ClientOpened, RecordsPolled
+from fencepost.base.trace.transactions import TransactionEnded
+from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import ClusterSpec, StoredReplica, Target
 from fencepost.protocol.records import Record
+from fencepost.service.recording.activity import Commit, InjectedFault
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.testing.goals.application_clients import ApplicationClients
 from fencepost.testing.goals.goal import Goal
+
+_CHANGES = (ProduceAppended, RecordsFetched, RecordProcessed, GroupStateChanged, TransactionEnded, StepEnded)
+"""The events that can change a goal's outcome without moving an offset."""
 
 
 class Written(NamedTuple):
@@ -44,56 +55,110 @@ class TopicContents:
 
 
 class Observation:
-    """One test up to the end of `trace`. See `evaluate_trace` for `since_us` and `state_at_mark`."""
+    """One test up to the events that were added last. See `evaluate_trace` for `since_us` and `state_at_mark`."""
 
-    def __init__(
-        self,
-        goal: Goal,
-        spec: ClusterSpec,
-        trace: Sequence[Traced],
-        since_us: int,
-        state_at_mark: ClusterState | None = None,
-    ) -> None:
-        self._goal, self._since_us = goal, since_us
+    def __init__(self, goal: Goal, spec: ClusterSpec, since_us: int, state_at_mark: ClusterState | None = None) -> None:
+        self._goal, self._since_us, self._state_at_mark = goal, since_us, state_at_mark
+        self._topics = frozenset(goal.topics)
         self.state = ClusterState(spec.node_ids, [broker.name for broker in spec.brokers], spec.controllers)
-        model = TraceModel(self.state)
-        self._ledger = model.ledger
+        self._model = TraceModel(self.state)
+        self._ledger = self._model.ledger
+        self._clients = ApplicationClients(goal, self._ledger)
+        self._steps = Steps()
         self._logs: dict[TopicPartition, StoredReplica] = {}
         self._first_fetched: dict[TopicPartition, int] = {}
-        self.reported: set[tuple[str, int, int]] = set()
-        """The topic, partition and offset of each record that the application has reported as processed."""
+        self._recorded_consumers: set[str] = set()
+        self._last_polls: dict[TopicPartition, Commit] = {}
+        self._committed_at_mark: dict[TopicPartition, int] = {}
+        self._ends_at_mark: dict[TopicPartition, int] = {}
+        self._changes = 0
+        self.event_count = 0
+        self.now_us = since_us
+        self.reported: set[tuple[TopicPartition, int]] = set()
+        """The partition and offset of each record that the application has reported as processed."""
         self.read_uncommitted: set[TopicPartition] = set()
         """The partitions in which the application also gets aborted records."""
-        self.activity = LiveActivity(goal.group, lambda client: client not in OWN_CLIENTS, model.ledger)
+        self.activity = LiveActivity(goal.group, lambda client: client not in OWN_CLIENTS, self._ledger)
 
-        start = bisect_left(trace, since_us, key=lambda traced: traced.time_us)
-        model.apply(*trace[:start])
-        if state_at_mark is not None:
-            self.state.restore(state_at_mark)
-        group = self.state.groups.get(goal.group)
+    def add(self, events: Sequence[Traced], now_us: int) -> None:
+        """Apply the next events. The first call must have all of those before `since_us`."""
+        self._clients.look_ahead(events)
+        current = events
+        if not self.event_count:
+            start = bisect_left(events, self._since_us, key=lambda traced: traced.time_us)
+            self._begin(events[:start])
+            current = [Traced(self._since_us, LAB, PhaseBegan("faults")), *events[start:]]
+        for traced in current:
+            self._model.apply(traced)
+            self._follow(traced)
+        self.event_count += len(events)
+        self.now_us = max(now_us, self.state.now_us)
+
+    def _begin(self, earlier: Sequence[Traced]) -> None:
+        self._model.apply(*earlier)
+        if self._state_at_mark is not None:
+            self.state.restore(self._state_at_mark)
+        group = self.state.groups.get(self._goal.group)
         assigned = group.ever_assigned if group is not None and group.members else ()
         self._committed_at_mark = {**dict.fromkeys(assigned, 0), **self._committed}
         self._ends_at_mark = {key: partition.committed.end for key, partition in self.state.partitions.items()}
-        self._clients = ApplicationClients(goal, trace, self._ledger)
-        for traced in (Traced(since_us, LAB, PhaseBegan("faults")), *trace[start:]):
-            model.apply(traced)
-            self._follow(traced)
 
     def _follow(self, traced: Traced) -> None:
         event, is_own = traced.event, not self._clients.is_of_another(traced)
-        if is_own:
-            self.activity.on_event(traced)
-        if is_own and isinstance(event, RecordProcessed):
-            self.reported.add((event.topic, event.partition, event.offset))
-        elif isinstance(event, RecordsFetched):
-            key, first = TopicPartition(event.topic, event.partition), event.first_offset
-            self._first_fetched[key] = min(first, self._first_fetched.get(key, first))
-            if is_own and not event.committed_only and event.client not in OWN_CLIENTS:
-                self.read_uncommitted.add(key)
+        dispatch(self._steps.handlers, traced)
+        self._changes += isinstance(event, _CHANGES)
+        for own in (traced, *self._clients.process_events(traced)) if is_own else ():
+            self.activity.on_event(own)
+        match event:
+            case RecordProcessed() if is_own:
+                self.reported.add((TopicPartition(event.topic, event.partition), event.offset))
+            case ClientOpened(role="consumer") if event.group == self._goal.group:
+                self._recorded_consumers.add(traced.node)
+            case RecordsPolled() if traced.node in self._recorded_consumers and event.offsets:
+                key = TopicPartition(event.topic, event.partition)
+                self._last_polls[key] = Commit(event.offsets[-1], traced.time_us)
+            case RecordsFetched():
+                key, first = TopicPartition(event.topic, event.partition), event.first_offset
+                self._first_fetched[key] = min(first, self._first_fetched.get(key, first))
+                if is_own and not event.committed_only and event.client not in OWN_CLIENTS:
+                    self.read_uncommitted.add(key)
+
+    @property
+    def progress(self) -> Hashable:
+        """A value that changes whenever the goal's outcome may have."""
+        leaders = {key: self.state.acting_leader(key) for key in self.state.partitions if key.topic in self._topics}
+        ends = tuple(
+            leader and (leader.node, leader.high_watermark, self.state.partitions[key].stable_offset(leader))
+            for key, leader in leaders.items()
+        )
+        return self._changes, ends, tuple(self._committed.items())
+
+    def faults(self) -> list[InjectedFault]:
+        """Return the faults of this test."""
+        faults = []
+        for firing in self._steps.firings.values():
+            step = firing.event
+            if kind := BY_VERB.get(step.action):
+                label = f"{step.action} {', '.join(step.targets)} {step.options}".strip()
+                end_us = firing.ended_us if kind.is_lasting else firing.fired_us
+                affects_traffic = kind.ends_process == "no" and step.action != "pause"
+                faults.append(InjectedFault(label, False, firing.fired_us, end_us, affects_traffic))
+        return faults
+
+    def progress_on(self, record: ServiceRecord) -> str:
+        """Return how far the application has come with an input, as a sentence."""
+        poll = self._last_polls.get(record.source)
+        if poll is not None and poll.offset < record.offset:
+            at_s = (poll.time_us - self._since_us) / US_PER_SECOND
+            last = f"its last record from {record.source} was at offset {poll.offset}, at {at_s:.2f} s"
+            return f"The application did not poll it: {last}. A partition that is paused returns none."
+        if not self.activity.deliveries(record.source, record.offset):
+            return "The application did not fetch it."
+        return f"The application {'polled' if poll else 'fetched'} it. If it is still working, raise the timeout."
 
     async def read_logs(self, target: Target) -> dict[TopicPartition, dict[str, StoredReplica]]:
         """Read the goal's partitions from the disks of their leaders, and return them by partition and node."""
-        replicas = {}
+        replicas, self._logs = {}, {}
         for key in sorted(self.state.partitions):
             if key.topic in self._goal.topics and (leader := self.state.acting_leader(key)) is not None:
                 self._logs[key] = await target.read_replica(leader.node, key)
@@ -116,25 +181,15 @@ class Observation:
         """Whether the group's committed offset has passed a record."""
         return record.offset < self._committed.get(record.source, 0)
 
-    def uncommitted_elsewhere(self) -> Iterator[ServiceRecord]:
-        """Yield this test's records that wait for the group outside of the goal's input, as in a retry topic."""
-        group = self.state.groups.get(self._goal.group)
-        assigned = set() if group is None else {key.topic for key in group.ever_assigned}
-        topics = assigned.union(key.topic for key in self._committed).difference(self._goal.input)
-        for batch in self._ledger.writes.batches:
-            if batch.event.topic in topics and self._is_current(batch):
-                last = ServiceRecord(None, None, (), *batch.log.key, batch.offsets[-1])
-                if self._ledger.transactions.is_visible(batch) is not False and not self.is_committed(last):
-                    yield last
-
     def contents(self, topics: Collection[str]) -> TopicContents:
         """Return what this test has written to some topics. Each of their partitions must have a leader."""
         found = TopicContents()
-        batches = [one for one in self._ledger.writes.batches if one.event.topic in topics and self._is_current(one)]
+        in_topics = (batch for batch in self._ledger.writes.batches if batch.event.topic in topics)
+        batches = list(filter(self._is_current, in_topics))
         stored = {
             (key, record.offset): record
             for key in dict.fromkeys(batch.log.key for batch in batches)
-            for record in self._read(key, min(one.offsets.start for one in batches if one.log.key == key))
+            for record in self._read(key, min(batch.offsets.start for batch in batches if batch.log.key == key))
         }
         for batch in batches:
             key, is_visible = batch.log.key, self._ledger.transactions.is_visible(batch)

@@ -1,30 +1,40 @@
 """Decide whether a goal is met now. A result that the application can still change is `pending`.
 
-With output topics, the checkers of `fencepost test` compare them with the input. Without, every input needs a report
-of its processing, and the invariants about consumer groups decide the rest.
+With output topics, `service/verdict/` evaluates a recording of the test, as it does for `fencepost test`. Otherwise
+every input needs a report of its processing, and the invariants about consumer groups decide the rest.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
-from itertools import chain
+from dataclasses import dataclass, replace
 
 from fencepost.analysis.clients.remedies import REPORT_AFTER_COMMIT, how_to_report
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outcomes.scope import CheckScope
-from fencepost.analysis.report import CheckResult, RunResult, terminal_text, verdict_of
+from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.base.plain_text import shown
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.evaluation import named_check
 from fencepost.service.recording.fields import field_text
+from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.recording.records import ServiceRecord
-from fencepost.service.result import ServiceFinding
-from fencepost.service.verdict.given_records import check_given
+from fencepost.service.recording.tracker import TrackedInput
+from fencepost.service.result import ServiceFinding, ServiceResult
+from fencepost.service.running.pace import FINAL_RECORDS, WORKING_RECORDS
+from fencepost.service.suite.wording import locations_sentence
+from fencepost.service.verdict.assessment import Assessment
+from fencepost.service.verdict.backlog import uncommitted_topics
+from fencepost.service.verdict.causes import explain_stall
+from fencepost.service.verdict.evaluation import evaluate
+from fencepost.service.verdict.state_checks import check_state
 from fencepost.testing.goals.goal import Goal
-from fencepost.testing.goals.matching import Unmatchable, match, place
 from fencepost.testing.goals.observation import Observation
+from fencepost.testing.goals.recording import Unmatchable, place, record_test, with_sent_batches
+
+GOAL = "goal"
+"""The ID of a goal's own check."""
 
 _AT_LEAST_ONCE, _AT_MOST_ONCE = "worked-at-least-once", "worked-at-most-once"
 _INVARIANTS = {
@@ -36,8 +46,16 @@ _FINAL_KINDS = ("duplicated", "reordered", "phantom")
 """More output cannot repair these findings."""
 
 
+@dataclass(frozen=True, slots=True)
+class GoalOutcome:
+    """The goal's own check, and the findings behind it."""
+
+    check: CheckResult
+    findings: Sequence[ServiceFinding] = ()
+
+
 def invariants_of(goal: Goal) -> list[PlannedCheck]:
-    """Return the checks whose results `with_goal` needs."""
+    """Return the checks whose results `with_invariants` needs."""
     if goal.output_topics:
         return []
     names = [*_INVARIANTS[goal.guarantee], *(["per-key-order"] if goal.ordered else [])]
@@ -52,146 +70,238 @@ def invariants_of(goal: Goal) -> list[PlannedCheck]:
     ]
 
 
-def with_goal(result: RunResult, goal: Goal, seen: Observation) -> RunResult:
-    """Add the goal's outcome to the result of its invariants."""
-    own = CheckResult("goal", "finally", goal.statement, "holds", "holds")
-    if leaderless := seen.leaderless:
-        own = replace(own, outcome="unknown", detail=f"{leaderless[0]} has no leader. Heal the faults", pending=True)
-    else:
-        own = _GoalCheck(goal, seen, own).evaluate(result)
-    checks = (own, *result.checks)
-    return replace(result, checks=checks, verdict=verdict_of(checks))
+def check_goal(goal: Goal, observation: Observation, *, is_last: bool) -> GoalOutcome:
+    """Return the goal's outcome now. Missing output is explained only if this `is_last`, because it may yet come."""
+    if leaderless := observation.leaderless:
+        return _unknown(goal, f"{leaderless[0]} has no leader. Heal the faults")
+    try:
+        return _GoalCheck(goal, observation, is_last).outcome()
+    except Unmatchable as error:
+        return _unknown(goal, str(error), pending=False)
 
 
-def goal_text(result: RunResult) -> str:
-    """Return the result for people. It begins with the goal's failure, because the brokers may have lost nothing."""
-    own, text = result.checks[0], terminal_text(result)
-    return f"The goal is not met. {own.detail}\n\n{text}" if own.outcome == "violated" else text
+def with_invariants(goal: Goal, outcome: GoalOutcome, run: RunResult) -> GoalOutcome:
+    """Return the outcome of a goal by reports, given which reported work took effect. `run` has its invariants."""
+    check = outcome.check
+    if goal.output_topics or check.evidence_count is None:
+        return outcome
+    if aborted := sum(group.aborted for group in run.groups if group.group == goal.group):
+        fact = f"The group processed {count(aborted, 'record')} of aborted transactions"
+        return _violated(goal, [f"{fact}. Set isolation.level=read_committed."], aborted, pending=False)
+    kept = [invariant.evidence_count or 0 for invariant in run.checks if invariant.statement == _AT_LEAST_ONCE]
+    if kept and sum(kept) < check.evidence_count:  # an aborted transaction undoes the work that was reported in it
+        remedy = "Let the application commit it, or raise the timeout" if check.pending else REPORT_AFTER_COMMIT
+        undone = count(check.evidence_count - sum(kept), "record")
+        return _unknown(goal, f"the work on {undone} is not known to have taken effect. {remedy}")
+    return outcome
 
 
 class _GoalCheck:
-    def __init__(self, goal: Goal, seen: Observation, passed: CheckResult) -> None:
-        self._goal, self._seen, self._passed = goal, seen, passed
-        self._inputs, self._outputs = seen.contents(goal.input), seen.contents(goal.output_topics)
-        self._records = [*self._inputs.removed, *(one.record for one in self._inputs.visible)]
-        self._uncommitted = [one for one in self._records if goal.group and not seen.is_committed(one)]
+    def __init__(self, goal: Goal, observation: Observation, is_last: bool) -> None:
+        self._goal, self._observation, self._is_last = goal, observation, is_last
+        self._inputs, self._outputs = observation.contents(goal.input), observation.contents(goal.output_topics)
+        self._records = [*self._inputs.removed, *(written.record for written in self._inputs.visible)]
+        self._uncommitted = [record for record in self._records if goal.group and not observation.is_committed(record)]
 
-    def evaluate(self, result: RunResult) -> CheckResult:
+    def outcome(self) -> GoalOutcome:
         goal = self._goal
         if self._inputs.unsettled:
-            return self._unknown(f"{self._inputs.unsettled}. Finish writing the input and heal the faults first")
+            return _unknown(goal, f"{self._inputs.unsettled}. Finish writing the input and heal the faults first")
         if not self._records:
-            return self._unknown(
-                f"no evidence: this test has written no record to {listed(goal.input)}. Send and flush the input first"
-            )
-        if goal.group and goal.group not in (groups := self._seen.state.groups):
-            if self._seen.reported and not goal.output_topics:
-                return self._unknown(
+            reason = f"no evidence: this test has written no record to {listed(goal.input)}"
+            return _unknown(goal, f"{reason}. Send and flush the input first")
+        if goal.group and goal.group not in (groups := self._observation.state.groups):
+            if self._observation.reported and not goal.output_topics:
+                return _unknown(
+                    goal,
                     f"group {shown(goal.group)} reports its work, but has neither joined nor committed. If its "
-                    f"consumer stores offsets elsewhere, check {listed(_INVARIANTS[goal.guarantee])} instead"
+                    f"consumer stores offsets elsewhere, check {listed(_INVARIANTS[goal.guarantee])} instead",
                 )
             name = f"{shown(goal.group)}{did_you_mean(goal.group, groups)}"
-            return self._unknown(f"start the application first: no consumer has used the group {name}")
-        try:
-            return self._by_output() if goal.output_topics else self._by_reports(result)
-        except Unmatchable as error:
-            return self._unknown(str(error), pending=False)
+            return _unknown(goal, f"start the application first: no consumer has used the group {name}")
+        return self._by_output() if goal.output_topics else self._by_reports()
 
-    def _by_reports(self, result: RunResult) -> CheckResult:
-        goal, reported = self._goal, self._seen.reported
-        missing = [one for one in self._records if (one.topic, one.partition, one.offset) not in reported]
+    def _by_reports(self) -> GoalOutcome:
+        goal, reported = self._goal, self._observation.reported
+        missing = [record for record in self._records if (record.source, record.offset) not in reported]
         if len(missing) == len(self._records):
             remedy = f"Name the output topic, or {how_to_report(goal.group)}"
-            return self._unknown(f"none of {count(len(missing), 'record')} was reported as processed. {remedy}")
+            return _unknown(goal, f"none of {count(len(missing), 'record')} was reported as processed. {remedy}")
         if goal.guarantee == "at-most-once":
-            missing = [one for one in missing if not self._seen.is_committed(one)]
-        if missing:
-            return self._violated([self._unfinished(missing)], len(missing))
-        if aborted := sum(one.aborted for one in result.groups if one.group == goal.group):
-            fact = f"The group processed {count(aborted, 'record')} of aborted transactions"
-            return self._violated([f"{fact}. Set isolation.level=read_committed."], aborted, pending=False)
-        kept = [one.evidence_count or 0 for one in result.checks if one.statement == _AT_LEAST_ONCE]
-        if kept and sum(kept) < len(self._records):  # an aborted transaction undoes the work that was reported in it
-            remedy = "Let the application commit it, or raise the timeout" if self._uncommitted else REPORT_AFTER_COMMIT
-            undone = count(len(self._records) - sum(kept), "record")
-            return self._unknown(f"the work on {undone} is not known to have taken effect. {remedy}")
-        return self._holds()
+            missing = [record for record in missing if not self._observation.is_committed(record)]
+        if not missing:
+            return self._holds()
+        share = f"{len(missing):,} of {count(len(self._records), 'record')}"
+        return _violated(goal, [f"{share} unfinished. {self._first_unfinished(missing[0])}"], len(missing))
 
-    def _by_output(self) -> CheckResult:
-        goal, seen, verify = self._goal, self._seen, self._goal.as_verify()
-        removed = [
-            *self._inputs.removed,
-            *(one for one in self._outputs.removed if one.topic in verify.contract.counted),
-        ]
-        if removed:
-            return self._unknown(f"{place(removed[0])} is no longer in the log. Turn off compaction and retention")
+    # --- goals with output -------------------------------------------------------------------------
+
+    def _by_output(self) -> GoalOutcome:
+        goal, observation = self._goal, self._observation
+        if obstacle := self._obstacle():
+            return obstacle
+        recording, seen = record_test(goal, observation, self._inputs, self._outputs)
+        if not self._is_last and self._is_waiting(seen):
+            return _unknown(goal, "the application is still working")
+        recording = with_sent_batches(recording, observation, seen)
+        seen.activity.sightings = recording.activity.sightings
+        result = evaluate(replace(recording, ending=self._ending(recording, seen)), goal.verify)
+        if failures := [finding for finding in result.findings if finding.severity == "fail"]:
+            is_final = all(finding.kind in _FINAL_KINDS for finding in failures)
+            total = sum(finding.count for finding in failures)
+            failed = _violated(goal, list(map(_described, failures)), total, pending=not is_final)
+            return replace(failed, findings=result.findings)
+        if all(output.topic in goal.dead_letter for output in recording.outputs) and not seen.without_output():
+            reason = f"no evidence: nothing has reached {goal.verify.main_output}"
+            return _unknown(goal, f"{reason}. Send an input that has output there")
+        if not recording.outputs:
+            return _unknown(goal, f"no evidence: nothing has reached {goal.verify.main_output}")
+        if result.inconclusive:
+            return replace(_unknown(goal, result.inconclusive), findings=result.findings)
+        return replace(self._holds(_remarks(result), _caveats(result, seen)), findings=result.findings)
+
+    def _obstacle(self) -> GoalOutcome | None:
+        """Return why the records cannot be compared with the contract, if anything prevents that."""
+        goal, observation, verify = self._goal, self._observation, self._goal.verify
+        counted = (record for record in self._outputs.removed if record.topic in verify.contract.counted)
+        if removed := [*self._inputs.removed, *counted]:
+            return _unknown(goal, f"{place(removed[0])} is no longer in the log. Turn off compaction and retention")
         for topic in (total.in_ or verify.main_output for total in goal.totals):
-            if seen.had_records(topic) or any(seen.leftovers()):
-                doubt = f"the totals in {topic} may include input from before this test. Give each test its own topics"
-                return self._unknown(doubt, pending=False)
+            if observation.had_records(topic) or any(observation.leftovers()):
+                reason = f"the totals in {topic} may include input from before this test"
+                return _unknown(goal, f"{reason}. Give each test its own topics", pending=False)
         for name in (name for clause in goal.require for name in clause.equal):
             if all(field_text(record, name) is None for record in self._records):
-                return self._unknown(
-                    f"`require` names the field {shown(name)}, but no input has it. Correct its name", pending=False
-                )
-        tracker = match(goal, self._inputs, self._outputs, seen.leftovers())
-        findings, waiting, doubt = check_given(verify, tracker, seen.activity, seen.is_committed)
-        failures = [one for one in findings if one.severity == "fail"]
-        if failures and all(one.kind in _FINAL_KINDS for one in failures):
-            return self._violated(list(map(_described, failures)), sum(one.count for one in failures), pending=False)
-        if failures or waiting:
-            unfinished = [entry.record for entry in waiting] or (self._uncommitted if goal.checks_state else [])
-            texts = [*map(_described, failures), *([self._unfinished(unfinished)] if unfinished else [])]
-            return self._violated(texts, sum(one.count for one in failures) + len(waiting))
-        if all(output.topic in goal.dead_letter for output in tracker.outputs):
-            return self._unknown(
-                f"no evidence: nothing has reached {verify.main_output}. Send an input that has output there"
-            )
-        if doubt:
-            return self._unknown(doubt)
-        dead = sum(bool(tracker.dead_letters(entry)) for entry in tracker.inputs)
-        remarks = [*(f"{one.summary} allowed" for one in findings), *([count(dead, "dead letter")] if dead else [])]
-        return self._holds(remarks, " ".join(_described(one) for one in findings if one.severity == "warn"))
+                reason = f"`require` names the field {shown(name)}, but no input has it"
+                return _unknown(goal, f"{reason}. Correct its name", pending=False)
+        return None
 
-    def _unfinished(self, records: Sequence[ServiceRecord]) -> str:
-        first = records[0]
-        text = f"{len(records):,} of {count(len(self._records), 'record')} unfinished. The first is {place(first)}"
-        if self._seen.is_committed(first):
+    def _is_waiting(self, seen: Assessment) -> bool:
+        """Whether some output may yet come. Under at-most-once, that of a committed input need not."""
+        lacking = seen.without_output() if self._goal.verify.contract.counts_outputs else []
+        if self._goal.guarantee == "at-most-once":
+            lacking = [entry for entry in lacking if not self._observation.is_committed(entry.record)]
+        return bool(lacking)
+
+    def _ending(self, recording: Recording, seen: Assessment) -> Ending:
+        """Return how the wait would end now.
+
+        Recovery is checked only if enough input followed the faults, because a test may end with invalid input.
+        """
+        now_us, fault_ends_us = recording.stopped_us, [fault.end_us for fault in recording.faults]
+        healed_us = max((end_us or now_us for end_us in fault_ends_us), default=now_us)
+        given_up = seen.unresumed(healed_us) or seen.dropped_for_good(healed_us)[1]
+        ending = replace(recording.ending, healed_us=healed_us if len(given_up) >= WORKING_RECORDS else now_us)
+        waiting = self._waiting_inputs(seen, now_us)
+        if not waiting and len(given_up) < FINAL_RECORDS:
+            return ending
+        last_change_us = max((fault.end_us or fault.start_us for fault in recording.faults), default=0)
+        cause = explain_stall(seen.activity, last_change_us, now_us, first_broker_down=False)
+        evidence = self._first_unfinished(waiting[0]) if waiting else ""
+        return replace(ending, stall=ServiceFinding("stall", "fail", len(waiting), "stalled", cause, evidence))
+
+    def _waiting_inputs(self, seen: Assessment, now_us: int) -> Sequence[ServiceRecord]:
+        """Return the inputs that the application has neither finished nor moved past."""
+        if self._goal.verify.contract.counts_outputs:
+            missing = seen.missing(now_us, now_us, stalled_us=now_us)
+            if missing.stalled:
+                return [entry.record for entry in missing.stalled]
+        has_wrong_values = self._uncommitted and check_state(seen, applied=set(seen.tracker.inputs)).findings
+        return self._uncommitted if has_wrong_values else []
+
+    # --- outcomes ----------------------------------------------------------------------------------
+
+    def _first_unfinished(self, record: ServiceRecord) -> str:
+        """Return what was observed of the first input that the application has not finished."""
+        goal, observation = self._goal, self._observation
+        text = f"The first is {place(record)}"
+        if observation.is_committed(record):
             return f"{text}, and the group has committed a later offset."
+        if goal.group and not observation.state.groups[goal.group].members:
+            return f"{text}, and the group has no member."
         if self._outputs.unsettled:
             return f"{text}, and {self._outputs.unsettled}."
-        if self._goal.group and not self._seen.state.groups[self._goal.group].members:
-            return f"{text}, and the group has no member."
-        return f"{text}. If the application is still working, raise the timeout."
+        active = [fault.label for fault in observation.faults() if fault.end_us is None]
+        during = f" These faults are still active: {'; '.join(active)}." if active else ""
+        return f"{text}. {observation.progress_on(record)}{during}"
 
-    def _holds(self, remarks: Sequence[str] = (), caveat: str = "") -> CheckResult:
+    def _holds(self, remarks: Sequence[str] = (), caveats: Sequence[str] = ()) -> GoalOutcome:
         """Pass, unless work that is not committed may yet be repeated, and the goal forbids that."""
-        goal, unsettled = self._goal, self._outputs.unsettled
+        goal, activity, now_us = self._goal, self._observation.activity, self._observation.now_us
         forbids_more = goal.guarantee != "at-least-once" or goal.totals or goal.first_per or goal.ignore
-        elsewhere = self._seen.uncommitted_elsewhere() if forbids_more and goal.output_topics else ()
-        if waiting := next(chain(self._uncommitted, self._aborted_ahead(), elsewhere), None):
-            unsettled = f"group {shown(goal.group)} has not committed {place(waiting)}"
+        awaits_own_topics = forbids_more and goal.output_topics
+        unsettled = self._outputs.unsettled
+        if waiting := [*self._uncommitted, *self._aborted_ahead()]:
+            unsettled = f"group {shown(goal.group)} has not committed {place(waiting[0])}"
+        elif awaits_own_topics and (backlog := activity.unconsumed_topic(now_us, now_us)):
+            unsettled = f"group {shown(goal.group)} has not committed all of {backlog}"
         if unsettled and forbids_more:
-            return self._unknown(
-                f"{unsettled}, so the result can still change. Let the application commit, or raise the timeout"
+            remedy = "Let the application commit, or raise the timeout"
+            unknown = _unknown(goal, f"{unsettled}, so the result can still change. {remedy}")
+            return GoalOutcome(
+                replace(unknown.check, evidence_count=None if goal.output_topics else len(self._records))
             )
-        evidence = ", ".join([f"{count(len(self._records), 'input')} checked", *remarks])
-        caveat = caveat or (unsettled and f"Work may still be repeated: {unsettled}")
-        return replace(
-            self._passed, evidence=evidence, evidence_count=len(self._records), caveat=caveat, pending=bool(unsettled)
+        # Until its first commit, a retry topic looks like a changelog.
+        may_have_backlog = bool(awaits_own_topics and uncommitted_topics(activity))
+        passed = replace(
+            own_check(goal),
+            evidence=", ".join([f"{count(len(self._records), 'input')} checked", *remarks]),
+            evidence_count=len(self._records),
+            caveat=" ".join(caveats) or (unsettled and f"Work may still be repeated: {unsettled}"),
+            pending=bool(unsettled) or may_have_backlog,
         )
+        return GoalOutcome(passed)
 
     def _aborted_ahead(self) -> list[ServiceRecord]:
         """Return the aborted input that a group with read_uncommitted has yet to get through."""
-        seen, aborted = self._seen, (one.record for one in self._inputs.aborted if self._goal.group)
-        return [one for one in aborted if one.source in seen.read_uncommitted and not seen.is_committed(one)]
+        observation = self._observation
+        aborted = (written.record for written in self._inputs.aborted if self._goal.group)
+        read = (record for record in aborted if record.source in observation.read_uncommitted)
+        return [record for record in read if not observation.is_committed(record)]
 
-    def _unknown(self, reason: str, *, pending: bool = True) -> CheckResult:
-        return replace(self._passed, outcome="unknown", detail=reason, pending=pending)
 
-    def _violated(self, texts: Sequence[str], total: int, *, pending: bool = True) -> CheckResult:
-        failed = replace(self._passed, outcome="violated", detail=texts[0], pending=pending)
-        return replace(failed, violations=tuple(texts), violation_count=total)
+def _remarks(result: ServiceResult) -> list[str]:
+    remarks = [f"{finding.summary} allowed" for finding in result.findings]
+    remarks += [count(result.dead_lettered, "dead letter")] if result.dead_lettered else []
+    return [*remarks, *filter(None, [locations_sentence(result.id_locations).removesuffix(".")])]
+
+
+def _caveats(result: ServiceResult, seen: Assessment) -> list[str]:
+    caveats = [_described(finding) for finding in result.findings if finding.severity == "warn"]
+    if last := _trailing_dead_letters(seen):
+        caveats.append(
+            f"The last {count(len(last), 'input')} of {last[0].source} went to a dead-letter topic, so the application "
+            "may not have recovered. End the test with valid input."
+        )
+    return caveats
+
+
+def _trailing_dead_letters(seen: Assessment) -> list[TrackedInput]:
+    """Return the dead-lettered inputs with which a partition ends, if there are several or a fault came before them."""
+    by_partition: dict[object, list[TrackedInput]] = {}
+    for entry in seen.comparison.checked():
+        if seen.tracker.dead_letters(entry):
+            by_partition.setdefault(entry.source, []).append(entry)
+        elif entry.outputs or seen.has_only_values:
+            by_partition.pop(entry.source, None)
+    longest = max(by_partition.values(), key=len, default=[])
+    faults_end_us = max((fault.end_us or seen.activity.ended_us for fault in seen.activity.faults), default=None)
+    is_after_faults = bool(longest) and faults_end_us is not None and longest[-1].sent_us > faults_end_us
+    return longest if is_after_faults or len(longest) >= WORKING_RECORDS else []
+
+
+def own_check(goal: Goal) -> CheckResult:
+    """Return the goal's check as it is if the goal is met."""
+    return CheckResult(GOAL, "finally", goal.statement, "holds", "holds")
+
+
+def _unknown(goal: Goal, reason: str, *, pending: bool = True) -> GoalOutcome:
+    return GoalOutcome(replace(own_check(goal), outcome="unknown", detail=reason, pending=pending))
+
+
+def _violated(goal: Goal, texts: Sequence[str], total: int, *, pending: bool = True) -> GoalOutcome:
+    failed = replace(own_check(goal), outcome="violated", detail=texts[0], pending=pending)
+    return GoalOutcome(replace(failed, violations=tuple(texts), violation_count=total))
 
 
 def _described(finding: ServiceFinding) -> str:

@@ -13,6 +13,7 @@ RESULTS = "results"
 """As a destination: the lines that the results command prints."""
 
 BaselineCheck = Literal["final-values", "running-totals", "outputs"]
+DeadLetterEncoding = Literal["base64", "hex"]
 
 
 def _as_list(given: object) -> object:
@@ -149,6 +150,12 @@ class Contract(Strict):
     ignore: FieldValues = Field(default_factory=dict)
     first_per: Annotated[list[FieldName], BeforeValidator(_as_list)] = Field(default_factory=list)
     dead_letter: TextList = Field(default_factory=list)
+    dead_letter_id: FieldName | None = None
+    """The field in which a dead letter has its input's ID. By default it may be any."""
+
+    dead_letter_encoding: DeadLetterEncoding | None = None
+    """How a dead letter encodes its copy of the input."""
+
     latest: Annotated[list[Latest], BeforeValidator(_as_list)] = Field(default_factory=list)
     totals: Annotated[list[Total], BeforeValidator(_as_list)] = Field(default_factory=list)
     require: Annotated[list[Required], BeforeValidator(_as_list)] = Field(default_factory=list)

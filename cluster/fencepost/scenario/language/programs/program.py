@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Literal
 
-from pydantic import BeforeValidator, Field, field_validator, model_validator
+from pydantic import BeforeValidator, Field, ValidationInfo, field_validator, model_validator
 
 from fencepost.analysis.scenario_defaults import PROGRAM_KEYS
 from fencepost.base.limits import PORT_MAX
@@ -207,6 +207,10 @@ class Verify(Strict):
         """Whether this run has yet to find out which outputs an input yields."""
         return self.yields == "learn" and not self.contract.is_complete
 
+    def setting_name(self, key: str) -> str:
+        """Return how advice refers to a setting."""
+        return f"--{key}"
+
     def compares(self, check: BaselineCheck) -> bool:
         """Whether a comparison with the baseline may apply. A complete contract has only those that it lists."""
         return self.compare == "auto" and (not self.contract.is_complete or check in self.contract.like_baseline)
@@ -235,8 +239,9 @@ class Verify(Strict):
 
     @field_validator("id", "output_id")
     @classmethod
-    def _known_location(cls, text: str | None) -> str | None:
-        if text is not None and not re.fullmatch(r"auto|key|value|(header|field):.+", text):
+    def _known_location(cls, text: str | None, info: ValidationInfo) -> str | None:
+        is_column = info.field_name == "output_id" and re.fullmatch(r"column:[1-9][0-9]{0,3}", text or "")
+        if text is not None and not is_column and not re.fullmatch(r"auto|key|value|(header|field):.+", text):
             raise ValueError(f"{text!r} is not an ID location: write auto, key, value, header:NAME or field:PATH")
         return text
 
@@ -254,6 +259,8 @@ class Verify(Strict):
             raise ValueError("a topic in via cannot be the input or the output")
         if not self.has_input and (self.results is not None or self.ordered or self.templates):
             raise ValueError("results, ordered and templates need an input topic or a feed")
+        if (self.output_id or "").startswith("column:") and self.results is None:
+            raise ValueError("only the rows of a results command have columns; write output-id: field:PATH")
         if self.inputs and self.input is None:
             raise ValueError("inputs needs input, the main input topic")
         if self.compare == "values" and not self.has_input:

@@ -1,0 +1,145 @@
+"""Report the location of the ID in each destination, and the results that depend on an uncertain one."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from fencepost.base.plain_text import shown
+from fencepost.scenario.language.programs.contract import RESULTS
+from fencepost.service.recording.id_fields import DECODERS, FieldFinder
+from fencepost.service.recording.records import ServiceRecord, readable_value
+from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
+from fencepost.service.result import Cause, ServiceFinding, counted
+from fencepost.service.verdict.assessment import Assessment
+from fencepost.service.verdict.id_locations import SEVERAL_FIELDS, Location, Route
+
+_QUOTED_MAX = 120
+
+
+def id_locations(seen: Assessment) -> dict[str, str]:
+    """Return the location in each destination that has IDs. A join has one for each input topic."""
+    by_destination: dict[str, dict[str, None]] = defaultdict(dict)
+    for route, location in sorted(seen.matcher.locations.items()):
+        by_destination[route.destination or RESULTS][str(location)] = None
+    return {destination: " and ".join(locations) for destination, locations in by_destination.items()}
+
+
+def location_warnings(seen: Assessment) -> Iterator[ServiceFinding]:
+    """Warn where the outputs meet the contract only by IDs that may be mere mentions."""
+    verify, matcher = seen.verify, seen.matcher
+    counted_topics = {topic for entry in seen.tracker.inputs for topic in seen.tracker.due(entry)}
+    for route, location in matcher.locations.items():
+        name, output_id = route.destination or RESULTS, verify.setting_name("output-id")
+        if route.destination in seen.tracker.dead_letter_topics:
+            if verify.effective_contract.dead_letter_id is None:
+                yield from _dead_letter_warning(seen, route, location)
+        elif counted_topics.isdisjoint({route.destination, ANYWHERE}):
+            continue
+        elif rival := matcher.rivals.get(route):
+            evidence = f"Most IDs are in {shown(str(location))} of several outputs in {name}."
+            evidence += f" By {shown(str(rival))}, some inputs have no output."
+            yield _warning(evidence, f"set {output_id} to the location that identifies the input.")
+        elif verify.output_id is not None:
+            continue
+        elif location == SEVERAL_FIELDS:
+            evidence = f"Outputs in {name} have IDs in several fields, and each was counted."
+            yield _warning(evidence, f"set {output_id} to the field that counts, or to `value` if all do.")
+        elif elsewhere := _only_elsewhere(seen, route):
+            inputs = counted(len(elsewhere), "input")
+            evidence = f"Of the outputs in {name}, those of {inputs} have no ID in {shown(str(location))}."
+            evidence += f" They were matched by another field, as in {_quoted(elsewhere[0])}"
+            yield _warning(evidence, f"set {output_id} to the field that counts, or to `value` if all do.")
+
+
+def _only_elsewhere(seen: Assessment, route: Route) -> list[ServiceRecord]:
+    """Return an output of each input that has none with its ID in the chosen location."""
+    found = []
+    for entry in seen.comparison.checked():
+        outputs = entry.outputs_to(route.destination) if entry.record.topic == route.input_topic else []
+        if outputs and not any(entry.number in seen.matcher.located(output) for output in outputs):
+            found.append(outputs[0])
+    return found
+
+
+def _dead_letter_warning(seen: Assessment, route: Route, location: Location) -> Iterator[ServiceFinding]:
+    """Warn if every dead letter also names an input that has its output, because it may be about that one."""
+    tracker, matcher = seen.tracker, seen.matcher
+
+    def names_processed_input(letter: ServiceRecord) -> bool:
+        others = (tracker.inputs[number] for number in {*matcher.mentioned(letter)} - {*matcher.numbers(letter)})
+        return any(other.record.topic == route.input_topic and tracker.outputs_of(other, ANYWHERE) for other in others)
+
+    letters = [output for output in tracker.outputs if output.topic == route.destination and matcher.numbers(output)]
+    if letters and not location.is_inputs_own and all(map(names_processed_input, letters)):
+        evidence = f"Dead letters were matched by {shown(str(location))}, but each also names an input that has"
+        fix = f"set {seen.verify.setting_name('dead-letter-id')} to the location of the input that failed."
+        yield _warning(f"{evidence} its output, as in {_quoted(letters[0])}", fix)
+
+
+def _warning(evidence: str, fix: str) -> ServiceFinding:
+    cause = Cause("id-location", "the outputs do not show which of their IDs identifies the input.", fix)
+    return ServiceFinding("match", "warn", 1, "uncertain location of the ID", cause, evidence)
+
+
+def unclear_losses(seen: Assessment, lost: Sequence[TrackedInput]) -> tuple[list[TrackedInput], str]:
+    """Return the lost inputs that may have a record which could not be matched, and the reason.
+
+    A dead letter without an ID may be for any input. A record with several IDs may be for more than one of them.
+    """
+    if not lost or seen.verify.guarantee == "at-most-once":
+        return [], ""
+    tracker, matcher = seen.tracker, seen.matcher
+    letters = [output for output in tracker.outputs if output.topic in tracker.dead_letter_topics]
+    # Each malformed input leaves a dead letter without an ID.
+    if seen.verify.inject != "malformed" and (unmatched := [out for out in letters if not matcher.numbers(out)]):
+        reason = f"{counted(len(lost), 'record')} without output may be among {counted(len(unmatched), 'dead letter')}"
+        reason += f" in {unmatched[0].topic} with no input's ID, such as {_quoted(unmatched[0])}"
+        return list(lost), f"{reason}. {_decoding_remedy(seen, unmatched)}"
+    quotations = _unclear_quotations(seen)
+    if not (unclear := [entry for entry in lost if entry.number in quotations]):
+        return [], ""
+    record, name = quotations[unclear[0].number], tracker.id_text(unclear[0])
+    is_dead_letter = record.topic in tracker.dead_letter_topics
+    subject = "a dead letter" if is_dead_letter else "an output"
+    remedy = "write one record for each input, or put their IDs in one JSON array"
+    if is_dead_letter:
+        remedy += f". If it is for only one, set {seen.verify.setting_name('dead-letter-id')}"
+    return unclear, f"{subject} in {record.topic or RESULTS} has several IDs, and may only quote ID {name}; {remedy}"
+
+
+def _unclear_quotations(seen: Assessment) -> dict[int, ServiceRecord]:
+    """Return, by input, a record that is matched to another input, but may be for both.
+
+    That is so for a dead letter, and for an output's text. It is not if the other IDs in that destination include one
+    of an input with its own record there, because they are then known to be mentions.
+    """
+    tracker, matcher = seen.tracker, seen.matcher
+    quotations: dict[tuple[str, int], ServiceRecord] = {}
+    is_dead_letter_id_stated = seen.verify.effective_contract.dead_letter_id is not None
+    for record in tracker.outputs:
+        is_dead_letter = record.topic in tracker.dead_letter_topics
+        for input_topic, fields in matcher.fields(record).items():
+            location = matcher.locations[Route(input_topic, record.topic)]
+            is_guessed = is_dead_letter and not is_dead_letter_id_stated and not location.is_inputs_own
+            is_unclear = is_guessed or location.part in ("first", "last")
+            others = {*SEVERAL_FIELDS.numbers(fields)} - {*matcher.numbers(record)} if is_unclear else ()
+            quotations |= {(record.topic, number): record for number in others}
+    with_mentions = {topic for topic, number in quotations if tracker.inputs[number].outputs_to(topic)}
+    return {number: record for (topic, number), record in quotations.items() if topic not in with_mentions}
+
+
+def _decoding_remedy(seen: Assessment, letters: Sequence[ServiceRecord]) -> str:
+    verify = seen.verify
+    for encoding in DECODERS:
+        finder = FieldFinder(seen.id_scheme, seen.tracker.inputs, encoding)
+        if any(finder.fields(letter, is_wrapped=True) for letter in letters):
+            return f"To decode them, set {verify.setting_name('dead-letter-encoding')} to {encoding}"
+    return (
+        f"Give it the key or a header of its input, or set {verify.setting_name('dead-letter-id')} to the field with "
+        f"the ID. If that is in base64 or hex, set {verify.setting_name('dead-letter-encoding')}"
+    )
+
+
+def _quoted(record: ServiceRecord) -> str:
+    return shown(readable_value(record), _QUOTED_MAX)

@@ -1,0 +1,272 @@
+"""Match outputs to inputs by one location of the ID in each destination. A mention elsewhere counts for nothing.
+
+A *location* is a key, a header, a field, a column, or the items of one list. If the outputs have different IDs in
+several locations, the contract is tried with each, and the one that leaves the fewest inputs without output is used.
+Each input topic has its own location, because a join puts the IDs of two topics into two fields.
+
+For example, a service drops order 2, and writes `{"order": 1, "previous": 0}` and `{"order": 3, "previous": 2}`. By
+`order`, input 2 lacks output. By `previous`, inputs 1 and 3 do. So the location is `order`, and input 2 is lost.
+
+A destination may also hold several kinds of records. One without an ID in the chosen location is matched by a field
+that has only IDs, unless that field is known to mention other inputs. `id_findings.py` reports such matches.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Literal, NamedTuple
+
+from fencepost.scenario.language.programs.program import Verify
+from fencepost.service.recording.id_fields import FieldFinder, IdField
+from fencepost.service.recording.records import ServiceRecord
+from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput
+
+_PASSES = 2
+"""The best location in one destination can depend on the choice in another, so each is considered twice."""
+
+
+class Location(NamedTuple):
+    """A field, and the part of it that counts if it is a text with several IDs."""
+
+    field: str
+    part: Literal["all", "first", "last", "copy"] = "all"
+
+    def __str__(self) -> str:
+        prefixes = {"all": "", "first": "the first ID in ", "last": "the last ID in ", "copy": "the input's copy in "}
+        return prefixes[self.part] + self.field
+
+    @property
+    def is_inputs_own(self) -> bool:
+        """Whether a dead letter repeats its input here, which no mention of another input does."""
+        return self.part == "copy" or self.field == "key"
+
+    def numbers(self, fields: Iterable[IdField]) -> tuple[int, ...]:
+        """Return the inputs whose IDs a record has here."""
+        numbers: list[int] = []
+        for name, ids, _, copied in fields:
+            if self.field in (name, SEVERAL_FIELDS.field):
+                numbers += {"all": ids, "first": ids[:1], "last": ids[-1:], "copy": copied}[self.part]
+        return tuple(dict.fromkeys(numbers))
+
+
+SEVERAL_FIELDS = Location("several fields")
+"""For outputs that each combine inputs of one topic, as a trade has a buyer's and a seller's order."""
+
+
+class Route(NamedTuple):
+    """The way from an input topic to a destination."""
+
+    input_topic: str
+    destination: str
+
+
+class Misfit(NamedTuple):
+    """How many inputs lack output under some locations, and how many have more than the contract requires."""
+
+    missing: int
+    surplus: int
+
+
+class OutputMatcher:
+    """Until `choose` has seen outputs in a destination, every ID in them counts.
+
+    `was_repeated` says whether the service got an input twice, so that a second output does not count against a
+    location.
+    """
+
+    def __init__(
+        self, verify: Verify, tracker: InputTracker, finder: FieldFinder, was_repeated: Callable[[TrackedInput], bool]
+    ) -> None:
+        self.locations: dict[Route, Location] = {}
+        self.rivals: dict[Route, Location] = {}
+        """A location that fits the outputs better than the chosen one, but by which some inputs lack output."""
+
+        self._verify = verify
+        self._tracker = tracker
+        self._finder = finder
+        self._was_repeated = was_repeated
+        self._fields: dict[ServiceRecord, dict[str, list[IdField]]] = {}
+        self._mentions: dict[Route, set[str]] = {}
+        """The fields that have had another ID than the chosen location of the same record."""
+
+    def is_wrapped(self, record: ServiceRecord) -> bool:
+        """Whether a record is a dead letter or a retry, which may contain its input in any way."""
+        is_destination = record.topic in ("", *self._verify.output, *self._verify.sinks)
+        return record.topic in self._tracker.dead_letter_topics or not is_destination
+
+    def fields(self, record: ServiceRecord) -> Mapping[str, Sequence[IdField]]:
+        """Return the fields with IDs, by the topic of their inputs."""
+        if self._verify.compare == "values":
+            return {}
+        if record not in self._fields:
+            self._fields[record] = self._by_input_topic(self._finder.fields(record, is_wrapped=self.is_wrapped(record)))
+        return self._fields[record]
+
+    def mentioned(self, record: ServiceRecord) -> tuple[int, ...]:
+        """Return every input whose ID is in a record."""
+        return SEVERAL_FIELDS.numbers(field for fields in self.fields(record).values() for field in fields)
+
+    def numbers(self, record: ServiceRecord) -> tuple[int, ...]:
+        """Return the inputs that a record belongs to."""
+        return self.located(record) or self._matched_otherwise(record)
+
+    def located(self, record: ServiceRecord) -> tuple[int, ...]:
+        """Return the inputs whose IDs a record has in the chosen locations."""
+        numbers: list[int] = []
+        for input_topic, fields in self.fields(record).items():
+            if location := self.locations.get(Route(input_topic, record.topic)):
+                numbers += location.numbers(fields)
+            else:
+                numbers += SEVERAL_FIELDS.numbers(self._likely_fields(record, fields))
+        return tuple(numbers)
+
+    def _likely_fields(self, record: ServiceRecord, fields: Sequence[IdField]) -> Sequence[IdField]:
+        """Without a location, leave out the error text of a dead letter or a retry, which may quote other inputs."""
+        bare = [field for field in fields if field.is_bare]
+        return bare if bare and self.is_wrapped(record) else fields
+
+    def _matched_otherwise(self, record: ServiceRecord) -> tuple[int, ...]:
+        for input_topic, fields in self.fields(record).items():
+            mentions = self._mentions.get(Route(input_topic, record.topic), ())
+            is_about_one_input = len(SEVERAL_FIELDS.numbers(fields)) == 1
+            for field in fields:
+                is_clear = field.is_bare or (is_about_one_input and self.is_wrapped(record))
+                if field.numbers and is_clear and field.name not in mentions:
+                    return Location(field.name).numbers(fields)
+        return ()
+
+    def _by_input_topic(self, fields: Sequence[IdField]) -> dict[str, list[IdField]]:
+        inputs = self._tracker.inputs
+        by_topic: dict[str, list[IdField]] = defaultdict(list)
+        for field in fields:
+            for topic in dict.fromkeys(inputs[number].record.topic for number in (*field.numbers, *field.copied)):
+                numbers = tuple(number for number in field.numbers if inputs[number].record.topic == topic)
+                copied = tuple(number for number in field.copied if inputs[number].record.topic == topic)
+                by_topic[topic].append(field._replace(numbers=numbers, copied=copied))
+        # The key of a join has the ID of the first topic's input, also in an output that is only for another input.
+        in_value = {topic: found for topic, found in by_topic.items() if any(map(_is_in_value, found))}
+        return in_value or dict(by_topic)
+
+    # --- choosing ----------------------------------------------------------------------------------
+
+    def choose(self, now_us: int) -> None:
+        """Choose the locations that fit the tracker's outputs best, and match those outputs again."""
+        outputs: dict[Route, list[Sequence[IdField]]] = defaultdict(list)
+        for record in self._tracker.outputs:
+            for input_topic, fields in self.fields(record).items():
+                outputs[Route(input_topic, record.topic)].append(fields)
+        candidates = {route: self._candidates(route, records) for route, records in outputs.items()}
+        self.locations, self.rivals, self._mentions = {}, {}, {}
+        for route, (locations, _) in candidates.items():
+            self._use(route, locations[0], outputs[route])
+        undecided = [route for route, (locations, guesses) in candidates.items() if len(locations) > 1 or guesses]
+        for route in undecided * min(len(undecided), _PASSES):
+            self._choose_for(route, *candidates[route], outputs[route])
+        self._tracker.match_again(self.numbers)
+        self._correct_times(now_us)
+
+    def _correct_times(self, now_us: int) -> None:
+        """Forget when a mere mention of an input was seen, or its output would seem to have disappeared."""
+        for record in self._tracker.outputs:
+            for entry in (self._tracker.inputs[number] for number in self.mentioned(record)):
+                if not entry.outputs:
+                    entry.output_us = entry.first_output = None
+                elif entry.output_us is None:
+                    entry.output_us, entry.first_output = now_us, entry.outputs[0]
+                if record.topic in entry.arrivals_us and not entry.outputs_to(record.topic):
+                    entry.arrivals_us = {topic: us for topic, us in entry.arrivals_us.items() if topic != record.topic}
+
+    def _choose_for(
+        self,
+        route: Route,
+        locations: Sequence[Location],
+        guesses: Sequence[Location],
+        records: Sequence[Sequence[IdField]],
+    ) -> None:
+        misfits: dict[Location, Misfit] = {}
+        for location in (*locations, *guesses):
+            self._use(route, location, records)
+            self._tracker.match_again(self.numbers)
+            misfits[location] = self._misfit(route)
+        # Mentions always leave fewer inputs without output. Unlike the items of a batch, they also repeat IDs.
+        closest = min(misfits, key=lambda location: sum(misfits[location]))
+        best = closest if closest in guesses else min(locations, key=misfits.__getitem__)
+        self._use(route, best, records)
+        self.rivals.pop(route, None)
+        if misfits[closest].missing > misfits[best].missing and sum(misfits[closest]) < sum(misfits[best]):
+            self.rivals[route] = closest
+
+    def _use(self, route: Route, location: Location, records: Iterable[Sequence[IdField]]) -> None:
+        self.locations[route] = location
+        self._mentions[route] = {
+            field.name
+            for fields in records
+            if (own := location.numbers(fields))
+            for field in fields
+            if not set(field.numbers) <= set(own)
+        }
+
+    def _candidates(self, route: Route, records: Sequence[Sequence[IdField]]) -> tuple[list[Location], list[Location]]:
+        """Return the locations that match differently, the likeliest first, and then the guesses.
+
+        A guess takes IDs for the items of a batch, although they are not in one list.
+        """
+        is_dead_letter = route.destination in self._tracker.dead_letter_topics
+        locations = dict.fromkeys(
+            location for fields in records for field in fields for location in _locations_in(field, is_dead_letter)
+        )
+        in_prose = {field.name for fields in records for field in fields if field.numbers[1:] and not field.is_bare}
+        matches = {location: tuple(map(location.numbers, records)) for location in (*locations, SEVERAL_FIELDS)}
+
+        with_several = {field.name for fields in records for field in fields if field.numbers[1:]}
+
+        def likelihood(location: Location) -> tuple[int, bool, bool]:
+            return sum(map(bool, matches[location])), location.part == "copy", location.field not in with_several
+
+        ranked = sorted(locations, key=likelihood, reverse=True)
+        proven = [location for location in ranked if location.part != "all" or location.field not in in_prose]
+        are_batches = 2 * sum(len(numbers) > 1 for numbers in matches[SEVERAL_FIELDS]) > len(records)
+        may_guess = (are_batches or self._verify.output_id is not None) and not is_dead_letter
+        guesses = [*map(Location, sorted(in_prose)), SEVERAL_FIELDS] if may_guess else []
+        distinct: dict[tuple[tuple[int, ...], ...], Location] = {}
+        for location in (*proven, *guesses):
+            distinct.setdefault(matches[location], location)
+        kept = list(distinct.values())
+        return [location for location in kept if location in proven], [guess for guess in guesses if guess in kept]
+
+    def _misfit(self, route: Route) -> Misfit:
+        tracker, destination = self._tracker, route.destination
+        missing = surplus = 0
+        for entry in tracker.inputs:
+            if not entry.copies or entry.record.topic != route.input_topic:
+                continue
+            due, count = tracker.due(entry), tracker.count(entry, destination)
+            is_dead_lettered = bool(tracker.dead_letters(entry))
+            if destination in tracker.dead_letter_topics:
+                allowed = int(bool(tracker.incomplete(entry)) or not tracker.outputs_of(entry, ANYWHERE))
+                missing += tracker.lacks_output(entry)
+            elif destination in due:
+                allowed = due[destination]
+                missing += tracker.lacks_output(entry)
+            else:  # the contract does not count the outputs in this destination alone
+                allowed = 1
+                missing += not count and not is_dead_lettered
+            surplus += count > allowed and not self._was_repeated(entry)
+        return Misfit(missing, surplus)
+
+
+def _is_in_value(field: IdField) -> bool:
+    return not field.name.startswith(("key", "header:"))
+
+
+def _locations_in(field: IdField, is_dead_letter: bool) -> Iterator[Location]:
+    """Yield the locations that a field offers. An error text names its own input before those that it quotes."""
+    if field.copied:
+        yield Location(field.name, "copy")
+    if field.numbers:
+        yield Location(field.name)
+    if len(field.numbers) > 1:
+        yield Location(field.name, "first")
+        if not is_dead_letter:
+            yield Location(field.name, "last")

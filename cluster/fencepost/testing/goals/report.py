@@ -1,0 +1,85 @@
+"""The result of `verify`, as JSON and as one report for people.
+
+The report begins with what failed, or with the reason why the goal is undecided. It leaves out the brokers' totals,
+because they may have lost nothing although the application has.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from fencepost.analysis.report import CheckResult, RunResult
+from fencepost.base.plain_text import shown
+from fencepost.service.result import ServiceFinding
+from fencepost.service.suite.wording import short_history
+
+_LINE_MAX = 10_000
+_VIOLATIONS_SHOWN_MAX = 3
+
+
+@dataclass(frozen=True, slots=True)
+class GoalResult:
+    """The first check of `run` is the goal's own. `findings` are those of a goal with output."""
+
+    run: RunResult
+    findings: Sequence[ServiceFinding] = ()
+
+    @property
+    def is_final(self) -> bool:
+        """Whether more time cannot change the verdict."""
+        has_failed = any(check.outcome == "violated" and not check.pending for check in self.run.checks)
+        return has_failed or not any(check.pending for check in self.run.checks)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the fields of a run's result, and the findings as `fencepost test` has them."""
+        return self.run.to_json() | {"findings": [finding.to_json() for finding in self.findings]}
+
+    @property
+    def text(self) -> str:
+        """The report."""
+        own, *others = self.run.checks
+        unexpected = [check for check in others if not check.is_as_expected]
+        if self.run.verdict == "as-expected":
+            lines = [f"The goal is met: {own.statement}; {own.evidence}.", *filter(None, [own.caveat])]
+        elif self.run.verdict == "inconclusive":
+            first, *rest = [check for check in (own, *unexpected) if check.outcome == "unknown"]
+            lines = [f"The goal is undecided: {_sentence(first.detail)}", *self._finding_lines()]
+            lines += [f"Goal: {own.statement}.", *(f"{check.id}: {_sentence(check.detail)}" for check in rest)]
+        else:
+            lines = self._failure_lines(own, [check for check in unexpected if check.outcome == "violated"])
+        return "\n".join(shown(line, _LINE_MAX) for line in lines)
+
+    def _failure_lines(self, own: CheckResult, violated: Sequence[CheckResult]) -> list[str]:
+        failures = [finding.summary for finding in self.findings if finding.severity == "fail"]
+        if failures:
+            what_failed = f"{'; '.join(failures)}."
+        else:
+            what_failed = _sentence((own if own.outcome == "violated" else violated[0]).detail)
+        lines = [f"The goal is not met. {what_failed}", f"Goal: {own.statement}.", *self._finding_lines()]
+        for check in violated:
+            lines += ["", f"Check {check.id} failed:"]
+            lines += [f"  {text}" for text in check.violations[:_VIOLATIONS_SHOWN_MAX] or [check.detail]]
+        return [*lines, *self._invariant_causes()] if violated else lines
+
+    def _finding_lines(self) -> Iterator[str]:
+        for finding in self.findings:
+            if finding.severity == "allowed":
+                continue
+            cause = finding.cause
+            yield from ("", f"{finding.summary}: {finding.evidence}")
+            yield from (f"  {line}" for history in finding.histories[:1] for line in short_history(history))
+            advice = {} if cause.code == "unknown" else {"Look for": cause.look_for, "Fix": cause.fix}
+            yield from (f"  {title}: {text}" for title, text in {"Cause": cause.text, **advice}.items() if text)
+
+    def _invariant_causes(self) -> Iterator[str]:
+        for anomaly in self.run.anomalies:
+            yield from ("", anomaly.sentence, *([f"  {anomaly.label}: {anomaly.event}"] if anomaly.event else []))
+        if history := self.run.history:
+            yield from ("", f"History of {history.subject}:")
+            yield from (f"  {entry.at_s:7.2f} s  {entry.text}" for entry in history.entries)
+
+
+def _sentence(text: str) -> str:
+    return text if text.endswith((".", "?")) else f"{text}."
