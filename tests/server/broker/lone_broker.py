@@ -45,6 +45,7 @@ from fencepost.server.metadata import (
 from fencepost.server.node.peers.sharing_service import SharingService
 from fencepost.server.node.peers.transaction_service import TransactionService
 from fencepost.server.replication import Partition, Replicas
+from fencepost.server.ties import Ties
 from memory_disk import MemoryDisk
 
 CLUSTER_ID = "a-cluster"
@@ -105,6 +106,7 @@ class LoneRuntime:
         self.disk = disk
         self.clock = LoopClock(loop)
         self.rng = random.Random(1)
+        self.ties = Ties(random.Random(1))
 
     async def listen(self, protocol_factory: Any, host: str, port: int, tls: Any) -> asyncio.AbstractServer:
         return await asyncio.get_running_loop().create_server(protocol_factory, host, port)

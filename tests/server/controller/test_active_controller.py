@@ -19,6 +19,7 @@ from fencepost.server.controller import create_topics, delete_topics
 from fencepost.server.node.config import NodeConfig, Voter
 from fencepost.server.node.controller.active_controller import ActiveController
 from fencepost.server.raft import Entry, EntryKind, VoterStatus
+from fencepost.server.ties import Ties
 
 
 class Clock:
@@ -51,6 +52,7 @@ class FakeRuntime:
     def __init__(self) -> None:
         self.clock = Clock()
         self.rng = Random(1)
+        self.ties = Ties(Random(1))
         self.tracer = Tracer()
 
 

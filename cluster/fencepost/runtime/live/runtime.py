@@ -67,6 +67,7 @@ class LiveRuntime:
         self._trace = TraceFile(path, name) if trace else WatchedTrace(path, name)
         self.watch(is_watched)
         self.rng: Rng = random.Random(os.urandom(16))
+        self.ties = Ties(self.rng)
         hits = LedgerHitCounter()
         self.faults = NodeFaults(self.rng, hits)
         self.clock: Clock = self.faults.attach_clock(LiveClock())

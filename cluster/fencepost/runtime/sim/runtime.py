@@ -19,6 +19,7 @@ from fencepost.runtime.sim.rpc_channel import SimChannel
 from fencepost.runtime.sim.rpc_server import SimRpcServer
 from fencepost.runtime.sim.tcp import listen
 from fencepost.server.node import rpc_types
+from fencepost.server.ties import Ties
 
 
 class SimClock:
@@ -51,6 +52,7 @@ class SimRuntime:
         self.disk: Disk = faults.attach_disk(process.machine.disk)
         self.request_faults = faults.requests
         self.rng: Rng = Random(self._seed)
+        self.ties = Ties(Random(f"{self._seed}/ties"))
         self.tracer = tracer
 
     def channel(self, peer: NodeId, host: str, port: int) -> rpc_types.Channel:

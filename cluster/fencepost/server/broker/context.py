@@ -41,6 +41,7 @@ from fencepost.server.broker.transactions.producer_queues import ProducerQueues
 from fencepost.server.metadata import SHARE_FEATURE, MetadataImage, feature_level
 from fencepost.server.replication import Partition, Replicas
 from fencepost.server.request_faults import RequestFaults
+from fencepost.server.ties import Ties
 
 
 class BrokerRuntime(Protocol):
@@ -50,6 +51,8 @@ class BrokerRuntime(Protocol):
     def clock(self) -> Clock: ...
     @property
     def rng(self) -> Rng: ...
+    @property
+    def ties(self) -> Ties: ...
     @property
     def tracer(self) -> Tracer: ...
 
@@ -101,6 +104,7 @@ class BrokerContext:
     caller: Caller = field(default_factory=Caller)
     clock: Clock = field(init=False)
     rng: Rng = field(init=False)
+    ties: Ties = field(init=False)
     tracer: Tracer = field(init=False)
     as_release: str = field(init=False)
     has_version: bool = field(init=False)
@@ -132,6 +136,7 @@ class BrokerContext:
 
     def __post_init__(self) -> None:
         self.clock, self.rng, self.tracer = self.runtime.clock, self.runtime.rng, self.runtime.tracer
+        self.ties = self.runtime.ties
         self.as_release = self.configs.text(VERSION_CONFIG) or self.configs.text("fencepost.as.version")
         self.has_version = bool(self.configs.text(VERSION_CONFIG))
         self.traces_records = self.configs.flag(TRACE_RECORDS)

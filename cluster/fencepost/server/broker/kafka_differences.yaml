@@ -68,10 +68,6 @@
   fencepost: It listens once it has registered, and lists itself in Metadata if all brokers are still fenced
   why: It is reachable as soon as it is announced
 
-- kafka: Brokers whose sessions expire together are fenced in an arbitrary order, which depends on their epochs
-  fencepost: The lowest ID is fenced first. To see another order, swap the brokers in the replica lists
-  why: It is one of Kafka's orders
-
 - kafka: An unclean cancellation of a reassignment puts the first original replica in the ISR, even if it is down
   fencepost: The ISR then stays empty, and the first original replica that returns is elected
   why: The checks require that no fenced broker is in an ISR

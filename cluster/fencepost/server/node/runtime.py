@@ -14,6 +14,7 @@ from fencepost.base.ports import Clock, Disk, ListeningPort, Rng, Tracer
 from fencepost.base.security.tls import TlsSettings
 from fencepost.server.node import rpc_types
 from fencepost.server.request_faults import RequestFaults
+from fencepost.server.ties import Ties
 
 
 class RpcServer(Protocol):
@@ -29,6 +30,7 @@ class Runtime(Protocol):
     clock: Clock
     disk: Disk
     rng: Rng
+    ties: Ties
     tracer: Tracer
     request_faults: RequestFaults
     rpc_error: type[rpc_types.RpcError]

@@ -38,6 +38,7 @@ from fencepost.server.coordination.decisions import Completion, Decision
 from fencepost.server.coordination.moments import Moment
 from fencepost.server.coordination.shard import LogPosition, Shard
 from fencepost.server.replication import AppendOutcome, Partition, Waiter
+from fencepost.server.ties import HEAD_START_MS, Ties
 
 log = logging.getLogger(__name__)
 
@@ -63,6 +64,7 @@ class ShardHost(Protocol):
 
     configs: Configs
     deadlines: Deadlines
+    ties: Ties
 
     @property
     def clock(self) -> Clock: ...
@@ -94,7 +96,7 @@ class HostedShard(Generic[S]):
         self._waiting: dict[int, asyncio.Future[Any]] = {}
         self._next_token = 0
         self._timer: Deadline | None = None
-        self._timer_ms = 0
+        self._timer_ms = self._armed_ms = 0
 
     @property
     def shard(self) -> S:
@@ -325,11 +327,16 @@ class HostedShard(Generic[S]):
             return
         if self._timer is not None:
             self._timer.cancel()
-        self._timer_ms = due_ms
-        self._timer = self._host.deadlines.set(due_ms - self._host.clock.monotonic_ms(), self._on_timer)
+        self._timer_ms, self._armed_ms = due_ms, self._host.clock.monotonic_ms()
+        self._timer = self._host.deadlines.set(due_ms - self._armed_ms, self._on_timer)
 
     def _on_timer(self) -> None:
         self._timer = None
+        now_ms = self._host.clock.monotonic_ms()
+        if self._host.ties.timer_loses(now_ms - max(self._timer_ms, self._armed_ms)):
+            self._armed_ms = now_ms + HEAD_START_MS  # waiting heartbeats can still renew their sessions
+            self._timer = self._host.deadlines.set(HEAD_START_MS, self._on_timer)
+            return
         try:
             self._apply_expired_timers()
         except Exception:

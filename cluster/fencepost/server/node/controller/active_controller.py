@@ -45,6 +45,7 @@ from fencepost.server.node.waiting.condition import Condition
 from fencepost.server.node.waiting.shared_future import result_of, retrieve_exception
 from fencepost.server.raft import Entry, EntryKind, Snapshot, VoterStatus
 from fencepost.server.rules import KAFKA_RULES, ReplicationRules
+from fencepost.server.ties import HEAD_START_MS
 
 _Reply = TypeVar("_Reply")
 
@@ -256,17 +257,24 @@ class ActiveController:
     def _arm_fencing(self, delay_ms: float | None = None) -> None:
         if delay_ms is None:
             delay_ms = max(self._configs.integer("broker.session.timeout.ms") / _CHECKS_PER_SESSION, 1)
-        self._fencing_timer = asyncio.get_running_loop().call_later(delay_ms / 1000, self._fence_expired)
+        loop = asyncio.get_running_loop()
+        self._fencing_timer = loop.call_later(delay_ms / 1000, self._fence_expired, loop.time() + delay_ms / 1000)
 
-    def _fence_expired(self) -> None:
+    def _fence_expired(self, due_s: float) -> None:
         """Fence one broker at a time, so that heartbeats that queued up during a pause still count.
 
-        Kafka: `ReplicationControlManager.maybeFenceOneStaleBroker`.
+        Kafka takes the first in a hash table of broker IDs and epochs, and after a pause its check races with those
+        heartbeats (`ReplicationControlManager.maybeFenceOneStaleBroker`).
         """
         expired = self.sessions.expired(self._speculative, self._runtime.clock.monotonic_ms())
+        late_ms = 1000 * (asyncio.get_running_loop().time() - due_s)
+        if expired and self._runtime.ties.timer_loses(late_ms):
+            self._arm_fencing(HEAD_START_MS)
+            return
         if expired:
-            _logger.info("fencing broker %d: no heartbeat within broker.session.timeout.ms", expired[0])
-            self._propose(fence_broker(self._speculative, self._configs, expired[0], self._rules))
+            broker_id = self._runtime.ties.first_of(expired)
+            _logger.info("fencing broker %d: no heartbeat within broker.session.timeout.ms", broker_id)
+            self._propose(fence_broker(self._speculative, self._configs, broker_id, self._rules))
         self._arm_fencing(_NEXT_FENCING_MS if expired else None)
 
     def _arm_balancing(self) -> None:

@@ -14,6 +14,7 @@ from fencepost.rpc.controller_pb2 import AlterPartitionReply, AlterPartitionRequ
 from fencepost.server.node.metadata.controller_client import ControllerClient
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.replication import IsrProposal, IsrResponse, Partition, Replicas
+from fencepost.server.ties import HEAD_START_MS
 
 RETRY_MS = 50
 """The backoff before retrying a request that failed or got a retriable error."""
@@ -37,6 +38,7 @@ class IsrUpdates:
     ) -> None:
         self._node_id = node_id
         self._clock = runtime.clock
+        self._ties = runtime.ties
         self._replicas = replicas
         self._client = client
         self._broker_epoch = broker_epoch
@@ -53,8 +55,15 @@ class IsrUpdates:
             tasks.create_task(self._send())
 
     async def _check(self) -> None:
+        loop, head_start_s = asyncio.get_running_loop(), 0.0
         while True:
-            await asyncio.sleep(self._check_interval_ms / 1000)
+            delay_s = self._check_interval_ms / 1000 - head_start_s
+            due_s = loop.time() + delay_s
+            await asyncio.sleep(delay_s)
+            # After a pause, Kafka's check races with the followers' fetches.
+            head_start_s = HEAD_START_MS / 1000 if self._ties.timer_loses(1000 * (loop.time() - due_s)) else 0.0
+            if head_start_s:
+                await asyncio.sleep(head_start_s)
             self._replicas.check_isr(self._clock.monotonic_ms())
 
     async def _send(self) -> None:
