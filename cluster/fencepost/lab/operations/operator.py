@@ -33,7 +33,7 @@ _TOPIC, _BROKER, _GROUP = 2, 4, 32
 _SET, _DELETE, _APPEND, _SUBTRACT = range(4)
 _UPGRADE, _SAFE_DOWNGRADE = 1, 2
 _TIMESTAMPS = {"earliest": -2, "latest": -1}
-_TIMEOUT = {"timeout": timedelta(seconds=RESPONSE_S - 1)}  # the broker times out first, and reports why
+_TIMEOUT = {"timeout": timedelta(seconds=RESPONSE_S - 1)}  # a broker that applies it times out first, and reports why
 _THROTTLE_RATES = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")
 _REASSIGNMENT_POLL_S = 1.0
 _SEGMENT_BYTES_MIN = 1 << 20

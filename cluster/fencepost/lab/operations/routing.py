@@ -6,17 +6,43 @@ may forward it after the link heals. So brokers are ranked by the active faults 
 
 from __future__ import annotations
 
+import asyncio
 from collections import Counter
+from contextlib import suppress
+from datetime import timedelta
 
 from fencepost.base.errors import ErrorCode
-from fencepost.lab.client.kafka_client import KafkaClient
+from fencepost.base.own_clients import OPERATOR
+from fencepost.lab.client.kafka_client import KafkaClient, NoResponse
 from fencepost.lab.client.router import Rejected, Route, Router
 from fencepost.lab.faults.injector import FaultInjector
-from fencepost.lab.targets.admin_client import ExternalCluster
+from fencepost.lab.targets.admin_client import ExternalCluster, admin_client
 from fencepost.lab.targets.interface import Target
+from fencepost.protocol.wire import ApiKey
+from fencepost.server.broker.forwarding.timeouts import FORWARDING_TIMEOUT_MS
 
 RESPONSE_S = 5.0
 RETRY_FOR_S = 15.0
+
+
+async def wait_for_forwarded_requests(target: Target) -> None:
+    """Wait until no broker holds an earlier request for the controller.
+
+    Each broker gets one more request to forward, which queues behind the others. If there is no response within a
+    minute, those have expired.
+    """
+    if isinstance(target, ExternalCluster):
+        return
+    timeout_s = FORWARDING_TIMEOUT_MS / 1000
+    request = {"topics": [], "timeout": timedelta(seconds=timeout_s)}
+
+    async def wait_for(address: str) -> None:
+        with suppress(NoResponse):
+            await client.request(address, ApiKey.LIST_PARTITION_REASSIGNMENTS, request, timeout_s=timeout_s)
+
+    with admin_client(target, OPERATOR) as client:
+        running = [address for name, address in target.broker_addresses.items() if target.is_running(name)]
+        await asyncio.gather(*map(wait_for, running))
 
 
 class FaultAwareRouter(Router):

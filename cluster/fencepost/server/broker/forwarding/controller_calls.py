@@ -19,9 +19,6 @@ from fencepost.server.metadata import MetadataImage
 DEFAULT_TIMEOUT_MS = FORWARDING_TIMEOUT_MS
 """For requests without a timeout field."""
 
-_CALL_TIMEOUT_MS_MIN = 1_000
-"""The controller completes an operation that it started in time, so wait at least this long for the result."""
-
 _APPLIED_TIMEOUT_MS = 5_000
 
 
@@ -33,12 +30,13 @@ def milliseconds(duration: timedelta) -> int:
 async def call_controller(context: BrokerContext, method: str, request: Any, timeout_ms: int) -> Any:
     """Return the controller's response. Raises KafkaError on timeout, or if the whole request is rejected.
 
-    A request whose timeout is not positive is not sent: it would expire before the controller sees it.
+    As in Kafka, the request's own timeout begins only when the controller gets it. So the broker keeps trying for a
+    minute, and the request can take effect after its client has given up. One whose timeout is not positive is not
+    sent: it would expire in the controller's queue.
     """
     if timeout_ms <= 0:
         raise KafkaError(ErrorCode.REQUEST_TIMED_OUT, "Nothing was changed: the request's timeout is not positive.")
-    call_timeout_ms = max(timeout_ms, _CALL_TIMEOUT_MS_MIN)
-    response = await context.controller.call(method, request, timeout_ms=call_timeout_ms)
+    response = await context.controller.call(method, request, timeout_ms=FORWARDING_TIMEOUT_MS)
     status = response.status
     if status.error_code != ErrorCode.NONE:
         raise KafkaError(ErrorCode(status.error_code), status.error_message)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from fencepost.base.config.configs import Configs
@@ -43,6 +44,8 @@ class ControllerClient:
         self._socket_timeout_ms = max(configs.integer("controller.socket.timeout.ms"), 1)
         self._connected_to: dict[str, NodeId] = {}  # by channel: the voter that completed a handshake
         self._last_heartbeat: asyncio.Future[Any] | None = None
+        self._retrying: dict[asyncio.Event, None] = {}
+        """The forwarded requests that have failed or wait for one that has, in order. Each event is set at the end."""
         self._channels: dict[NodeId, rpc_types.Channel] = {}
         self._stubs: dict[NodeId, ControllerAsyncStub] = {}
 
@@ -81,9 +84,26 @@ class ControllerClient:
         created the topic, as in Kafka.
 
         Kafka closes the connection after a failure, and sends nothing on the next one until its handshake completes. So
-        once a round trip takes longer than the timeout, no further request reaches the controller.
+        once a round trip takes longer than the timeout, no further request reaches the controller. A forwarded request
+        that has failed stays at the head of Kafka's queue, so later ones wait for it.
         """
         deadline_ms = self._runtime.clock.monotonic_ms() + timeout_ms
+        if method in _CHANNELS:
+            return await self._call_until(deadline_ms, method, request, timeout_ms, lambda: None)
+        queue, is_done = self._retrying, asyncio.Event()
+        try:
+            if queue:
+                previous = next(reversed(queue))
+                queue[is_done] = None
+                await previous.wait()
+            return await self._call_until(deadline_ms, method, request, timeout_ms, lambda: queue.setdefault(is_done))
+        finally:
+            queue.pop(is_done, None)
+            is_done.set()
+
+    async def _call_until(
+        self, deadline_ms: int, method: str, request: Any, timeout_ms: int, on_failure: Callable[[], object]
+    ) -> Any:
         attempt_s = min(timeout_ms, self._socket_timeout_ms) / 1000
         channel = _CHANNELS.get(method, "forwarding")
         backoff_ms = _BACKOFF_MS_MIN
@@ -111,6 +131,7 @@ class ControllerClient:
                     continue
                 self.on_not_controller(reply.status)
             self._connected_to.pop(channel, None)
+            on_failure()
             await asyncio.sleep(min(backoff_ms, max(remaining_ms, 0)) / 1000)
             backoff_ms = min(2 * backoff_ms, _BACKOFF_MS_MAX)
         raise KafkaError(ErrorCode.REQUEST_TIMED_OUT, f"no active controller responded to {method} in {timeout_ms} ms")
