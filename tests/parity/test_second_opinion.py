@@ -91,6 +91,21 @@ def test_difference_is_not_tolerated(common, change, difference):
     assert difference in "\n".join(map(str, reproduce(plan, kafka, attempts=1).persistent))
 
 
+@pytest.mark.parametrize(
+    ("figures", "difference"),
+    [
+        ({"lost": 1}, "lost records: 1 on Kafka; 0 in the simulator"),
+        ({"failed": 150}, "failed records: 150 on Kafka; 0 in the simulator"),
+        ({"leaderless_s": 9.0}, "time without a leader: 9.0 s on Kafka; 0.0 s in the simulator"),
+    ],
+)
+def test_printed_figure_is_compared_even_if_the_traces_agree(figures, difference):
+    plan, simulated = run()
+    lines = lines_for(plan, simulated, replace(simulated, result=replace(simulated.result, **figures)))
+    assert f"  {difference}" in lines
+    assert not any("agree with Apache Kafka" in line for line in lines)
+
+
 def test_rerun_has_kafkas_placement_also_of_internal_and_added_partitions():
     def placement(done):
         events = (one.event for one in select(done.trace, PartitionMetadataApplied))

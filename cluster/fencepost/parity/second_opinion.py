@@ -15,7 +15,7 @@ from fencepost.base.trace.events import base_step
 from fencepost.parity.outages import outage_differences, outages_of
 from fencepost.parity.outcome import StepHit, firings, other_counts, outcome_of, step_outcomes, step_times_s
 from fencepost.parity.rerun import rerun
-from fencepost.parity.tolerances import TOLERANCE_S, Finding, count_findings, outcome_findings
+from fencepost.parity.tolerances import TOLERANCE_S, Finding, count_findings, figure_findings, outcome_findings
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.target_support import ignored_on_kafka
 from fencepost.scenario.run.runner import Run
@@ -52,6 +52,7 @@ def reproduce(plan: Plan, kafka: Run, attempts: int = ATTEMPTS) -> SecondOpinion
             *_step_findings(step_outcomes(kafka.trace), step_outcomes(run.trace)),
             *_time_findings(step_times_s(kafka.trace), step_times_s(run.trace)),
             *_firing_findings(firings(kafka.trace), firings(run.trace)),
+            *figure_findings(plan, kafka.result, run.result),
             *count_findings(plan, their_counts, other_counts(plan, run.trace)),
             *outage_differences(their_outages, outages_of(plan, run)),
             *outcome_findings(plan, theirs, outcome_of(plan, run.trace)),

@@ -7,6 +7,7 @@ from itertools import groupby, pairwise
 from math import inf
 from typing import Literal, NamedTuple
 
+from fencepost.analysis.report import RunResult
 from fencepost.parity.outcome import (
     MISSED,
     ONCE,
@@ -112,6 +113,38 @@ def count_findings(plan: Plan, kafka: OtherCounts, simulated: OtherCounts) -> It
         (subject, writer, what), theirs, ours = key, kafka.counts[key], simulated.counts[key]
         if abs(theirs - ours) > _slack(plan.clients.get(writer), max(kafka.sent[writer], simulated.sent[writer])):
             yield Finding(subject, f"records of {writer} {what}: {theirs} on Kafka; {ours} in the simulator")
+
+
+def figure_findings(plan: Plan, kafka: RunResult, simulated: RunResult) -> Iterator[Finding]:
+    """Compare the figures that the two results report. Those come from the checks, which an `Outcome` does not use."""
+    producers = [client for client in plan.clients.values() if client.produce or client.transact]
+    sent = max(kafka.sent, simulated.sent)
+    slack = min(sum(_slack(client, sent) for client in producers), sent / 3)
+    # Where all producers have a guarantee, none and one are different.
+    is_guaranteed = {
+        "lost": all(client.acks == "all" for client in producers),
+        "duplicated": all(client.is_idempotent for client in producers),
+        "blocked": True,
+    }
+    ours_by_name = _record_figures(simulated)
+    for name, theirs in _record_figures(kafka).items():
+        ours = ours_by_name[name]
+        if abs(theirs - ours) > slack or (is_guaranteed.get(name) and bool(theirs) != bool(ours)):
+            yield Finding(f"{name} records", f"{theirs} on Kafka; {ours} in the simulator")
+    if abs(kafka.leaderless_s - simulated.leaderless_s) > TOLERANCE_S:
+        text = f"{kafka.leaderless_s:.1f} s on Kafka; {simulated.leaderless_s:.1f} s in the simulator"
+        yield Finding("time without a leader", text)
+
+
+def _record_figures(result: RunResult) -> dict[str, int]:
+    return {
+        "acknowledged": result.acked,
+        "failed": result.failed,
+        "unknown": result.unknown,
+        "lost": result.lost,
+        "duplicated": result.duplicates,
+        "blocked": sum(topic.blocked for topic in result.records),
+    }
 
 
 def _slack(client: Client | None, sent: int) -> float:

@@ -65,6 +65,8 @@ class PolledCauses:
 
     def explain(self, finding: Finding) -> PermittedAnomaly | None:
         """Return why a finding is permitted, or None."""
+        if finding.anomaly == "blocked" and self._evidence.blocked[finding.partition].is_transaction_ongoing:
+            return contract.OPEN_TRANSACTION
         timeline, setting = self._evidence.ledger.timeline, self._evidence.setting
         sender = self._report.versions[finding.key].senders.get(finding.value)
         is_missing = finding.anomaly in ("lost-write", "unseen", "vanished", "removed")

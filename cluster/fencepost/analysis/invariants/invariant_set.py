@@ -90,7 +90,7 @@ class InvariantSet:
             explain, reported = traced.explain, compare_reports(evidence, self.operations, versions, logs)
         else:
             explain = PolledCauses(evidence, history).explain
-            reported = history_findings(history, explain)
+            reported = history_findings(evidence, history, explain)
         for finding in reported:
             findings.add(finding)
         counts: Counts = defaultdict(Counter)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
@@ -80,6 +80,14 @@ class Consumption:
 
 
 @dataclass(frozen=True, slots=True)
+class BlockedRecords:
+    """The values behind a partition's last stable offset, and whether the transaction there is still in progress."""
+
+    values: Collection[str]
+    is_transaction_ongoing: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Evidence:
     """The final state of the cluster. The caller sets the fields up to `stalled`, and `InvariantSet` adds the rest.
 
@@ -93,6 +101,8 @@ class Evidence:
     replicas: Mapping[TopicPartition, Mapping[str, ReplicaLog]] = field(default_factory=dict)
     high_watermarks: Mapping[TopicPartition, int] = field(default_factory=dict)
     stable_offsets: Mapping[TopicPartition, int] = field(default_factory=dict)
+    blocked: Mapping[TopicPartition, BlockedRecords] = field(default_factory=dict)
+    """Read only if the brokers were not traced."""
     is_running: bool = False
     since_us: int = 0
     workloads: Sequence[str] = ()

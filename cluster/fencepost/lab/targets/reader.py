@@ -1,4 +1,4 @@
-"""Reads the committed records of partitions from their beginning, for Fencepost's own checks."""
+"""Reads the records of partitions, for Fencepost's own checks."""
 
 from __future__ import annotations
 
@@ -27,9 +27,11 @@ async def read_partitions(
     on_records: Callable[[list[ConsumerRecord]], None],
     *,
     follow: bool = False,
+    uncommitted_from: Mapping[TopicPartition, int] | None = None,
 ) -> Mapping[TopicPartition, int]:
     """Read up to the current last stable offsets and return them, or read forever with `follow`.
 
+    With `uncommitted_from`, read from those offsets to the high watermarks, whatever becomes of the transactions.
     Every error is retried, so the caller must apply a timeout.
     """
     if not partitions:
@@ -39,7 +41,7 @@ async def read_partitions(
         allow_auto_create_topics=False,
         auto_offset_reset="earliest",
         enable_auto_commit=False,
-        isolation_level="read_committed",
+        isolation_level="read_committed" if uncommitted_from is None else "read_uncommitted",
         max_poll_records=5_000,
         metadata_max_age_ms=2_000,  # a leader that is cut off never reports that it was replaced
         request_timeout_ms=15_000,
@@ -47,6 +49,8 @@ async def read_partitions(
     consumer = Consumer(config, bootstrap_of(target), client_security(target, name, "SCRAM-SHA-256"))
     try:
         consumer.assign(partitions)
+        for partition, offset in (uncommitted_from or {}).items():
+            consumer.seek(partition, offset)
         ends = dict.fromkeys(partitions, _NO_END) if follow else {}
         unfinished = list(partitions)
         while unfinished:

@@ -6,13 +6,17 @@ Only the scenario's own topics are written and read through a client, because an
 from __future__ import annotations
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from typing import Any
 
 from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.outcomes.evidence import BlockedRecords
+from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import PROBE, READER, probe_value
 from fencepost.base.trace.events import (
+    REFUSED,
     BatchAppended,
     ControllerActivated,
     HighWatermarkAdvanced,
@@ -22,13 +26,17 @@ from fencepost.base.trace.events import (
     NodeStarted,
     PartitionMetadataApplied,
     PartitionRoleChanged,
+    StepEnded,
     TopicDeleted,
 )
+from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.records import ConsumerRecord
 from fencepost.client.errors import ClientError
 from fencepost.client.producer import Producer
 from fencepost.lab import LabError, StoredReplica, Target
+from fencepost.lab.operations.routing import wait_for_forwarded_requests
+from fencepost.lab.targets.open_transactions import is_blocked_by_ongoing_transaction
 from fencepost.lab.targets.producers import new_producer
 from fencepost.lab.targets.reader import read_partitions
 from fencepost.scenario.language.planning.keyed_records import consumed
@@ -40,6 +48,8 @@ RECOVERY_US_MAX = {"kafka": 180 * US_PER_SECOND, "fast": 60 * US_PER_SECOND}
 
 PROGRESS_US_MAX = 60 * US_PER_SECOND
 READ_BACK_US_MAX = 180 * US_PER_SECOND
+
+_TIMED_OUT = f"{REFUSED}{ErrorCode.REQUEST_TIMED_OUT.name}"
 
 _RECOVERY_KINDS = (
     ControllerActivated.kind,
@@ -63,7 +73,10 @@ class ReadBack:
         self._observer = observer
         self.stable_offsets: Mapping[TopicPartition, int] = {}
         """The partitions that were read back, each with its last stable offset."""
+        self.blocked: dict[TopicPartition, BlockedRecords] = {}
+        """The records behind the last stable offsets. They are read only if the brokers do not trace their logs."""
         self._removed: Collection[str] = ()
+        self._timed_out_steps = 0
 
     def exclude(self, removed: Collection[str]) -> None:
         """Stop waiting for the removed brokers, and let new clients bootstrap from the remaining ones."""
@@ -110,7 +123,22 @@ class ReadBack:
             raise LabError(f"The cluster did not become ready: {problems}.", "See the run's trace.")
 
     async def recover(self) -> str:
-        """Wait until the cluster has recovered. Return the remaining problems on timeout, or an empty string."""
+        """Wait until the cluster has recovered. Return the remaining problems on timeout, or an empty string.
+
+        A broker may still hold the request of an operator step that timed out. That must take effect before the
+        read-back, and the cluster must then recover from it.
+        """
+        if problems := await self._recover():
+            return problems
+        timed_out = sum(traced.event.outcome == _TIMED_OUT for traced in select(self._observer.trace, StepEnded))
+        if timed_out == self._timed_out_steps:
+            return ""
+        self._timed_out_steps = timed_out
+        await wait_for_forwarded_requests(self._target)
+        await self._target.settle()
+        return await self._recover()
+
+    async def _recover(self) -> str:
         timeout_us = RECOVERY_US_MAX[self._target.spec.profile]
         view = self._observer.view
         topics = {key.topic for key in self._checked()}
@@ -192,9 +220,24 @@ class ReadBack:
                     self._target.emit(READER, consumed(record, final=True))
 
         async def read() -> None:
-            self.stable_offsets = await read_partitions(self._target, READER, partitions, report)
+            stable_offsets = await read_partitions(self._target, READER, partitions, report)
+            if not self._target.sees_inside:
+                await self._read_blocked(stable_offsets)
+            self.stable_offsets = stable_offsets
 
         return await self._run_client(READER, read, READ_BACK_US_MAX) and bool(self.stable_offsets) and is_readable
+
+    async def _read_blocked(self, stable_offsets: Mapping[TopicPartition, int]) -> None:
+        """Read what an open transaction hides from read_committed consumers. Those records are not lost."""
+        records: list[ConsumerRecord] = []
+        partitions = list(stable_offsets)
+        await read_partitions(self._target, READER, partitions, records.extend, uncommitted_from=stable_offsets)
+        values: defaultdict[TopicPartition, set[str]] = defaultdict(set)
+        for record in records:
+            values[TopicPartition(record.topic, record.partition)].add(consumed(record).value)
+        for partition, blocked in values.items():
+            is_ongoing = await is_blocked_by_ongoing_transaction(self._target, partition)
+            self.blocked[partition] = BlockedRecords(blocked, is_ongoing)
 
     async def replicas(self) -> Mapping[TopicPartition, Mapping[str, StoredReplica]]:
         """Read the in-sync replicas of every partition that has a leader from their nodes' disks."""

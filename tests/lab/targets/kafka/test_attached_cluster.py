@@ -3,10 +3,12 @@
 import asyncio
 
 import pytest
+from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient
 
 from dead_port import DEAD_ADDRESS
 from fencepost import Cluster
+from fencepost.base.trace.events import PhaseBegan
 from fencepost.lab import LabError, numbered_cluster
 from fencepost.lab.targets.local.target import LocalTarget
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in
@@ -44,6 +46,34 @@ def test_run_leaves_external_cluster_unchanged():
     assert result.verdict == "as-expected", result
     assert {check.id for check in result.checks if check.unseen} == {"same-log", "invariants"}
     assert "run-orders" not in topics
+
+
+def test_records_behind_an_open_transaction_are_blocked_and_not_lost():
+    text = """
+lab: v2
+name: blocked
+duration: 3s
+cluster: {brokers: 1, topics: {ledger: {partitions: 1, replication-factor: 1}}}
+clients: {p1: {produce: ledger, rate: 5/s}}
+expect: [{id: durable, finally: no-lost-acks}]
+"""
+    with Cluster(brokers=1) as cluster:
+        other = Producer(
+            {"bootstrap.servers": cluster.bootstrap, "transactional.id": "other", "transaction.timeout.ms": 600_000}
+        )
+        other.init_transactions(60)
+
+        def open_transaction(traced):
+            if traced.event == PhaseBegan("faults"):
+                other.begin_transaction()
+                other.produce("ledger", b"undecided")
+                assert other.flush(60) == 0
+
+        plan = make_plan(read_document(text))
+        result = run_in("kafka", plan, 1, "", open_transaction, bootstrap=cluster.bootstrap).result
+    (ledger,) = result.records
+    assert (result.lost, ledger.lost) == (0, 0) and ledger.blocked > 0
+    assert [(anomaly.name, anomaly.permitted) for anomaly in result.anomalies] == [("blocked", True)]
 
 
 def test_faults_and_unreachable_cluster_are_rejected():

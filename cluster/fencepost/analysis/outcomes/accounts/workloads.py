@@ -53,10 +53,15 @@ def compare_reports(
     yield from (one for one in others.all() if not _is_order_across_deletion(evidence, one))
 
 
-def history_findings(history: HistoryReport, explain: Explain) -> Iterator[Finding]:
-    """Yield the findings of a run without a ledger. A missing record is lost, unless it was removed on purpose."""
+def history_findings(evidence: Evidence, history: HistoryReport, explain: Explain) -> Iterator[Finding]:
+    """Yield the findings of a run without a ledger. A missing record is lost, unless it is blocked or was removed."""
     for finding in history.findings.all():
-        cause = explain(finding) if finding.anomaly in _MISSING else None
+        is_missing = finding.anomaly in _MISSING
+        blocked = evidence.blocked.get(finding.partition)
+        if is_missing and blocked is not None and finding.value in blocked.values:
+            yield from _with_outcome(finding, "blocked")
+            continue
+        cause = explain(finding) if is_missing else None
         yield from _with_outcome(finding, "removed" if cause is not None and cause.code in REMOVALS else "lost")
 
 
