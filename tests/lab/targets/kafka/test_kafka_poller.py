@@ -11,6 +11,7 @@ from fencepost.base.trace.events import (
     BatchAppended,
     BrokerStateChanged,
     ControllerActivated,
+    ControllerResigned,
     HighWatermarkAdvanced,
     NodeReady,
     PartitionMetadataApplied,
@@ -38,13 +39,20 @@ class Cluster:
         self.groups = {}
         self.unfenced = (1, 2)
         self.unanswered = None
+        self.quorum_error, self.quorum_epoch = ErrorCode.NONE, 3
 
     async def request(self, address, api, request, **_):
         if api == self.unanswered:
             raise NoResponse("timed out", "")
         if api == ApiKey.DESCRIBE_QUORUM:
             voters = [Response(replica_id=101, log_end_offset=9)]
-            part = Response(error_code=0, leader_id=101, leader_epoch=3, current_voters=voters, observers=[])
+            part = Response(
+                error_code=self.quorum_error,
+                leader_id=101,
+                leader_epoch=self.quorum_epoch,
+                current_voters=voters,
+                observers=[],
+            )
             return Response(topics=[Response(partitions=[part])])
         if api == ApiKey.METADATA:
             return Response(brokers=[Response(node_id=number) for number in self.unfenced], topics=[])
@@ -71,6 +79,25 @@ class Cluster:
         assert api == ApiKey.OFFSET_FETCH
         part = Response(partition_index=0, committed_offset=7)
         return Response(groups=[Response(group_id="g1", topics=[Response(name="orders", partitions=[part])])])
+
+
+def test_controller_is_inactive_from_its_resignation_until_an_election():
+    cluster, emitted = Cluster(), []
+    poller = KafkaPoller(
+        cluster, {"b1": "b1", "b2": "b2"}, {"c1": "c1"}, IDS,
+        trace_ids=IDS, emit=lambda node, event: emitted.append(event), is_awake=lambda name: True,
+    )  # fmt: skip
+    resigned, leading = ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE
+    for cluster.quorum_error, cluster.quorum_epoch in (
+        (leading, 3),
+        (resigned, 3),
+        (resigned, 4),
+        (leading, 3),
+        (leading, 5),
+    ):
+        asyncio.run(poller.poll())
+    changes = [event for event in emitted if isinstance(event, ControllerActivated | ControllerResigned)]
+    assert changes == [ControllerActivated(3), ControllerResigned(3), ControllerActivated(5)]
 
 
 def test_each_poll_emits_only_changes():

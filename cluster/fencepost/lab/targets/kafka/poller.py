@@ -18,6 +18,7 @@ from fencepost.base.trace.events import (
     BatchAppended,
     BrokerStateChanged,
     ControllerActivated,
+    ControllerResigned,
     HighWatermarkAdvanced,
     LogTruncated,
     NodeReady,
@@ -164,13 +165,18 @@ class KafkaPoller:
         """Record the active controller, and return each node's metadata offset as known to it."""
         candidates = self._controllers or self._brokers
         awake = [name for name in candidates if self._is_awake(name)]
+        epoch = self._controller[0]  # a concurrent poll may find a newer one meanwhile
         responses = await asyncio.gather(
             *(self._request(candidates[name], ApiKey.DESCRIBE_QUORUM, QUORUM_REQUEST) for name in awake)
         )
         newest: Any = None
         for name, response in zip(awake, responses, strict=True):
             part = None if response is None or not response.topics else response.topics[0].partitions[0]
-            if part is None or part.error_code != ErrorCode.NONE:
+            if part is None or not self._is_awake(name):  # its process may have ended since it responded
+                continue
+            if part.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER and self._controllers:
+                self._note_resignation(name, epoch)
+            if part.error_code != ErrorCode.NONE:
                 continue
             if self._controllers and self._name(part.leader_id) != name:
                 continue  # only the leader itself can confirm that it still leads
@@ -179,13 +185,19 @@ class KafkaPoller:
         if newest is None:
             return {}
         controller = int(newest.leader_epoch), self._name(newest.leader_id)
-        if controller[0] >= self._controller[0] and controller != self._controller:
+        if controller[0] > self._controller[0]:
             self._controller = controller
             self._emit(controller[1], ControllerActivated(controller[0]))
         if self._traces_voters and controller == self._controller:
             self._trace_voters(newest)
         followers = (*newest.current_voters, *newest.observers)
         return {self._name(each.replica_id): int(each.log_end_offset) for each in followers}
+
+    def _note_resignation(self, name: str, epoch: int) -> None:
+        """Record that the active controller no longer leads, as happens when it has lost its majority."""
+        if self._controller == (epoch, name):
+            self._controller = (epoch, "")
+            self._emit(name, ControllerResigned(epoch))
 
     def _trace_voters(self, quorum: Any) -> None:
         """Record the leader's voter set for each controller, with the directory ID that the controller used last."""
