@@ -159,7 +159,7 @@ OPTIONS: Mapping[str, Option] = {
         Option("down", "duration", "time that a process stays down", "1s"),
         Option("grace", "duration", "kill a node that has not shut down after this time, as Kubernetes does"),
         Option("rejoin", "duration", "wait up to this long for each broker to be back in sync, or else stop the roll"),
-        Option("version", "version", "Kafka release as which a broker starts, such as 4.1: its APIs, not its bugs"),
+        Option("version", "version", "Kafka release as which a broker starts, such as 4.4: its APIs, not its bugs"),
     )
 }
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 ELR_FEATURE = "eligible.leader.replicas.version"
@@ -60,17 +60,33 @@ _BY_VERSION: Mapping[str, Mapping[str, Feature]] = {
     },
     "4.1": {**FEATURES, METADATA_FEATURE: Feature(7, 27, 27), SHARE_FEATURE: Feature(0, 1, 0)},
     "4.2": FEATURES,
+    "4.3": {**FEATURES, METADATA_FEATURE: Feature(7, 30, 30)},
+    # Kafka 4.4 also has share.version 2, for dead-letter queues (KIP-1191), which are not implemented.
+    "4.4": {**FEATURES, METADATA_FEATURE: Feature(7, 33, 33)},
 }
 
 BROKER_VERSIONS = tuple(_BY_VERSION)
 """The releases that a single broker can run as, oldest first."""
 
+DEFAULT_VERSION = "4.2"
+"""The release of a broker without a version."""
+
 VERSION_CONFIG = "fencepost.broker.version"
 
 
 def supported_features(version: str) -> Mapping[str, Feature]:
-    """Return the features of a broker's version. A broker without a version supports all of them."""
-    return _BY_VERSION[version] if version else FEATURES
+    """Return the features of a broker's version, which may be empty."""
+    return _BY_VERSION[version or DEFAULT_VERSION]
+
+
+def behaves_like(versions: Iterable[str]) -> str:
+    """Return the release whose rules apply: the newest of these versions, but at least the default one."""
+    return max((DEFAULT_VERSION, *filter(None, versions)), key=BROKER_VERSIONS.index)
+
+
+def version_of_release(release: tuple[int, int]) -> str:
+    """Return the version that stands for a release of Apache Kafka: the newest that is not newer than the release."""
+    return [version for version in BROKER_VERSIONS if tuple(map(int, version.split("."))) <= release][-1]
 
 
 def unsupported_level(version: str, name: str, level: int) -> str:

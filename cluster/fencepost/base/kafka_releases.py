@@ -1,7 +1,6 @@
-"""The newest version of each API in older Kafka releases, as their ApiVersions responses report it.
+"""The newest version of each API in Kafka's releases, as their ApiVersions responses report it.
 
-Up to 3.9, the versions are those of ZooKeeper brokers, unless a caller asks for KRaft. The oldest versions always
-follow Kafka 4 (KIP-896).
+Up to 3.9, the versions are those of ZooKeeper brokers, unless a caller asks for KRaft.
 """
 
 from __future__ import annotations
@@ -34,6 +33,8 @@ RELEASES: tuple[str, ...] = (
     "4.0",
     "4.1",
     "4.2",
+    "4.3",
+    "4.4",
 )
 """The releases that a broker can emulate, oldest first."""
 
@@ -52,7 +53,7 @@ _NEWEST: Mapping[int, str] = {
     15: "0.11:1 2.0:2 2.3:3 2.4:5 4.0:6",  # DescribeGroups
     16: "0.11:1 2.0:2 2.4:3 2.6:4 3.8:5",  # ListGroups
     17: "0.11:0 1.0:1",  # SaslHandshake
-    18: "0.11:1 2.0:2 2.4:3 3.9:4",  # ApiVersions
+    18: "0.11:1 2.0:2 2.4:3 3.9:4 4.4:5",  # ApiVersions
     19: "0.11:2 2.0:3 2.4:5 2.7:6 2.8:7",  # CreateTopics
     20: "0.11:1 2.0:2 2.1:3 2.4:4 2.7:5 2.8:6",  # DeleteTopics
     21: "0.11:0 2.0:1 2.6:2",  # DeleteRecords
@@ -62,17 +63,17 @@ _NEWEST: Mapping[int, str] = {
     25: "0.11:0 2.0:1 2.7:2 2.8:3 3.8:4",  # AddOffsetsToTxn
     26: "0.11:0 2.0:1 2.7:2 2.8:3 3.8:4 4.0:5",  # EndTxn
     27: "0.11:0 2.8:1 4.2:2",  # WriteTxnMarkers
-    28: "0.11:0 2.0:1 2.1:2 2.5:3 3.8:4 4.0:5",  # TxnOffsetCommit
+    28: "0.11:0 2.0:1 2.1:2 2.5:3 3.8:4 4.0:5 4.4:6",  # TxnOffsetCommit
     29: "0.11:0 2.0:1 2.5:2 3.3:3",  # DescribeAcls
     30: "0.11:0 2.0:1 2.5:2 3.3:3",  # CreateAcls
     31: "0.11:0 2.0:1 2.5:2 3.3:3",  # DeleteAcls
     32: "0.11:0 1.1:1 2.0:2 2.6:3 2.8:4",  # DescribeConfigs
     33: "0.11:0 2.0:1 2.8:2",  # AlterConfigs
     34: "1.0:0 2.0:1 2.8:2",  # AlterReplicaLogDirs
-    35: "1.0:0 2.0:1 2.6:2 3.2:3 3.3:4",  # DescribeLogDirs
+    35: "1.0:0 2.0:1 2.6:2 3.2:3 3.3:4 4.3:5",  # DescribeLogDirs
     36: "1.0:0 2.2:1 2.5:2",  # SaslAuthenticate
     37: "1.0:0 2.0:1 2.5:2 2.7:3",  # CreatePartitions
-    42: "1.1:0 2.0:1 2.4:2",  # DeleteGroups
+    42: "1.1:0 2.0:1 2.4:2 4.4:3",  # DeleteGroups
     43: "2.2:0 2.4:2",  # ElectLeaders
     44: "2.3:0 2.4:1",  # IncrementalAlterConfigs
     45: "2.4:0 4.1:1",  # AlterPartitionReassignments
@@ -128,4 +129,14 @@ def newest_version(api_key: int, release: str, *, is_kraft: bool = False) -> int
 
 def has_features(release: str) -> bool:
     """Whether brokers of a release report finalized features, as KRaft brokers do."""
-    return RELEASES.index(release) >= RELEASES.index("4.0")
+    return is_at_least(release, "4.0")
+
+
+def has_old_versions(release: str) -> bool:
+    """Whether a release has every API from version 0 on. Kafka 4.0 removed the oldest versions (KIP-896)."""
+    return not is_at_least(release, "4.0")
+
+
+def is_at_least(release: str, other: str) -> bool:
+    """Whether a release is the other one, or newer."""
+    return RELEASES.index(release) >= RELEASES.index(other)

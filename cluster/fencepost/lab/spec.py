@@ -10,7 +10,14 @@ from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs, check_conf
 from fencepost.base.config.presets import preset_configs
 from fencepost.base.config.quorum import INITIAL_VOTERS, initial_voters
 from fencepost.base.errors import KafkaError
-from fencepost.base.features import ELR_CONFIG, ELR_FEATURE, INITIAL_LEVEL_CONFIGS, VERSION_CONFIG, unsupported_level
+from fencepost.base.features import (
+    DEFAULT_VERSION,
+    ELR_CONFIG,
+    ELR_FEATURE,
+    INITIAL_LEVEL_CONFIGS,
+    VERSION_CONFIG,
+    unsupported_level,
+)
 from fencepost.base.ids import NodeId
 from fencepost.base.limits import BROKERS_MAX, CONTROLLERS_MAX, PARTITIONS_PER_TOPIC_MAX
 from fencepost.base.log_dirs import LogDirs
@@ -200,8 +207,8 @@ class ClusterSpec:
         """Reject a feature level with which the controller would never register one of the first brokers."""
         level_configs = {ELR_FEATURE: ELR_CONFIG, **INITIAL_LEVEL_CONFIGS}
         for broker in self.brokers:
-            version = broker.version or configs.text(VERSION_CONFIG)
-            if not version or broker.joins_later:
+            version = broker.version or configs.text(VERSION_CONFIG) or DEFAULT_VERSION
+            if broker.joins_later:
                 continue
             for name, config in level_configs.items():
                 level = int(configs.flag(config)) if name == ELR_FEATURE else configs.integer(config)

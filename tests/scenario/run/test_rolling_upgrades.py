@@ -140,8 +140,8 @@ def test_controller_has_no_version():
 @pytest.mark.parametrize(
     ("cluster", "step", "problem"),
     [
-        ("{version: 2.8}", "kill: b1", "write 3.9, 4.0, 4.1 or 4.2"),
-        ("{}", "restart: b1, version: 4", "write 3.9, 4.0, 4.1 or 4.2"),
+        ("{version: 2.8}", "kill: b1", "write 3.9, 4.0, 4.1, 4.2, 4.3 or 4.4"),
+        ("{}", "restart: b1, version: 4", "write 3.9, 4.0, 4.1, 4.2, 4.3 or 4.4"),
         ("{version: 4.0, features: {share.version: 1}}", "kill: b1", "b1 has version 4.0, which does not support"),
         ("{features: {metadata.version: 21, eligible.leader.replicas.version: 1}}", "kill: b1", "needs metadata"),
         ("{version: 3.9, config: {eligible.leader.replicas.enable: true}}", "kill: b1", "enable asks for level 1"),

@@ -15,7 +15,6 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 from uuid import UUID
 
-from kio.index import load_request_schema, load_response_schema
 from kio.serial import entity_reader, entity_writer
 from msgspec.structs import replace
 
@@ -28,6 +27,7 @@ from fencepost.base.security.listeners import Listener
 from fencepost.protocol.records import build_batch
 from fencepost.protocol.wire import ApiKey, Fields, is_flexible
 from fencepost.protocol.wire.message_writer import write_message
+from fencepost.protocol.wire.messages import load_request_schema, load_response_schema
 from fencepost.protocol.wire.primitives import string
 from fencepost.rpc import controller_pb2
 from fencepost.server import controller

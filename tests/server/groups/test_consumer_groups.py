@@ -10,7 +10,9 @@ from driven_groups import GROUP, ORDERS
 from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import TopicPartition
 from fencepost.server.groups import CommitOffset, ConsumerGroupState, MemberIdentity, MemberState
+from fencepost.server.groups.consumer.record_codec import read_current, write_current
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.metadata.image import GROUP_RESOURCE
 
@@ -373,6 +375,34 @@ def test_offset_commit_and_fetch_require_current_member_epoch() -> None:
     assert groups.fetched() == 7, "an admin can fetch without a member ID"
     member.leave()
     assert groups.commit(9) is ErrorCode.NONE
+
+
+def test_earlier_epoch_is_accepted_since_the_partition_was_assigned() -> None:
+    groups = DrivenConsumers({"orders": 2}, has_assignment_epochs=True)
+    first, second = Consumer(groups, "m1"), Consumer(groups, "m2")
+    settle(first)
+    alone = first.epoch
+    settle(first, second)
+    (kept,), (moved,) = first.names, second.names
+
+    def commit(member_id: str, epoch: int, *partitions: str) -> set[ErrorCode]:
+        identity = MemberIdentity(member_id, None, epoch)
+        commits = dict.fromkeys(map(TopicPartition.parse, partitions), CommitOffset(7))
+        token = groups.submit(
+            lambda token: groups.shard.commit(token, GROUP, identity, commits, groups.now, supports_member_epoch=True)
+        )
+        return set(groups.response(token).values())
+
+    stale = {ErrorCode.STALE_MEMBER_EPOCH}
+    assert commit("m1", alone, kept) == {ErrorCode.NONE}
+    assert commit("m1", alone, kept, moved) == commit("m2", alone, moved) == stale
+    assert commit("m1", alone - 1, kept) == commit("m1", first.epoch + 1, kept) == stale
+    second.leave()
+    settle(first)
+    member = groups.consumers.members["m1"]
+    assert read_current(write_current(member), replace(member, assignment_epochs={})) == member
+    assert commit("m1", alone, kept) == {ErrorCode.NONE}
+    assert commit("m1", alone, moved) == stale, "another member has owned it meanwhile"
 
 
 def test_transactional_commit_without_member_id_is_accepted() -> None:

@@ -371,7 +371,7 @@ initial.group.version int 1 0..1
     Level of group.version in a new cluster. With 0, there are no KIP-848 groups
 initial.share.version int 1 0..1
     Level of share.version in a new cluster. With 0, there are no share groups
-initial.metadata.version int 29 7..29
+initial.metadata.version int 29 7..33
     Level of metadata.version in a new cluster. It limits only the versions of brokers and the other features
 min.incremental.fetch.session.eviction.ms int 120000 0..
     Idle time after which a fetch session can be evicted

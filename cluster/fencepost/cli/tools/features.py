@@ -26,6 +26,8 @@ _RELEASES = (
     ("4.0", 22),
     ("4.1", 26),
     ("4.2", 28),
+    ("4.3", 30),
+    ("4.4", 31),
 )
 """Kafka's releases, with the level of metadata.version that each calls IV0."""
 _WORDS = {"upgrade": "upgraded to", "downgrade": "downgraded to", "disable": "disabled"}

@@ -11,8 +11,6 @@ from datetime import UTC, datetime
 from functools import cache
 from typing import Any, get_args, get_origin
 
-from kio.index import load_response_schema
-
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ports import Buffer
 from fencepost.protocol.wire import (
@@ -23,7 +21,7 @@ from fencepost.protocol.wire import (
     decode_produce_request,
     encode_produce_response,
 )
-from fencepost.protocol.wire.messages import part_class_of
+from fencepost.protocol.wire.messages import load_response_schema, part_class_of
 
 _ERROR_AT_BOTH_LEVELS = (
     ApiKey.ELECT_LEADERS,

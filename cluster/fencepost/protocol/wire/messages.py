@@ -17,14 +17,11 @@ from kio.schema.index import api_key_map, schema_name_map
 from fencepost.base.ports import Buffer
 from fencepost.protocol.wire.headers import API_VERSIONS_KEY
 from fencepost.protocol.wire.message_writer import Write, write_message, writer_of
+from fencepost.protocol.wire.other_releases import DERIVATIONS, derived_request, derived_response
 from fencepost.protocol.wire.primitives import NO_TAGS, Cursor, request_cursor, string
 from fencepost.protocol.wire.schema import reader_of
 
 _REQUEST_HEADER = Struct(">hhi")
-
-# kio goes through the import system for every lookup.
-load_request_schema = cache(index.load_request_schema)
-load_response_schema = cache(index.load_response_schema)
 
 Message = Any
 """A decoded request: an instance of kio's class for its version, with the fields of that version."""
@@ -33,9 +30,21 @@ Fields = Mapping[str, Any]
 """A response or a nested struct, by field name. Nested structs are mappings, and arrays are sequences."""
 
 
+@cache  # kio goes through the import system for every lookup
+def load_request_schema(api_key: int, version: int) -> Any:
+    """Return the class of a request."""
+    return (derived_request if (api_key, version) in DERIVATIONS else index.load_request_schema)(api_key, version)
+
+
+@cache
+def load_response_schema(api_key: int, version: int) -> Any:
+    """Return the class of a response."""
+    return (derived_response if (api_key, version) in DERIVATIONS else index.load_response_schema)(api_key, version)
+
+
 @lru_cache(maxsize=128)
 def version_range(api_key: int) -> tuple[int, int]:
-    """Return the oldest and newest versions of an API that kio supports."""
+    """Return the oldest and newest versions of an API in Kafka 4.2."""
     versions = schema_name_map[api_key_map[api_key]]
     return min(versions), max(versions)
 

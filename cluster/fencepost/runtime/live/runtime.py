@@ -27,6 +27,7 @@ from fencepost.runtime.live.server import cannot_listen, start_server
 from fencepost.runtime.live.trace_file import TRACE_FILE, TraceFile
 from fencepost.runtime.live.watched_trace import WatchedTrace
 from fencepost.runtime.node_rules import NodeFaults
+from fencepost.server.ties import Ties
 
 
 class LiveClock:

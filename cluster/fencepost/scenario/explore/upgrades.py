@@ -7,12 +7,14 @@ from random import Random
 from fencepost.base.config.configs import Configs
 from fencepost.base.features import (
     BROKER_VERSIONS,
+    DEFAULT_VERSION,
     ELR_FEATURE,
-    FEATURES,
     GROUP_FEATURE,
     METADATA_FEATURE,
     SHARE_FEATURE,
     TRANSACTION_FEATURE,
+    behaves_like,
+    supported_features,
 )
 from fencepost.scenario.explore.steps import StepList, log_uniform
 from fencepost.scenario.language.document import Document
@@ -52,13 +54,16 @@ def _rolling_upgrade(plan: Plan, rng: Random, steps: StepList, start_ms: int, *,
     """Upgrade the brokers in turn, then the features. The controller rejects a level that comes too early."""
     brokers = sum(not broker.joins_later for broker in plan.cluster.brokers)
     turn_ms = rng.uniform(0.1, 1) * min(2 * start_ms, steps.duration_ms / (2 * brokers))
-    roll = {"rolling-restart": "brokers", "version": BROKER_VERSIONS[-1], "down": "100ms", "up": f"{turn_ms:.0f}ms"}
+    is_beyond_default = behaves_like(broker.version for broker in plan.cluster.brokers) != DEFAULT_VERSION
+    version = BROKER_VERSIONS[-1] if is_beyond_default else DEFAULT_VERSION
+    features = supported_features(version)
+    roll = {"rolling-restart": "brokers", "version": version, "down": "100ms", "up": f"{turn_ms:.0f}ms"}
     rolled_ms = brokers * turn_ms + start_ms
     first = steps.at(rng.uniform(100, 1000), roll)
     left_ms = max(1000, steps.duration_ms - 1000 - rolled_ms)
     times_ms = sorted(rolled_ms + rng.uniform(-0.1, 0.8) * left_ms for _ in _UPGRADES)
     for name, time_ms in zip(_UPGRADES, times_ms, strict=True):
-        steps.after(first, max(0, time_ms), {"feature": {"upgrade": name, "to": FEATURES[name].newest}})
+        steps.after(first, max(0, time_ms), {"feature": {"upgrade": name, "to": features[name].newest}})
         if may_downgrade and name in _DOWNGRADES and rng.random() < 0.4:
-            lower = {"downgrade": name, "to": rng.randrange(FEATURES[name].newest)}
+            lower = {"downgrade": name, "to": rng.randrange(features[name].newest)}
             steps.after(first, max(0, time_ms) + rng.uniform(0, 0.5) * left_ms, {"feature": lower})

@@ -28,6 +28,7 @@ from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.target_support import (
     ignored_on_kafka,
+    require_release,
     unsupported_features,
     with_few_controllers,
 )
@@ -192,6 +193,7 @@ def run_on_kafka(
     from fencepost.lab.targets.kafka.target import KafkaTarget  # noqa: PLC0415
 
     distribution = find_distribution(home)
+    require_release(plan, distribution.release)
     plan = with_few_controllers(plan)
     kind, port = ObservedKafkaTarget if plan.programs else KafkaTarget, plan.execution.port if plan.execution else 0
     target = cache(lambda: kind(plan.cluster, distribution, port))

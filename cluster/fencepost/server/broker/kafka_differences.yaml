@@ -239,6 +239,10 @@
   fencepost: An older `version` has that release's API versions and feature levels, and otherwise behaves like 4.2
   why: Fencepost implements one release
 
+- kafka: From 4.3 on, log directories can be cordoned, and a KIP-848 or share group gets a new assignment at most once a second. 4.4 has dead-letter queues for share groups, and UnregisterController
+  fencepost: With `version` 4.3 or 4.4, these are missing, and `share.version` ends at 1
+  why: A newer version has its release's API versions, and its rules for reassignments and offset commits
+
 - kafka: DescribeConfigs lists only Kafka's configs
   fencepost: It also lists the `fencepost.*` configs that are set, such as the safeguards of `up`
   why: They change how a broker behaves

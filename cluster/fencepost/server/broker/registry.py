@@ -12,7 +12,8 @@ from functools import cache
 from msgspec import Struct
 from msgspec.structs import replace
 
-from fencepost.base.kafka_releases import newest_version
+from fencepost.base.kafka_releases import has_old_versions, newest_version
+from fencepost.protocol.wire import ApiKey
 from fencepost.server.broker.apis import (
     add_offsets_to_txn,
     add_partitions_to_txn,
@@ -112,6 +113,8 @@ def _listed(release: str, is_kraft: bool) -> tuple[Api, ...]:
 NEVER = 100
 """The `flexible_from` of an API that has no flexible version."""
 
+_WITH_RECORD_FORMATS = (ApiKey.PRODUCE, ApiKey.FETCH)
+
 APIS: tuple[Api, ...] = (
     Api(0, "Produce", 3, 13, 9, produce.serve),
     Api(1, "Fetch", 4, 18, 12, fetch.serve),
@@ -200,17 +203,18 @@ API_BY_KEY: Mapping[int, Api] = {api.key: api for api in APIS}
 
 @cache
 def served_apis(release: str, is_kraft: bool = False) -> Mapping[int, Api]:
-    """Return the APIs by key, limited to the versions of a Kafka release; all of them if `release` is empty.
+    """Return the APIs by key, with the versions of a Kafka release; those of 4.2 if `release` is empty.
 
-    Versions that the release has but this broker lacks are omitted, both older and newer ones.
+    The versions of Produce and Fetch that need the record formats of releases before 0.11 are omitted.
     """
     if not release:
         return API_BY_KEY
     served: dict[int, Api] = {}
     for api in APIS:
         newest = newest_version(api.key, release, is_kraft=is_kraft)
-        if newest is not None and newest >= api.oldest:
-            served[api.key] = replace(api, newest=min(api.newest, newest))
+        if newest is not None:
+            begins_at_zero = has_old_versions(release) and api.key not in _WITH_RECORD_FORMATS
+            served[api.key] = replace(api, oldest=0 if begins_at_zero else api.oldest, newest=newest)
     return served
 
 

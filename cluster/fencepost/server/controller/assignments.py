@@ -5,6 +5,8 @@ removed. The reassignment completes when all target replicas are in the ISR, so 
 
 For example, reassigning [1, 2, 3] to [4, 5, 2] gives replicas [4, 5, 2, 1, 3], adding [4, 5] and removing [1, 3]. Once
 4, 5 and 2 are in the ISR, the replicas become [4, 5, 2].
+
+From Kafka 4.3 on, it waits only for the added replicas, 4 and 5, unless it lowers the replication factor.
 """
 
 from __future__ import annotations
@@ -53,9 +55,15 @@ def start_reassignment(current: Assignment, target: Nodes) -> Assignment:
     return Assignment((*target, *removing), adding=adding or current.adding, removing=removing or current.removing)
 
 
-def maybe_complete_reassignment(assignment: Assignment, isr: Nodes) -> Assignment:
+def maybe_complete_reassignment(assignment: Assignment, isr: Nodes, *, waits_for_kept: bool = True) -> Assignment:
     """Return the final assignment if `isr` completes the reassignment, and otherwise `assignment` itself."""
-    is_done = assignment.is_reassigning and bool(assignment.target) and not without(assignment.target, isr)
+    if not assignment.is_reassigning:
+        return assignment
+    in_sync = without(isr, assignment.removing)
+    is_shrinking = len(assignment.adding) < len(assignment.removing)
+    awaited = assignment.target if waits_for_kept else assignment.adding + (assignment.target if is_shrinking else ())
+    has_replica_left = bool(in_sync) or not assignment.removing
+    is_done = bool(assignment.target) and has_replica_left and not without(awaited, in_sync)
     return Assignment(assignment.target) if is_done else assignment
 
 

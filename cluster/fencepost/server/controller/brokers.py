@@ -11,6 +11,7 @@ from uuid import UUID
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.base.features import DEFAULT_VERSION
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.base.limits import BROKERS_MAX
 from fencepost.rpc import controller_pb2 as rpc
@@ -87,8 +88,7 @@ def register_broker(
                 f"another process is registered as broker {broker_id}; if it is gone, its session ends soon",
             )
         records = _remove_previous_incarnation(image, configs, existing, request, rules)
-    if request.version:
-        check_broker_features(image, configs, request.version)
+    check_broker_features(image, configs, request.version or DEFAULT_VERSION)
     broker_epoch = existing.broker_epoch if existing is not None and is_same_incarnation else image.offset + 1
     registration = BrokerRegistration(
         broker_id=broker_id,

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.features import BROKER_VERSIONS, ELR_MIN_METADATA_VERSION, unsupported_level
+from fencepost.base.features import (
+    BROKER_VERSIONS,
+    DEFAULT_VERSION,
+    ELR_MIN_METADATA_VERSION,
+    supported_features,
+    unsupported_level,
+)
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.controller.config_changes import MIN_ISR
@@ -22,11 +28,12 @@ from fencepost.server.metadata import (
     elr_is_enabled,
     feature_level,
 )
+from fencepost.server.metadata.features import controller_release
 
 UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE = 1, 2, 3
 """Kafka's `FeatureUpdate.UpgradeType`."""
 
-_METADATA_CHANGES = (7, 8, 11, 13, 14, 15, 17, 23)
+_METADATA_CHANGES = (7, 8, 11, 13, 14, 15, 17, 23, 30, 32, 33)
 """The metadata.version levels that changed Kafka's record formats. A downgrade cannot cross one."""
 
 
@@ -68,7 +75,7 @@ def _unsupported_by_a_broker(image: MetadataImage, update: rpc.FeatureUpdate) ->
     """Return the first registered broker's objection to a level. As in Kafka, a broker that is down counts too."""
     for broker_id, broker in sorted(image.brokers.items()):
         if reason := unsupported_level(broker.version, update.name, update.level):
-            return f"Broker {broker_id} has version {broker.version}, which {reason}."
+            return f"Broker {broker_id} has version {broker.version or DEFAULT_VERSION}, which {reason}."
     return ""
 
 
@@ -85,7 +92,7 @@ def _set_cluster_min_isr(image: MetadataImage, configs: Configs) -> Records:
 
 
 def _validate_update(image: MetadataImage, configs: Configs, update: rpc.FeatureUpdate, metadata_level: int) -> None:
-    feature = FEATURES.get(update.name)
+    feature = supported_features(controller_release(image)).get(update.name)
     problem = ""
     if update.upgrade_type not in (UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE):
         problem = "The controller does not support the given upgrade type."

@@ -7,12 +7,14 @@ from functools import cache
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.ids import NodeId, TopicPartition
+from fencepost.base.kafka_releases import is_at_least
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.rpc.controller_pb2 import LostLog
 from fencepost.server.controller.decision import topic_settings
 from fencepost.server.controller.elections import Election, Nodes
 from fencepost.server.controller.partition_change import ChangeRules, change_partition
 from fencepost.server.metadata import MetadataImage, PartitionState, elr_is_enabled
+from fencepost.server.metadata.features import controller_release
 from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 
 Records = tuple[pb.MetadataRecord, ...]
@@ -39,6 +41,7 @@ def rules_for(
         lost=lost,
         compares_logs=configs.flag(SAFEGUARDS),
         brokers=image.brokers,
+        waits_for_kept_replicas=not is_at_least(controller_release(image), "4.3"),
     )
 
 

@@ -33,6 +33,8 @@ class ChangeRules(Struct, frozen=True):
     compares_logs: bool = False
     """Whether `recovery` chooses the leader when the ISR and the ELR are empty, instead of the last known leader."""
     brokers: Mapping[int, BrokerRegistration] = {}
+    waits_for_kept_replicas: bool = True
+    """Whether a reassignment also waits for the replicas that it keeps, as it does up to Kafka 4.2."""
 
     def electable_in(self, partition: PartitionState) -> Callable[[NodeId], bool]:
         """Return `may_lead` for one partition, whose replica must also be in an online log directory (KIP-858)."""
@@ -55,10 +57,11 @@ def change_partition(
 ) -> pb.MetadataRecord | None:
     """Return the record that sets this ISR, or None if nothing changes.
 
-    The record also elects a leader if needed, and completes a reassignment whose target replicas are in the ISR.
+    The record also elects a leader if needed, and completes a reassignment whose replicas have caught up.
     """
     isr = partition.isr if isr is None else isr
-    assignment = maybe_complete_reassignment(Assignment.of(partition) if assignment is None else assignment, isr)
+    assignment = Assignment.of(partition) if assignment is None else assignment
+    assignment = maybe_complete_reassignment(assignment, isr, waits_for_kept=rules.waits_for_kept_replicas)
     isr = tuple(node for node in isr if node in assignment.replicas)
     reassigned = _with_assignment(partition, assignment, rules)
     elr = partition.eligible_leader_replicas  # after ELR was disabled, they are candidates for one more change

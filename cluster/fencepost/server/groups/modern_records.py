@@ -6,7 +6,7 @@ after it. Values use flexible version 0.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Generic, TypeVar
 
 from msgspec import Struct, field
@@ -20,6 +20,7 @@ from fencepost.server.groups.record_codec import GroupKey, RecordType, write_key
 
 _VALUE_VERSION = 0
 _METADATA_HASH_TAG = 0
+_EPOCHS_TAG = 0
 NO_TAGS = tagged(())
 
 M = TypeVar("M", bound=ModernMember)
@@ -217,20 +218,35 @@ def read_texts(cursor: Cursor) -> tuple[str, ...]:
     return tuple(cursor.text(True) for _ in cursor.elements(True))
 
 
-def write_partitions(partitions: Partitions) -> bytes:
-    """Encode partitions, grouped by topic ID."""
+def write_partitions(partitions: Partitions, epochs: Mapping[TopicIdPartition, int] | None = None) -> bytes:
+    """Encode partitions, grouped by topic ID, with their assignment epochs if there are any (KIP-1251)."""
     topics = by_topic(partitions)
     parts = [length(len(topics), True)]
     for topic_id, numbers in topics.items():
-        parts += (topic_id.bytes, length(len(numbers), True), *(INT32.pack(number) for number in numbers), NO_TAGS)
+        parts += (topic_id.bytes, length(len(numbers), True), *(INT32.pack(number) for number in numbers))
+        if epochs:
+            packed = b"".join(INT32.pack(epochs[TopicIdPartition(topic_id, number)]) for number in numbers)
+            parts.append(tagged([(_EPOCHS_TAG, length(len(numbers), True) + packed)]))
+        else:
+            parts.append(NO_TAGS)
     return b"".join(parts)
 
 
 def read_partitions(cursor: Cursor) -> Partitions:
     """Decode partitions that are grouped by topic ID."""
+    return read_partitions_and_epochs(cursor)[0]
+
+
+def read_partitions_and_epochs(cursor: Cursor) -> tuple[Partitions, dict[TopicIdPartition, int]]:
+    """Decode partitions that are grouped by topic ID, and the assignment epochs of those that have one."""
     found: list[TopicIdPartition] = []
+    epochs: dict[TopicIdPartition, int] = {}
     for _ in cursor.elements(True):
         topic_id = cursor.topic_id()
-        found += [TopicIdPartition(topic_id, cursor.number(INT32)) for _ in cursor.elements(True)]
-        cursor.tags()
-    return frozenset(found)
+        partitions = [TopicIdPartition(topic_id, cursor.number(INT32)) for _ in cursor.elements(True)]
+        found += partitions
+        for tag, value in cursor.tags():
+            if tag == _EPOCHS_TAG:
+                array = Cursor(value)
+                epochs.update(zip(partitions, [array.number(INT32) for _ in array.elements(True)], strict=False))
+    return frozenset(found), epochs

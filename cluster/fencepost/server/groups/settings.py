@@ -38,6 +38,8 @@ class GroupSettings(Struct, frozen=True):
     share_members_max: int = 200
     share_initialize_retry_ms: int = 30_000
     regex_refresh_ms: int = 600_000
+    has_assignment_epochs: bool = False
+    """From Kafka 4.3 on, a member may commit in any epoch since it was assigned the partition (KIP-1251)."""
     assigns_at_once: bool = False
     """A safeguard: the first heartbeat returns the partitions that Kafka prepares in the background."""
 

@@ -44,7 +44,7 @@ from fencepost.server.groups.modern import ModernGroup
 from fencepost.server.groups.modern_records import ReplayedGroups
 from fencepost.server.groups.offsets import CommittedOffsets, commit_records, expired, validate_deletion
 from fencepost.server.groups.operation import GroupOperation, Topics
-from fencepost.server.groups.partitions import Partitions
+from fencepost.server.groups.partitions import Partitions, identified
 from fencepost.server.groups.record_codec import OffsetKey, RecordType, read_key
 from fencepost.server.groups.requests import UNKNOWN_MEMBER, CommitOffset, ListedGroup, MemberIdentity
 from fencepost.server.groups.settings import GroupSettings
@@ -366,12 +366,21 @@ class GroupShard(Shard):
         error = before.validate_offset_commit(
             identity, supports_member_epoch=supports_member_epoch, in_transaction=in_transaction
         )
-        if error is not ErrorCode.NONE:
+        if error is not ErrorCode.NONE and not self._accepts_older_epoch(before, error, identity, commits):
             return reply_now(token, dict.fromkeys(commits, error))
         records, errors = commit_records(group_id, commits, self.settings.offset_metadata_bytes_max)
         after = before if in_transaction else before.with_renewed_session(identity.member_id, now.monotonic_ms)
         completions = (Completion(token, errors),)
         return Decision(records, completions, () if after is group else ((group_id, after),), producer=producer)
+
+    def _accepts_older_epoch(
+        self, group: AnyGroup, error: ErrorCode, identity: MemberIdentity, partitions: Collection[TopicPartition]
+    ) -> bool:
+        """Whether a commit that has the wrong member epoch is valid all the same (KIP-1251)."""
+        has_wrong_epoch = error in (ErrorCode.STALE_MEMBER_EPOCH, ErrorCode.ILLEGAL_GENERATION)
+        if not (has_wrong_epoch and self.settings.has_assignment_epochs and isinstance(group, ConsumerGroup)):
+            return False
+        return group.has_owned_since(identity, identified(partitions, self._topics().image))
 
     def fetch(
         self,

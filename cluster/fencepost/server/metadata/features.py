@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fencepost.base.config.configs import Configs
-from fencepost.base.features import ELR_CONFIG, ELR_FEATURE, FEATURES, INITIAL_LEVEL_CONFIGS
+from fencepost.base.features import ELR_CONFIG, ELR_FEATURE, FEATURES, INITIAL_LEVEL_CONFIGS, behaves_like
 from fencepost.server.metadata.image import MetadataImage
 
 
@@ -15,6 +15,11 @@ def feature_level(image: MetadataImage, configs: Configs, name: str) -> int:
     if name == ELR_FEATURE and not configs.flag(ELR_CONFIG):
         return 0
     return configs.integer(INITIAL_LEVEL_CONFIGS[name]) if name in INITIAL_LEVEL_CONFIGS else FEATURES[name].initial
+
+
+def controller_release(image: MetadataImage) -> str:
+    """Return the release whose rules the controllers follow. They are upgraded along with the first broker."""
+    return behaves_like(broker.version for broker in image.brokers.values())
 
 
 def elr_is_enabled(image: MetadataImage, configs: Configs) -> bool:

@@ -144,6 +144,13 @@ class Log:
         """Whether `offset` is in an earlier segment than `end_offset`."""
         return self._segments.is_in_older_segment(offset, end_offset)
 
+    def segment_boundaries(self, now_ms: int) -> list[tuple[int, int]]:
+        """Return the first offset and the time of the last write of each segment, then the log end with `now_ms`."""
+        active = self._segments.active
+        segments = (*self._segments.closed, active)
+        boundaries = [(max(segment.base_offset, self.log_start_offset), segment.modified_ms) for segment in segments]
+        return [*boundaries, (self.log_end_offset, now_ms)] if active.size_bytes else boundaries
+
     def segment_at(self, offset: int) -> int:
         """Return the base offset of the segment that contains `offset`. The log end is in the active one."""
         return self._segments.base_offset_at(offset)

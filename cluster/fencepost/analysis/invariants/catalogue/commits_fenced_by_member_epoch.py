@@ -1,6 +1,8 @@
 """commits-fenced-by-member-epoch: a KIP-848 member cannot commit offsets in an earlier epoch, or after its removal.
 
 A commit is evaluated as of its arrival. The response waits for replication, and the group can change meanwhile.
+
+From Kafka 4.3 on, an earlier epoch is valid for a partition that the member has owned ever since (KIP-1251).
 """
 
 from __future__ import annotations
@@ -14,10 +16,13 @@ from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import Subject
 from fencepost.analysis.outcomes.evidence import Evidence
+from fencepost.base.features import DEFAULT_VERSION, VERSION_CONFIG
 from fencepost.base.ids import TopicPartition
+from fencepost.base.kafka_releases import is_at_least
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import CoordinatorUnloaded, NodeStarted, Traced
 from fencepost.base.trace.groups import (
+    ConsumerAssigned,
     ConsumerGone,
     GroupStateChanged,
     MemberEpochChanged,
@@ -46,8 +51,30 @@ class _CoordinatorEpochs(Struct):
     """One coordinator's state. `epochs` has each group's member epochs, with None for a removed member."""
 
     epochs: dict[str, dict[str, int | None]] = field(default_factory=dict)
+    assignments: dict[tuple[str, str], list[ConsumerAssigned]] = field(default_factory=dict)
+    """What each member of each group was sent, in order. Kept only for a coordinator that accepts earlier epochs."""
     valid: Counter[_Commit] = field(default_factory=Counter)
     fenced: dict[_Commit, None] = field(default_factory=dict)
+
+
+def _may_have_owned(known: _CoordinatorEpochs, commit: OffsetCommitAsked, epoch: int) -> bool:
+    """Whether a member may have owned a partition in every epoch from that of its commit to the current one.
+
+    A member stays in its epoch until it has revoked a partition. So it owns a partition in an epoch only if the last
+    assignment before that epoch has it, or one in that epoch. A new coordinator has not sent the earlier assignments.
+    """
+    if commit.generation > epoch:
+        return False
+    partition = f"{commit.topic}-{commit.partition}"
+    assignments = known.assignments.get((commit.group, commit.member), ())
+    # An epoch without an assignment is like the one that follows the last assignment.
+    later = (sent.epoch + 1 for sent in assignments if commit.generation <= sent.epoch < epoch)
+    for checked in (commit.generation, *later):
+        before = [sent for sent in assignments if sent.epoch < checked][-1:]
+        during = [sent for sent in assignments if sent.epoch == checked]
+        if before and not any(partition in sent.partitions for sent in (*before, *during)):
+            return False
+    return True
 
 
 class CommitsFencedByMemberEpoch(Invariant):
@@ -63,6 +90,7 @@ class CommitsFencedByMemberEpoch(Invariant):
     @property
     def handlers(self) -> Handlers:
         kinds = (
+            ConsumerAssigned.kind,
             ConsumerGone.kind,
             CoordinatorUnloaded.kind,
             GroupStateChanged.kind,
@@ -78,14 +106,20 @@ class CommitsFencedByMemberEpoch(Invariant):
         known = self._coordinators.setdefault(traced.node, _CoordinatorEpochs())
         if isinstance(event, MemberEpochChanged):
             known.epochs.setdefault(event.group, {})[event.member] = event.epoch
+        elif isinstance(event, ConsumerAssigned):
+            if self._accepts_earlier_epochs(traced.node):
+                known.assignments.setdefault((event.group, event.member), []).append(event)
         elif isinstance(event, ConsumerGone):
             known.epochs.setdefault(event.group, {})[event.member] = None
+            known.assignments.pop((event.group, event.member), None)
         elif isinstance(event, GroupStateChanged):
             if event.leader:  # its members continue in a classic group
                 known.epochs.pop(event.group, None)
         elif isinstance(event, OffsetCommitAsked):
             epoch = known.epochs.get(event.group, {}).get(event.member, event.generation)
-            if event.generation >= 0 and event.generation != epoch:
+            may_be_earlier = self._accepts_earlier_epochs(traced.node)
+            is_tolerated = may_be_earlier and epoch is not None and _may_have_owned(known, event, epoch)
+            if event.generation >= 0 and event.generation != epoch and not is_tolerated:
                 known.fenced[_commit_of(event)] = None
             else:
                 known.valid[_commit_of(event)] += 1
@@ -93,6 +127,9 @@ class CommitsFencedByMemberEpoch(Invariant):
             self._on_committed(traced, event, known)
         else:  # its log may lack some of its in-memory state
             del self._coordinators[traced.node]
+
+    def _accepts_earlier_epochs(self, node: str) -> bool:
+        return is_at_least(self.model.node(node).static_configs.get(VERSION_CONFIG) or DEFAULT_VERSION, "4.3")
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted, known: _CoordinatorEpochs) -> None:
         commit = _commit_of(event)

@@ -18,7 +18,13 @@ from pathlib import Path
 from random import Random
 
 from fencepost.base.config.configs import DEFINITIONS, OWN_NAMES, PROFILES
-from fencepost.base.features import ELR_CONFIG, ELR_FEATURE, INITIAL_LEVEL_CONFIGS
+from fencepost.base.features import (
+    ELR_CONFIG,
+    ELR_FEATURE,
+    INITIAL_LEVEL_CONFIGS,
+    supported_features,
+    version_of_release,
+)
 from fencepost.base.ids import TopicPartition
 from fencepost.base.security.scram import ScramMechanism
 from fencepost.base.trace.events import NodeFaulted
@@ -417,8 +423,9 @@ def _features(spec: ClusterSpec, release: tuple[int, int]) -> dict[str, int]:
     if release >= _ELR_SINCE:
         features = {ELR_FEATURE: int(given == "true")} if given else {}
         for name, config in INITIAL_LEVEL_CONFIGS.items():  # older releases have none of these features
-            if config in spec.properties:
-                features[name] = int(spec.properties[config])
+            level = int(spec.properties.get(config, -1))
+            if level > 0 or (level == 0 and name in supported_features(version_of_release(release))):
+                features[name] = level
         return features
     if given == "true":
         cause = f"Apache Kafka {release[0]}.{release[1]} has no eligible leader replicas."

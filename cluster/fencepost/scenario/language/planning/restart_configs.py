@@ -6,13 +6,14 @@ from collections.abc import Mapping, Sequence
 
 from fencepost.base.features import (
     BROKER_VERSIONS,
+    DEFAULT_VERSION,
     ELR_CONFIG,
     ELR_FEATURE,
     ELR_MIN_METADATA_VERSION,
-    FEATURES,
     INITIAL_LEVEL_CONFIGS,
     METADATA_FEATURE,
     UNKNOWN,
+    behaves_like,
     supported_features,
     unsupported_level,
 )
@@ -36,22 +37,24 @@ def restart_properties(restarts: Restarts) -> dict[str, str]:
 
 def default_feature_properties(brokers: Sequence[BrokerSpec]) -> dict[str, str]:
     """Return the configs for the levels with which the oldest of the first brokers would format the cluster."""
-    versions = [broker.version for broker in brokers if broker.version and not broker.joins_later]
-    if not versions:
+    versions = [broker.version for broker in brokers if not broker.joins_later]
+    if not any(versions):
         return {}
-    features = supported_features(min(versions, key=BROKER_VERSIONS.index))
+    features = supported_features(min((version or DEFAULT_VERSION for version in versions), key=BROKER_VERSIONS.index))
     return _properties({name: features.get(name, UNKNOWN).initial for name in _SETTABLE})
 
 
 def feature_properties(levels: Mapping[str, int], brokers: Sequence[BrokerSpec]) -> dict[str, str]:
     """Return the configs for the stated levels. Raises ScenarioError if the cluster could not start with one."""
+    newest = behaves_like(broker.version for broker in brokers)
+    features = supported_features(newest)
     for name, level in levels.items():
-        if name not in _SETTABLE or unsupported_level("", name, level):
-            known = ", ".join(f"{one}: {FEATURES[one].oldest} to {FEATURES[one].newest}" for one in _SETTABLE)
+        if name not in _SETTABLE or unsupported_level(newest, name, level):
+            known = ", ".join(f"{one}: {features[one].oldest} to {features[one].newest}" for one in _SETTABLE)
             raise ScenarioError([f"cluster/features/{name}: {level} is not supported; the features are {known}"])
         for broker in brokers:
             if not broker.joins_later and (reason := unsupported_level(broker.version, name, level)):
-                problem = f"{broker.name} has version {broker.version}, which {reason}"
+                problem = f"{broker.name} has version {broker.version or DEFAULT_VERSION}, which {reason}"
                 raise ScenarioError([f"cluster/features/{name}: {problem}"])
     if levels.get(METADATA_FEATURE, ELR_MIN_METADATA_VERSION) < ELR_MIN_METADATA_VERSION:
         if levels.get(ELR_FEATURE):

@@ -9,7 +9,8 @@ from dataclasses import replace
 from fencepost.base.config.configs import OWN_NAMES
 from fencepost.base.config.quorum import INITIAL_VOTERS
 from fencepost.base.fault_catalogue import BY_VERB
-from fencepost.base.features import ELR_CONFIG, INITIAL_LEVEL_CONFIGS
+from fencepost.base.features import ELR_CONFIG, INITIAL_LEVEL_CONFIGS, version_of_release
+from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planning.plan import Plan
 
 _BY_FEATURE = (ELR_CONFIG, *INITIAL_LEVEL_CONFIGS.values(), INITIAL_VOTERS)
@@ -47,9 +48,9 @@ def unsupported_features(plan: Plan, backend: str, *, is_attached: bool = False)
         found.append("cluster/capacity: Apache Kafka has the capacity of its machine: use --on sim or local")
     if plan.cluster.uses_tls:
         found.append("cluster/security: Apache Kafka is started without certificates: use security: sasl")
-    if any(one.version for one in plan.cluster.brokers) or any(
-        "version" in one.settings for one in plan.scenario.steps
-    ):
+    versions = {broker.version for broker in plan.cluster.brokers}
+    changes_version = any("version" in step.settings for step in plan.scenario.steps)
+    if len(versions) > 1 or changes_version or (is_attached and any(versions)):
         found.append("version: all nodes of Apache Kafka have the release of its installation")
     if plan.scenario.cluster.legacy:
         found.append("cluster/legacy: Apache Kafka has no legacy switches")
@@ -59,6 +60,14 @@ def unsupported_features(plan: Plan, backend: str, *, is_attached: bool = False)
         if name in OWN_NAMES and name not in _BY_FEATURE
     ]
     return found
+
+
+def require_release(plan: Plan, release: tuple[int, int]) -> None:
+    """Raise ScenarioError if the plan states another version than the release of Apache Kafka that would run it."""
+    stated, installed = plan.cluster.brokers[0].version, version_of_release(release)
+    if stated and stated != installed:
+        problem = f"the scenario is for Kafka {stated}, but this installation is {release[0]}.{release[1]}"
+        raise ScenarioError([f"version: {problem}: pass --fetch-kafka {stated}, or --set cluster.version={installed}"])
 
 
 def ignored_on_kafka(plan: Plan) -> list[str]:

@@ -1,4 +1,4 @@
-"""AlterReplicaLogDirs (API 34), versions 1 and 2: move replicas to another log directory of this broker (KIP-113).
+"""AlterReplicaLogDirs (API 34), versions 0 to 2: move replicas to another log directory of this broker (KIP-113).
 
 The response only means that the move has started. A move to a replica's current directory cancels its move.
 

@@ -1,11 +1,12 @@
-"""ApiVersions (API 18), versions 0 to 4: the APIs and versions that this broker supports.
+"""ApiVersions (API 18), versions 0 to 5: the APIs and versions that this broker supports.
 
-The list comes from the registry, and is shorter when the broker emulates an older release. From version 3 on, the
+The list comes from the registry, and differs when the broker emulates another release. From version 3 on, the
 client sends its software name and version. Characters other than letters, digits, dots and dashes get INVALID_REQUEST
 (KIP-511). The response header never has tagged fields. An unsupported version gets a version 0 response (see `router`).
 
 Features (KIP-584) whose minimum level is 0 are listed only from version 4 on, because older Java clients cannot parse
-them. A feature at level 0 is not finalized.
+them. A feature at level 0 is not finalized. With version 5 (Kafka 4.4), a client that expected another cluster or
+broker at this address gets REBOOTSTRAP_REQUIRED (KIP-1242).
 
 As in Kafka 4 (KAFKA-18659), Produce is listed from version 0, although versions below the registry's are rejected.
 Older librdkafka would otherwise disable gzip, snappy and lz4 (librdkafka issue 4956).
@@ -20,6 +21,7 @@ from typing import Protocol
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.features import VERSION_CONFIG, supported_features
+from fencepost.base.ids import NO_NODE
 from fencepost.base.kafka_releases import has_features
 from fencepost.protocol.wire import API_VERSIONS_KEY, ApiKey, Fields, Message, encode_response
 from fencepost.server.broker.context import BrokerContext
@@ -27,6 +29,7 @@ from fencepost.server.broker.requests.request import Handler
 from fencepost.server.metadata import FEATURES, feature_level
 
 _PRODUCE_LISTED_FROM = 0
+_IDENTITY_FROM = 5
 
 _SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?")
 
@@ -56,6 +59,8 @@ def handler_of(apis: Callable[[str, bool], Sequence[ApiVersionRange]]) -> Handle
             _SOFTWARE.fullmatch(message.client_software_name) and _SOFTWARE.fullmatch(message.client_software_version)
         ):
             return {"error_code": ErrorCode.INVALID_REQUEST}
+        if version >= _IDENTITY_FROM and (error := _identity_error(context, message)):
+            return {"error_code": error}
         api_keys = listed(context.as_release, context.has_version)
         broker_version = context.configs.text(VERSION_CONFIG)
         if context.as_release and not broker_version and not has_features(context.as_release):
@@ -78,6 +83,18 @@ def handler_of(apis: Callable[[str, bool], Sequence[ApiVersionRange]]) -> Handle
         }
 
     return handle
+
+
+def _identity_error(context: BrokerContext, message: Message) -> ErrorCode:
+    """A request names both the cluster and the broker that it is meant for, or neither."""
+    if (message.cluster_id is None) != (message.node_id == NO_NODE):
+        return ErrorCode.INVALID_REQUEST
+    if message.cluster_id is not None and (message.cluster_id, message.node_id) != (
+        context.cluster_id,
+        context.node_id,
+    ):
+        return ErrorCode.REBOOTSTRAP_REQUIRED
+    return ErrorCode.NONE
 
 
 def unsupported_version_response(oldest: int, newest: int) -> bytes:

@@ -1,4 +1,4 @@
-"""CreateAcls (API 30), versions 1 to 3: add ACLs.
+"""CreateAcls (API 30), versions 0 to 3: add ACLs.
 
 The controller validates each ACL, and the response waits until this broker has applied them. Without an authorizer
 (`authorizer.class.name`), the error is SECURITY_DISABLED.

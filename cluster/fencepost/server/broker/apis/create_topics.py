@@ -1,4 +1,4 @@
-"""CreateTopics (API 19), versions 2 to 7: create topics.
+"""CreateTopics (API 19), versions 0 to 7: create topics.
 
 The controller validates the request (see `fencepost.server.controller.topics`), and each topic gets its own error. A
 partition count or replication factor of -1 selects the cluster's default (KIP-464). Kafka allows that from version 4,

@@ -1,4 +1,4 @@
-"""DeleteAcls (API 31), versions 1 to 3: delete and return the ACLs that match filters.
+"""DeleteAcls (API 31), versions 0 to 3: delete and return the ACLs that match filters.
 
 Forwarding and SECURITY_DISABLED work as in `create_acls`.
 """

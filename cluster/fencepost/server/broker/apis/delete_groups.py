@@ -1,4 +1,4 @@
-"""DeleteGroups (API 42), versions 0 to 2: delete empty groups with their offsets and share state.
+"""DeleteGroups (API 42), versions 0 to 3: delete empty groups with their offsets and share state.
 
 NON_EMPTY_GROUP while there are members, GROUP_ID_NOT_FOUND when there is no such group.
 """

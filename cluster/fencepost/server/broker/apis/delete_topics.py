@@ -1,4 +1,4 @@
-"""DeleteTopics (API 20), versions 1 to 6: delete topics by name, or from version 6 on by ID (KIP-516).
+"""DeleteTopics (API 20), versions 0 to 6: delete topics by name, or from version 6 on by ID (KIP-516).
 
 The request is forwarded to the controller. Each topic gets its own error: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID,
 or INVALID_REQUEST if it is a duplicate or has both a name and an ID. Brokers delete their replicas when they apply the

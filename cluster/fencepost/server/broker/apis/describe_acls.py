@@ -1,4 +1,4 @@
-"""DescribeAcls (API 29), versions 1 to 3: the ACLs that match a filter, grouped by resource.
+"""DescribeAcls (API 29), versions 0 to 3: the ACLs that match a filter, grouped by resource.
 
 Without an authorizer (`authorizer.class.name`), the error is SECURITY_DISABLED.
 """

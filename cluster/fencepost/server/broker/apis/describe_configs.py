@@ -1,4 +1,4 @@
-"""DescribeConfigs (API 32), versions 1 to 4: effective configs and their sources.
+"""DescribeConfigs (API 32), versions 0 to 4: effective configs and their sources.
 
 By resource type:
 - Topic: its overrides, or else the broker's synonym.
@@ -26,6 +26,7 @@ from fencepost.base.config.configs import (
 )
 from fencepost.base.config.types import ConfigDefinition
 from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.base.kafka_releases import is_at_least
 from fencepost.protocol.long_work import LongWork
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
@@ -64,13 +65,13 @@ RESOURCES_PER_SLICE = 20
 def handle(context: BrokerContext, version: int, message: Message) -> LongWork[Fields]:
     results: list[Fields] = []
     for resource in message.resources:
-        results.append(_describe(context, resource, message))
+        results.append(_describe(context, version, resource, message))
         if len(results) % RESOURCES_PER_SLICE == 0:
             yield
     return {"results": results}
 
 
-def _describe(context: BrokerContext, resource: Message, message: Message) -> Fields:
+def _describe(context: BrokerContext, version: int, resource: Message, message: Message) -> Fields:
     named: dict[str, object] = {"resource_type": resource.resource_type, "resource_name": resource.resource_name}
     try:
         entries = _entries_of(context, resource.resource_type, resource.resource_name)
@@ -79,6 +80,8 @@ def _describe(context: BrokerContext, resource: Message, message: Message) -> Fi
     keys = resource.configuration_keys  # null or empty: all
     chosen = [entry for entry in entries if not keys or entry["name"] in keys]
     for entry in chosen:
+        if version == 0 and not is_at_least(context.as_release, "2.7"):  # later releases never set it
+            entry["is_default"] = entry["config_source"] == ConfigSource.DEFAULT
         if not message.include_synonyms:
             entry["synonyms"] = ()
         if not getattr(message, "include_documentation", False):

@@ -1,9 +1,10 @@
-"""DescribeLogDirs (API 35), versions 1 to 4: the replicas in each log directory and their sizes (KIP-113, KIP-827).
+"""DescribeLogDirs (API 35), versions 0 to 5: the replicas in each log directory and their sizes (KIP-113, KIP-827).
 
 An offline directory has only the error KAFKA_STORAGE_ERROR. A null topic list selects all partitions. Partitions and
 topics without a local replica are omitted. A replica's size counts its segments but not their indexes. Its lag is how
 far its log end offset is below its high watermark, which happens only after data loss. A moving replica is listed
 twice, and the lag of its future log is the distance to the current one. Version 4 adds total and usable bytes.
+No directory is ever cordoned (version 5, KIP-1066).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""ListOffsets (API 2), versions 1 to 11: look up an offset by timestamp, or at either end of the log.
+"""ListOffsets (API 2), versions 0 to 11: look up an offset by timestamp, or at either end of the log.
 
 Special timestamps:
 
@@ -12,6 +12,8 @@ Special timestamps:
 There is no tiered storage, so as in Kafka without it, -4 equals -2, and -5 and -6 find nothing. A special timestamp
 that is too new for the version gets UNSUPPORTED_VERSION, and a duplicate partition INVALID_REQUEST.
 
+Version 0 returns a list: the offsets at which segments begin, and the log end, back from a time.
+
 Consumers see only committed offsets. A debugging consumer (replica ID -2) also sees uncommitted ones, and may query
 followers. Unlike in Kafka, `timeout_ms` (version 10) is unused.
 """
@@ -23,6 +25,7 @@ from collections.abc import Iterable, Sequence
 from functools import partial
 
 from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import NO_EPOCH
 from fencepost.base.trace.clients import OffsetListed
 from fencepost.protocol.long_work import LongWork
 from fencepost.protocol.wire import Fields, Message
@@ -35,6 +38,7 @@ from fencepost.server.replication import READ_ALL, OffsetOutcome, Partition
 
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD = -1, -2, -3, -4, -5, -6
 
+CONSUMER = -1
 DEBUGGING_CONSUMER = -2
 """The replica ID of a consumer that compares replicas."""
 
@@ -53,6 +57,8 @@ def _handle(trace: RequestTrace | None, context: BrokerContext, version: int, me
     counts = Counter(named)
 
     def partition_response(topic: str, part: Message) -> LongWork[Fields]:
+        if version == 0:
+            return _segment_offsets(context, trace, topic, part, is_consumer=message.replica_id == CONSUMER)
         if counts[topic, part.partition_index] > 1:
             outcome = OffsetOutcome(ErrorCode.INVALID_REQUEST)
         else:
@@ -80,6 +86,33 @@ def _handle(trace: RequestTrace | None, context: BrokerContext, version: int, me
                 yield
         topics.append({"name": topic.name, "partitions": partitions})
     return {"topics": topics}
+
+
+def _segment_offsets(
+    context: BrokerContext, trace: RequestTrace | None, topic: str, part: Message, *, is_consumer: bool
+) -> Fields:
+    """Return a partition of a version 0 response (Kafka 3.9: `Partition.legacyFetchOffsetsForTimestamp`)."""
+    key = {"partition_index": part.partition_index}
+    if part.timestamp < EARLIEST:
+        return {**key, "error_code": ErrorCode.UNSUPPORTED_VERSION}
+    partition = find_partition(context, topic, part.partition_index)
+    if isinstance(partition, ErrorCode):
+        return {**key, "error_code": partition}
+    if error := partition.earliest(0 if is_consumer else READ_ALL, NO_EPOCH).error:
+        return {**key, "error_code": error}
+    boundaries = partition.log.segment_boundaries(context.clock.wall_ms())
+    if part.timestamp == EARLIEST:
+        del boundaries[1:]
+    elif part.timestamp != LATEST:
+        while boundaries and boundaries[-1][1] > part.timestamp:
+            boundaries.pop()
+    offsets = [offset for offset, _ in reversed(boundaries)][: max(part.max_num_offsets, 0)]
+    if is_consumer and offsets and offsets[0] > partition.high_watermark:
+        offsets = [partition.high_watermark, *(offset for offset in offsets if offset <= partition.high_watermark)]
+    if trace is not None and offsets:
+        lookup = topic, part.partition_index, part.timestamp, offsets[0]
+        trace.events.append(OffsetListed(trace.client, *lookup, trace.connection.number))
+    return {**key, "error_code": ErrorCode.NONE, "old_style_offsets": offsets}
 
 
 def _deduplicated(partitions: Sequence[Message]) -> Iterable[Message]:

@@ -1,9 +1,10 @@
-"""OffsetCommit (API 8), versions 2 to 10: commit a group's offsets.
+"""OffsetCommit (API 8), versions 0 to 10: commit a group's offsets.
 
 The response waits until all in-sync replicas of `__consumer_offsets` have the offsets, so a fenced coordinator cannot
 acknowledge them. An unknown topic gets UNKNOWN_TOPIC_OR_PARTITION, or UNKNOWN_TOPIC_ID from version 10 on. Metadata
 longer than `offset.metadata.max.bytes` gets OFFSET_METADATA_TOO_LARGE. The request's other offsets are still committed.
 
+Version 0 is for offsets in ZooKeeper, so it gets UNSUPPORTED_VERSION, as with KRaft. Version 1 has a commit time.
 Versions 2 to 4 have a retention time. Version 6 adds the leader epoch, and 7 static members. From version 9 on, the
 generation may be a member epoch (KIP-848): an old one gets STALE_MEMBER_EPOCH, and a missing group GROUP_ID_NOT_FOUND.
 """
@@ -21,7 +22,7 @@ from fencepost.server.broker.requests.request import Request
 from fencepost.server.broker.topic_names import BY_ID_FROM, topic_key, topic_name
 from fencepost.server.groups import CommitOffset, MemberIdentity
 
-NO_RETENTION = -1
+NO_RETENTION = NO_TIMESTAMP = -1
 
 MEMBER_EPOCHS_FROM = 9
 
@@ -33,7 +34,9 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
     identity = MemberIdentity(
         message.member_id, getattr(message, "group_instance_id", None), message.generation_id_or_member_epoch
     )
-    if commits:
+    if version == 0:
+        errors.update(dict.fromkeys(commits, ErrorCode.UNSUPPORTED_VERSION))
+    elif commits:
         errors.update(await _commit(context, request, message.group_id, identity, commits))
     unknown = ErrorCode.UNKNOWN_TOPIC_ID if version >= BY_ID_FROM else ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
@@ -80,8 +83,10 @@ def _validate_partitions(
                 leader_epoch = getattr(part, "committed_leader_epoch", NO_EPOCH)
                 topic_id = topic.topic_id if version >= BY_ID_FROM else None
                 metadata = part.committed_metadata or ""
+                stated_ms = getattr(part, "commit_timestamp", NO_TIMESTAMP)
+                commit_ms = wall_ms if stated_ms == NO_TIMESTAMP else stated_ms
                 commits[key] = CommitOffset(
-                    part.committed_offset, leader_epoch, metadata, wall_ms, expires_ms, topic_id
+                    part.committed_offset, leader_epoch, metadata, commit_ms, expires_ms, topic_id
                 )
     return commits, errors
 

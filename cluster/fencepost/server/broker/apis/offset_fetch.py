@@ -1,4 +1,4 @@
-"""OffsetFetch (API 9), versions 1 to 10: return a group's committed offsets.
+"""OffsetFetch (API 9), versions 0 to 10: return a group's committed offsets.
 
 Only offsets that are committed to `__consumer_offsets` are returned. A partition without one gets -1 and no error, even
 if the group does not exist. A null topic list selects all partitions with an offset (version 2).
@@ -39,6 +39,8 @@ FetchedOffsets = Mapping[TopicPartition, CommitOffset] | ErrorCode
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
+    if request.version == 0:  # for offsets in ZooKeeper
+        return {"topics": [_topic_error(0, topic, ErrorCode.UNSUPPORTED_VERSION) for topic in message.topics]}
     if request.version < BATCHED_FROM:
         return await _group_response(context, request, message, message)
     return {

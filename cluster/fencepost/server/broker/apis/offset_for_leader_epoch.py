@@ -1,4 +1,4 @@
-"""OffsetForLeaderEpoch (API 23), versions 2 to 4: the end offset of a leader epoch (KIP-101, KIP-320).
+"""OffsetForLeaderEpoch (API 23), versions 0 to 4: the end offset of a leader epoch (KIP-101, KIP-320).
 
 After a leader change, a consumer uses this to detect log truncation. The response has the largest epoch not above the
 requested one, and the offset after its last record. Both are -1 if the leader has no such epoch.

@@ -1,4 +1,4 @@
-"""TxnOffsetCommit (API 28), versions 0 to 5: commit a group's offsets as part of a transaction.
+"""TxnOffsetCommit (API 28), versions 0 to 6: commit a group's offsets as part of a transaction.
 
 The offsets are written to `__consumer_offsets`, and are pending until the transaction's marker. Meanwhile, OffsetFetch
 with `require_stable` returns UNSTABLE_OFFSET_COMMIT (KIP-447).
@@ -7,11 +7,13 @@ The transaction is first verified with its coordinator. If it is not open, the e
 INVALID_TXN_STATE before version 4. In version 5, verification also adds the group's partition to it (KIP-890).
 
 Version 2 adds leader epochs. Version 3 adds the group member, which is validated as in OffsetCommit:
-ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
+ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID. Version 6 (Kafka 4.4) has topic IDs, and the errors
+STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND (KIP-1319).
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 from fencepost.base.errors import ErrorCode, KafkaError
@@ -27,46 +29,60 @@ from fencepost.server.storage import NO_SEQUENCE
 
 ABORTABLE_SINCE = 4
 ADDS_SINCE = 5
+TOPIC_IDS_SINCE = MEMBER_EPOCHS_SINCE = 6
 
 Commits = dict[TopicPartition, CommitOffset]
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
     """Write the valid offsets, and return an error code for each partition."""
-    commits, errors = _validate_partitions(context, message)
+    is_by_id = request.version >= TOPIC_IDS_SINCE
+    # Resolve topic IDs once: a topic may be deleted while the request waits.
+    names = [context.image().topic_names.get(topic.topic_id) if is_by_id else topic.name for topic in message.topics]
+    topics = list(zip(names, message.topics, strict=True))
+    commits, errors = _validate_partitions(context, topics)
     if commits:
         errors.update(await _commit(context, request, message, commits))
+
+    def error_of(name: str | None, number: int) -> ErrorCode:
+        return ErrorCode.UNKNOWN_TOPIC_ID if name is None else errors[TopicPartition(name, number)]
+
     return {
         "topics": [
             {
-                "name": topic.name,
+                **({"topic_id": topic.topic_id} if is_by_id else {"name": name}),
                 "partitions": [
                     {
                         "partition_index": part.partition_index,
-                        "error_code": errors[TopicPartition(topic.name, part.partition_index)],
+                        "error_code": error_of(name, part.partition_index),
                     }
                     for part in topic.partitions
                 ],
             }
-            for topic in message.topics
+            for name, topic in topics
         ]
     }
 
 
-def _validate_partitions(context: BrokerContext, message: Message) -> tuple[Commits, dict[TopicPartition, ErrorCode]]:
+def _validate_partitions(
+    context: BrokerContext, topics: Sequence[tuple[str | None, Message]]
+) -> tuple[Commits, dict[TopicPartition, ErrorCode]]:
     """Return the offsets of partitions that exist, and the errors of the others."""
     wall_ms = context.clock.wall_ms()
     image = context.image()
     commits: Commits = {}
     errors: dict[TopicPartition, ErrorCode] = {}
-    for topic in message.topics:
+    for name, topic in topics:
+        if name is None:
+            continue
         for part in topic.partitions:
-            key = TopicPartition(topic.name, part.partition_index)
+            key = TopicPartition(name, part.partition_index)
             if image.partition(key) is None:
                 errors[key] = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
                 continue
             leader_epoch = getattr(part, "committed_leader_epoch", NO_EPOCH)
-            commits[key] = CommitOffset(part.committed_offset, leader_epoch, part.committed_metadata or "", wall_ms)
+            metadata, topic_id = part.committed_metadata or "", getattr(topic, "topic_id", None)
+            commits[key] = CommitOffset(part.committed_offset, leader_epoch, metadata, wall_ms, topic_id=topic_id)
     return commits, errors
 
 
@@ -89,9 +105,13 @@ async def _commit(
         for key, commit in commits.items():
             context.tracer.emit(OffsetCommitAsked(group_id, *key, commit.offset, client))
     producer = (message.producer_id, message.producer_epoch)
+    supports_member_epoch = request.version >= MEMBER_EPOCHS_SINCE
     try:
         errors: dict[TopicPartition, ErrorCode] = await context.groups.submit(
-            group_id, lambda shard, token, now: shard.commit(token, group_id, identity, commits, now, producer=producer)
+            group_id,
+            lambda shard, token, now: shard.commit(
+                token, group_id, identity, commits, now, supports_member_epoch=supports_member_epoch, producer=producer
+            ),
         )
     except KafkaError as error:
         return dict.fromkeys(commits, error.code)

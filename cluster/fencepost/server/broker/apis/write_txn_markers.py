@@ -1,4 +1,4 @@
-"""WriteTxnMarkers (API 27), versions 1 and 2: end transactions in partitions that this broker leads.
+"""WriteTxnMarkers (API 27), versions 0 to 2: end transactions in partitions that this broker leads.
 
 Kafka's coordinators send this request. Coordinators here use gRPC, so it only serves admins that abort a hanging
 transaction (KIP-664). The response waits until the markers are committed. Version 2 adds the transaction version, which

@@ -127,8 +127,15 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
             return ErrorCode.UNSUPPORTED_VERSION
         error = self.validate_member_epoch(identity)
         is_stale = error is ErrorCode.STALE_MEMBER_EPOCH
-        # TxnOffsetCommit has no STALE_MEMBER_EPOCH.
-        return ErrorCode.ILLEGAL_GENERATION if in_transaction and is_stale else error
+        # TxnOffsetCommit has no STALE_MEMBER_EPOCH before version 6.
+        return ErrorCode.ILLEGAL_GENERATION if is_stale and not supports_member_epoch else error
+
+    def has_owned_since(self, identity: MemberIdentity, partitions: Partitions) -> bool:
+        """Whether a member has owned all these partitions ever since the epoch of its request (KIP-1251)."""
+        member = self.members.get(identity.member_id)
+        if member is None or identity.generation > member.epoch or not partitions <= member.owned:
+            return False
+        return all(member.assignment_epoch(partition) <= identity.generation for partition in partitions)
 
     # --- updates ----------------------------------------------------------------------------------
 

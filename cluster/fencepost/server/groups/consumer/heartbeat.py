@@ -11,7 +11,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.trace.groups import ConsumerReported
 from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.groups.consumer.member import STATIC_LEAVE_EPOCH, ConsumerMember
-from fencepost.server.groups.consumer.reconciliation import reconcile
+from fencepost.server.groups.consumer.reconciliation import assignment_epochs, reconcile
 from fencepost.server.groups.consumer.regex_refresh import refresh_regexes
 from fencepost.server.groups.consumer.states import MemberState
 from fencepost.server.groups.modern import JOIN_EPOCH, LEAVE_EPOCH
@@ -210,7 +210,8 @@ def update_and_reconcile(
     if after is not member:
         is_revoking = after.state is MemberState.UNREVOKED_PARTITIONS and not after.is_classic
         deadline_ms = operation.now_ms + after.rebalance_timeout_ms if is_revoking else None
-        after = replace(after, revoke_deadline_ms=deadline_ms)
+        epochs = assignment_epochs(member, after) if operation.settings.has_assignment_epochs else {}
+        after = replace(after, revoke_deadline_ms=deadline_ms, assignment_epochs=epochs)
     operation.group = group.with_member(after)
     return after
 
@@ -221,7 +222,9 @@ def _leave(operation: GroupOperation[ConsumerGroup], token: int, request: Heartb
     member = group.find(MemberIdentity(request.member_id, request.instance_id))
     if request.member_epoch == STATIC_LEAVE_EPOCH:
         # The member no longer owns anything, but its assignment is reserved until its session expires.
-        absent = replace(member, epoch=STATIC_LEAVE_EPOCH, revoking=NO_PARTITIONS, revoke_deadline_ms=None)
+        absent = replace(
+            member, epoch=STATIC_LEAVE_EPOCH, revoking=NO_PARTITIONS, revoke_deadline_ms=None, assignment_epochs={}
+        )
         operation.group = group.with_member(absent)
     else:
         operation.group = group.without_members([member.member_id], operation.topics)

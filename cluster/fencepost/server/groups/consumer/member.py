@@ -5,13 +5,15 @@ Times are monotonic milliseconds. A deadline of None is not set.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from msgspec import Struct
 from msgspec.structs import replace
 
 from fencepost.server.groups.consumer.states import MemberState
 from fencepost.server.groups.consumer_protocol import Protocols
 from fencepost.server.groups.modern import ModernMember
-from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions
+from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions, TopicIdPartition
 from fencepost.server.groups.requests import DescribedConsumer
 
 STATIC_LEAVE_EPOCH = -2
@@ -38,6 +40,8 @@ class ConsumerMember(ModernMember, frozen=True):
     classic: ClassicMemberMetadata | None = None
     state: MemberState = MemberState.STABLE
     revoking: Partitions = NO_PARTITIONS
+    assignment_epochs: Mapping[TopicIdPartition, int] = {}
+    """The epoch in which it got each owned partition (KIP-1251). Empty unless the coordinator tracks them."""
     revoke_deadline_ms: int | None = None
     join_deadline_ms: int | None = None
     sync_deadline_ms: int | None = None
@@ -57,6 +61,10 @@ class ConsumerMember(ModernMember, frozen=True):
     def is_classic(self) -> bool:
         """Whether the member uses the classic protocol."""
         return self.classic is not None
+
+    def assignment_epoch(self, partition: TopicIdPartition) -> int:
+        """Return since which epoch the member owns a partition. If that was not tracked, it is the current one."""
+        return self.assignment_epochs.get(partition, max(self.epoch, 0))
 
     def is_reconciled_to(self, epoch: int) -> bool:
         """Whether the member is Stable at the given target epoch."""

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from fencepost.server.groups.consumer.member import ConsumerMember
 from fencepost.server.groups.consumer.states import MemberEvent, is_due, next_member_state
-from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions
+from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions, TopicIdPartition
 
 
 def reconcile(
@@ -46,3 +46,9 @@ def reconcile(
     if reconciled == member and member.epoch == target_epoch:
         return member  # still waiting for unreleased partitions
     return reconciled.in_epoch(target_epoch)
+
+
+def assignment_epochs(before: ConsumerMember, after: ConsumerMember) -> dict[TopicIdPartition, int]:
+    """Return the assignment epochs after a step. A partition that was revoked and assigned again gets a new one."""
+    kept = before.assigned | after.revoking
+    return {key: before.assignment_epoch(key) if key in kept else after.epoch for key in sorted(after.owned)}

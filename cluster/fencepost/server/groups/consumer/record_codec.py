@@ -17,7 +17,7 @@ from fencepost.server.groups.modern_records import (
     changes,
     open_value,
     read_group,
-    read_partitions,
+    read_partitions_and_epochs,
     read_texts,
     value_version,
     write_group,
@@ -47,7 +47,10 @@ def _regex_records(before: ConsumerGroup | None, after: ConsumerGroup) -> Iterat
 def write_current(member: ConsumerMember) -> bytes:
     """Encode a member's current assignment."""
     head = INT32.pack(member.epoch) + INT32.pack(member.previous_epoch) + bytes((member.state,))
-    return value_version() + head + write_partitions(member.assigned) + write_partitions(member.revoking) + NO_TAGS
+    assigned, revoking = (
+        write_partitions(part, member.assignment_epochs) for part in (member.assigned, member.revoking)
+    )
+    return value_version() + head + assigned + revoking + NO_TAGS
 
 
 def read_current(data: bytes, member: ConsumerMember) -> ConsumerMember:
@@ -57,7 +60,8 @@ def read_current(data: bytes, member: ConsumerMember) -> ConsumerMember:
     state = cursor.take(1)[0]
     if state not in MemberState.__members__.values():
         raise MalformedMessage(f"unknown member state {state}; expected 0 to 2")
-    assigned, revoking = read_partitions(cursor), read_partitions(cursor)
+    assigned, assigned_epochs = read_partitions_and_epochs(cursor)
+    revoking, revoking_epochs = read_partitions_and_epochs(cursor)
     return replace(
         member,
         epoch=epoch,
@@ -65,6 +69,7 @@ def read_current(data: bytes, member: ConsumerMember) -> ConsumerMember:
         state=MemberState(state),
         assigned=assigned,
         revoking=revoking,
+        assignment_epochs=assigned_epochs | revoking_epochs,
     )
 
 

@@ -97,6 +97,7 @@ class ActiveController:
         self._speculative = self.committed
         self._last_proposal: asyncio.Future[int] | None = None
         self._fencing_timer: asyncio.TimerHandle | None = None
+        self._fencing_due_s = 0.0
         self._balance_timer: asyncio.TimerHandle | None = None
         self._unclean_timer: asyncio.TimerHandle | None = None
         self.progress = Condition()
@@ -258,16 +259,17 @@ class ActiveController:
         if delay_ms is None:
             delay_ms = max(self._configs.integer("broker.session.timeout.ms") / _CHECKS_PER_SESSION, 1)
         loop = asyncio.get_running_loop()
-        self._fencing_timer = loop.call_later(delay_ms / 1000, self._fence_expired, loop.time() + delay_ms / 1000)
+        self._fencing_due_s = loop.time() + delay_ms / 1000
+        self._fencing_timer = loop.call_later(delay_ms / 1000, self._fence_expired)
 
-    def _fence_expired(self, due_s: float) -> None:
+    def _fence_expired(self) -> None:
         """Fence one broker at a time, so that heartbeats that queued up during a pause still count.
 
         Kafka takes the first in a hash table of broker IDs and epochs, and after a pause its check races with those
         heartbeats (`ReplicationControlManager.maybeFenceOneStaleBroker`).
         """
         expired = self.sessions.expired(self._speculative, self._runtime.clock.monotonic_ms())
-        late_ms = 1000 * (asyncio.get_running_loop().time() - due_s)
+        late_ms = 1000 * (asyncio.get_running_loop().time() - self._fencing_due_s)
         if expired and self._runtime.ties.timer_loses(late_ms):
             self._arm_fencing(HEAD_START_MS)
             return
