@@ -260,9 +260,8 @@ def test_strimzi_uses_the_first_resource_of_a_topic_and_notes_missing_labels(imp
 @pytest.mark.parametrize("storage", ["ephemeral", "persistent-claim"])
 def test_dedicated_controller_is_erased_if_its_storage_is_ephemeral(imported, storage):
     text = strimzi("{type: persistent-claim}").replace("persistent-claim", storage, 1)
-    variants = imported(text)[0]["variants"]
-    steps = variants["lose-c1"]["patch"]["steps"] if "lose-c1" in variants else []
-    assert [step["wipe"] for step in steps] == ([["c1"]] if storage == "ephemeral" else [])
+    (step,) = imported(text)[0]["variants"]["lose-c1"]["patch"]["steps"]
+    assert step.get("wipe") == (["c1"] if storage == "ephemeral" else None)
 
 
 @pytest.mark.parametrize(("column", "is_off"), [("", True), ("\tElr: N/A", True), ("\tElr: ", False)])

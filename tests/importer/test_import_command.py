@@ -57,7 +57,8 @@ def test_compose_services_are_imported(imported):
     assert (cluster["brokers"], cluster["controllers"], cluster["combined"]) == ([{"id": "b7"}, {"id": "b0"}], 1, True)
     assert cluster["config"] == {"min.insync.replicas": 2}
     assert "keys" in document["clients"]["write-prices"]
-    assert "setup, console" in notes
+    assert "not Kafka nodes): console" in notes
+    assert "may create topics or start a broker): setup" in notes
 
 
 def test_a_service_extends_one_in_another_file(imported):

@@ -2,10 +2,12 @@
 
 import json
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 from fencepost import LabError
+from fencepost.importer.terraform import modules
 
 MSK = (Path(__file__).parent / "samples" / "msk.tf").read_text()
 UNKNOWN_ZONES = MSK.replace("aws_subnet.kafka[*].id", "module.vpc.private_subnets")
@@ -129,7 +131,7 @@ def test_expressions_are_evaluated(imported, name, more, names):
         (topic("local.a") + "locals { a = local.a }", "local.a"),
         (topic('"hunter2" + 1'), "invalid expression"),
         (topic('"t"', "count = module.a.size"), "number of instances"),
-        (topic('"hunter2" ='), "line 2, is not valid Terraform"),
+        (topic('"hunter2" ='), "line 2, has syntax that"),
         ('module "msk" { source = "vendor/msk/aws" }', "has no aws_msk_cluster"),
         (topic('try(lower(3), "guess")'), r"arguments of lower\(\)"),
         (topic('coalesce(data.a.b.c, "guess")'), "data.a.b.c"),
@@ -145,3 +147,79 @@ def test_value_that_cannot_be_resolved_is_reported(imported, text, cause):
         imported(text)
     assert raised.value.exit_code == 2
     assert "hunter2" not in str(raised.value)
+
+
+def test_every_dynamic_block_of_one_name_contributes(imported):
+    unused = 'dynamic "configuration_info" {\n for_each = []\n content {\n arn = "x"\n }\n }\n'
+    text = MSK.replace("configuration_info {", "configuration_info { # static")
+    end = text.index("}", text.index("# static")) + 2
+    assert imported(text[:end] + unused + text[end:])[0]["cluster"]["config"]["log.retention.hours"] == 72
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "note"),
+    [
+        ("more.tf.json", "{}", "more.tf.json"),
+        ("more.tofu", "", "more.tofu"),
+        ("outputs.tf", 'output "a" { value = "${~ local.a ~}" }', "outputs.tf"),
+        ("more.tf", 'module "topics" { source = "./topics" }', "more.tf"),
+        ("prod.tfvars", "zones = 2", "prod.tfvars"),
+        ("more.tf", 'resource "confluent_kafka_topic" "a" {}', "confluent_kafka_topic"),
+    ],
+)
+def test_neighbor_that_is_not_applied_is_listed(imported, tmp_path, name, text, note):
+    assert "not-understood" not in imported(MSK)[0]["imported"]
+    (tmp_path / name).write_text(text)
+    (line,) = imported(MSK)[0]["imported"]["not-understood"]
+    assert line.endswith(note)
+
+
+@pytest.mark.parametrize("more", ["assignment = []", "lifecycle {\n ignore_changes = [partitions]\n }"])
+def test_argument_that_is_not_applied_is_listed(imported, more):
+    assert len(imported(topic('"t"', more))[0]["imported"]["not-understood"]) == 1
+
+
+@pytest.mark.parametrize(
+    ("name", "is_given"), [("override.tf.json", False), ("a_override.tf.json", False), ("a.tf.json", True)]
+)
+def test_json_syntax_that_changes_the_result_points_to_the_state(imported, tmp_path, name, is_given):
+    (tmp_path / name).write_text("{}")
+    with pytest.raises(LabError, match=name) as raised:
+        imported(MSK, *[tmp_path / name] * is_given)
+    assert "terraform show -json" in raised.value.remedy
+
+
+@pytest.mark.parametrize("through_module", [False, True])
+def test_topics_of_providers_with_different_servers_are_not_merged(imported, tmp_path, through_module):
+    (tmp_path / "topic").mkdir()
+    (tmp_path / "topic" / "main.tf").write_text('variable "name" {}\n' + topic("var.name"))
+
+    def region(name, server):
+        provider = f'provider "kafka" {{\n alias = "{name}"\n bootstrap_servers = ["{server}"]\n}}\n'
+        call = (
+            f'module "{name}" {{\n source = "./topic"\n name = "{name}"\n providers = {{ kafka = kafka.{name} }}\n}}\n'
+        )
+        return provider + (
+            call if through_module else topic(f'"{name}"', f"provider = kafka.{name}").replace('"t"', f'"{name}"')
+        )
+
+    with pytest.raises(LabError, match=r"more than one cluster: provider kafka\.eu .* provider kafka\.us"):
+        imported(region("eu", "a:1") + region("us", "b:1"))
+    assert list(imported(region("eu", "a:1") + region("us", "b:1"), topic="us")[0]["cluster"]["topics"]) == ["us"]
+    assert list(imported(region("eu", "a:1") + region("us", "a:1"))[0]["cluster"]["topics"]) == ["eu", "us"]
+
+
+def test_module_is_parsed_once_for_all_its_instances(imported, tmp_path):
+    (tmp_path / "topic").mkdir()
+    (tmp_path / "topic" / "main.tf").write_text('variable "name" {}\n' + topic("var.name"))
+    with patch.object(modules, "parse_file", wraps=modules.parse_file) as parse:
+        document, _ = imported('module "m" {\n source = "./topic"\n count = 9\n name = "t${count.index}"\n}')
+    assert (len(document["cluster"]["topics"]), parse.call_count) == (9, 2)
+
+
+def test_topics_of_two_root_modules_are_not_merged(imported, tmp_path):
+    for name in "ab":
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "main.tf").write_text(topic(f'"{name}"'))
+    with pytest.raises(LabError, match="more than one cluster"):
+        imported(tmp_path / "a" / "main.tf", tmp_path / "b" / "main.tf")

@@ -8,15 +8,21 @@ from random import Random
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import NodeId
-from fencepost.importer.inventory import Inventory
-from fencepost.importer.survival.classes import INTERNAL_TOPICS
+from fencepost.importer.inventory import ImportedTopic, Inventory
+from fencepost.importer.limits import PARTITIONS_MAX, REPLICAS_MAX, too_large
+from fencepost.importer.survival.classes import FAILURE_CONFIGS, INTERNAL_TOPICS
 from fencepost.server.controller.placement import UsableBroker, place_replicas
 from fencepost.tools.errors import usage
+
+_KAFKA_DEFAULTS = Configs({})
 
 
 def number_nodes(inventory: Inventory) -> None:
     """Give an ID to each node without one, preferring IDs that replica lists or the quorum mention."""
     for node in sorted(inventory.unnumbered, key=lambda node: not node.is_broker):
+        if inventory.is_running and node.is_broker:
+            inventory.notes.cannot_apply("nodes without an ID, beside those of the running cluster", "brokers")
+            continue
         mentioned = (
             number
             for number, other in sorted(inventory.nodes.items())
@@ -26,19 +32,25 @@ def number_nodes(inventory: Inventory) -> None:
         )
         number = next(mentioned, None)
         if number is not None and node.rack:
-            inventory.notes.add("Matched racks to broker IDs in order; correct them with --rack")
+            inventory.notes.assume("Matched racks to broker IDs in order; correct them with --rack")
         inventory.nodes[_free_id(inventory) if number is None else number] = node
     inventory.unnumbered.clear()
 
 
 def internal_topic_configs(inventory: Inventory) -> dict[str, str]:
-    """Return the broker configs that match Kafka's internal topics. Those with a known placement stay, as the last."""
+    """Return the broker configs that match Kafka's internal topics. Those with a placement or configs stay."""
     config = {}
     for name, prefix in INTERNAL_TOPICS.items():
         topic = inventory.topics.pop(name, None)
         if topic is None:
             continue
-        if topic.replicas:
+        has_own_configs = name == "__consumer_offsets" and not topic.config.keys().isdisjoint(FAILURE_CONFIGS)
+        if has_own_configs and not topic.replicas:  # no broker config stands for them
+            topic.partitions = topic.partitions or _KAFKA_DEFAULTS.integer(f"{prefix}.num.partitions")
+            topic.replication_factor = topic.replication_factor or _KAFKA_DEFAULTS.integer(
+                f"{prefix}.replication.factor"
+            )
+        if topic.replicas or has_own_configs:
             inventory.topics[name] = topic
             topic.config.setdefault("cleanup.policy", "delete" if name == "__share_group_state" else "compact")
         if factor := min(map(len, topic.replicas.values()), default=topic.replication_factor):
@@ -60,21 +72,25 @@ def complete_nodes(inventory: Inventory, config: Mapping[str, str], racks: Mappi
     nodes, notes = inventory.nodes, inventory.notes
     known = len(inventory.brokers)
     _add_implied_voters(inventory)
-    while len(inventory.brokers) < max(brokers_needed(inventory, config), 1 if known else 3):
+    for _ in range(len(inventory.brokers), max(brokers_needed(inventory, config), 1 if known else 3)):
         inventory.node(next((number for number in racks if number not in nodes), _free_id(inventory))).is_broker = True
     if len(inventory.brokers) != known:
-        notes.add(f"Assumed {len(inventory.brokers)} brokers; the input describes {known}")
+        notes.assume(f"Assumed {len(inventory.brokers)} brokers; the input describes {known}")
     has_racks = _apply_racks(inventory, racks)
     if not any(node.is_controller for node in nodes.values()):
         for _ in range(inventory.zookeepers or 3):
             inventory.node(max(nodes) + 1).is_controller = True
-        notes.add(
+        notes.assume(
             "Replaced ZooKeeper with KRaft controllers that use its session timeout"
             if inventory.zookeepers
             else "Assumed 3 dedicated controllers"
         )
     if has_racks and not all(node.rack for node in nodes.values()):
-        notes.add("Assumed that the controllers survive the loss of any rack, because their racks are unknown")
+        has_few_racks = len({node.rack for node in nodes.values()} - {""}) < 3
+        notes.assume(
+            "Assumed that the controllers survive the loss of any rack, because their racks are unknown"
+            + (". That holds only if some of them run outside the brokers' racks" if has_few_racks else "")
+        )
 
 
 def _add_implied_voters(inventory: Inventory) -> None:
@@ -100,7 +116,7 @@ def _apply_racks(inventory: Inventory, racks: Mapping[int, str]) -> bool:
         nodes[number].rack = rack
     unplaced = [str(number) for number, node in inventory.brokers.items() if not node.rack]
     if unplaced and len(unplaced) < len(inventory.brokers):
-        notes.add("Left out all racks, because these brokers have none (see --rack)", *unplaced)
+        notes.assume("Left out all racks, because these brokers have none (see --rack)", *unplaced)
     if unplaced:
         for node in nodes.values():
             node.rack = ""
@@ -112,20 +128,42 @@ def complete_topics(inventory: Inventory, config: Mapping[str, str]) -> None:
     defaults = Configs(config)
     if not inventory.user_topics:
         inventory.topic("example")
-        inventory.notes.add("Added the topic example with the brokers' defaults, because the input has no topics")
+        inventory.notes.assume("Added the topic example with the brokers' defaults, because the input has no topics")
+    _check_size(inventory, defaults)
     brokers = [UsableBroker(NodeId(number), node.rack, False) for number, node in inventory.brokers.items()]
     for name, topic in inventory.topics.items():
-        if not topic.replicas:
-            partitions = topic.partitions or defaults.integer("num.partitions")
-            factor = topic.replication_factor or defaults.integer("default.replication.factor")
-            topic.replicas = dict(enumerate(place_replicas(brokers, partitions, factor, Random(name))))
+        if topic.replicas:
+            is_count_right = topic.partitions in (0, len(topic.replicas))
+            if not is_count_right or topic.replication_factor not in (0, *map(len, topic.replicas.values())):
+                inventory.notes.assume(
+                    "Used the current replicas, although the topic is declared with other counts", name
+                )
+        else:
+            topic.replicas = dict(enumerate(place_replicas(brokers, *_counts(topic, defaults), Random(name))))
             topic.is_placement_assumed = True
-            inventory.notes.add("Assumed Kafka's default replica placement", name)
+            inventory.notes.assume("Assumed Kafka's default replica placement", name)
         if defaults.for_topic(topic.config).integer("min.insync.replicas") > min(map(len, topic.replicas.values())):
-            inventory.notes.add(
+            inventory.notes.assume(
                 "min.insync.replicas exceeds the replication factor; Kafka 4 caps it, older releases reject acks=all",
                 name,
             )
+
+
+def _counts(topic: ImportedTopic, defaults: Configs) -> tuple[int, int]:
+    """Return a topic's number of partitions and its replication factor."""
+    return (
+        len(topic.replicas) or topic.partitions or defaults.integer("num.partitions"),
+        topic.replication_factor or defaults.integer("default.replication.factor"),
+    )
+
+
+def _check_size(inventory: Inventory, defaults: Configs) -> None:
+    counts = [_counts(topic, defaults) for topic in inventory.topics.values()]
+    remedy = "Check the counts, or select topics with --topic."
+    if sum(partitions for partitions, _ in counts) > PARTITIONS_MAX:
+        raise too_large("its topics have", PARTITIONS_MAX, "partitions", remedy)
+    if sum(partitions * factor for partitions, factor in counts) > REPLICAS_MAX:
+        raise too_large("its topics have", REPLICAS_MAX, "replicas", remedy)
 
 
 def _free_id(inventory: Inventory) -> int:

@@ -9,8 +9,8 @@ from pathlib import PurePosixPath
 from fencepost.importer.compose_project import ComposeFile, Service, resolve_services
 from fencepost.importer.images import UNKNOWN, Image, image_of
 from fencepost.importer.inventory import Inventory
+from fencepost.importer.notes import known_keys
 from fencepost.importer.properties import add_node
-from fencepost.importer.yaml_values import count
 from fencepost.lab.text_files import read_text
 from fencepost.tools.errors import usage
 from fencepost.tools.property_files import parse_properties
@@ -18,15 +18,31 @@ from fencepost.tools.property_files import parse_properties
 _NODE_KEYS = {"process.roles", "listeners", "advertised.listeners", "advertised.host.name", "node.id", "broker.id"}
 _CLUSTER_ID_VARIABLES = ("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID")
 _KAFKA_IMAGE = re.compile(r"(?:^|/)(?:kafka|kafka-native|cp-kafka|cp-server)(?:[:@]|$)")
+_SETUP = re.compile(r"topic|kafka-(?:configs|reassign|server-start)|kafka.(?:init|setup)|(?:init|setup).kafka")
+_KNOWN_KEYS = known_keys(
+    "image build command entrypoint environment env_file volumes tmpfs configs deploy scale profiles stop_signal "
+    "stop_grace_period container_name hostname domainname ports expose networks network_mode links external_links "
+    "extra_hosts dns depends_on healthcheck restart labels annotations logging user group_add working_dir platform "
+    "pull_policy init tty stdin_open attach privileged read_only cap_add cap_drop security_opt sysctls ulimits secrets "
+    "cpus cpuset cpu_shares mem_limit mem_reservation memswap_limit shm_size"
+)
+"""The keys of a service that are applied, or cannot affect placement or durability."""
 
 
 def read_compose(inventory: Inventory, files: Sequence[ComposeFile]) -> bool:
     """Add the Kafka services of the Compose files. Return False if they have none. Raises LabError."""
     found = False
     for service in resolve_services(files, inventory.notes):
-        if _is_node(service):
+        is_node = _is_node(service)
+        if is_node and service.is_active:
             _add_service(inventory, service)
             found = True
+        elif is_node:
+            inventory.notes.cannot_apply(
+                "nodes whose profile is not in COMPOSE_PROFILES of the .env file", service.name
+            )
+        elif _has_kafka_image(service) or _SETUP.search(f"{service.name} {service.command}"):
+            inventory.notes.cannot_apply("services whose command may create topics or start a broker", service.name)
         else:
             inventory.notes.omit("services that are not Kafka nodes", service.name)
     return found
@@ -36,20 +52,26 @@ def _is_node(service: Service) -> bool:
     # Setup jobs use the broker's image with a command of their own, and often with placeholder settings.
     config, _ = UNKNOWN.properties(service.environment)
     has_settings = any(config.get(key, "ignored") != "ignored" for key in _NODE_KEYS)
-    has_image = image_of(service.image) is not UNKNOWN or _KAFKA_IMAGE.search(service.image) is not None
-    return has_settings or (has_image and not service.has_command)
+    return has_settings or (_has_kafka_image(service) and not service.command)
+
+
+def _has_kafka_image(service: Service) -> bool:
+    return image_of(service.image) is not UNKNOWN or _KAFKA_IMAGE.search(service.image) is not None
 
 
 def _add_service(inventory: Inventory, service: Service) -> None:
     image, notes = image_of(service.image), inventory.notes
     environment = dict(service.environment)
     if image is UNKNOWN:
-        notes.add("Assumed that the image of these services applies all KAFKA_ and KAFKA_CFG_ variables", service.name)
-    if service.has_command:
-        notes.omit("settings made by a service's command", service.name)
+        notes.assume(
+            "Assumed that the image of these services applies all KAFKA_ and KAFKA_CFG_ variables", service.name
+        )
+    notes.check_keys("Compose services", dict.fromkeys(service.keys), _KNOWN_KEYS)
+    if service.command:
+        notes.cannot_apply("settings made by a service's command", service.name)
     for variable in environment:
         if variable.endswith("_COMMAND"):
-            notes.omit("variables that run a command", variable)
+            notes.cannot_apply("variables that run a command", variable)
     if topics := environment.pop("KAFKA_CREATE_TOPICS", ""):
         if image.creates_topics:
             _add_topics(inventory, topics)
@@ -59,7 +81,7 @@ def _add_service(inventory: Inventory, service: Service) -> None:
     if cluster_ids:
         inventory.require_same_cluster("cluster IDs", {cluster_ids[0]}, service.source)
     if version := image.kafka_version(service.image):
-        inventory.set_version(version)
+        inventory.set_release(version)
     config = _server_properties(inventory, service, image, environment)
     for _ in range(service.replicas):
         node = add_node(inventory, config, service.source)
@@ -75,7 +97,7 @@ def _server_properties(
         inventory.notes.omit("variables that the image ignores", variable)
     for target in service.mounts:
         if target.name in ("server.properties", "kafka.properties") and str(target) != image.properties_file:
-            inventory.notes.omit("mounted properties; give the file instead if the node reads it", service.name)
+            inventory.notes.cannot_apply("mounted properties; give the file instead if the node reads it", service.name)
     mounted = _mounted_properties(service, image)
     if mounted is not None and image.file_disables_variables:
         for name in config:
@@ -108,7 +130,7 @@ def _is_ephemeral(inventory: Inventory, service: Service, image: Image, config: 
         directories = f"{directories},{metadata}" if "broker" in roles else metadata
     mounts = [service.mount_of(directory.strip()) for directory in directories.split(",")]
     if None in mounts:
-        inventory.notes.add(
+        inventory.notes.assume(
             "Assumed that containers are restarted and not recreated, which would erase their storage, "
             "because the log directory is not on a volume",
             service.name,
@@ -120,8 +142,6 @@ def _add_topics(inventory: Inventory, text: str) -> None:
     """Read KAFKA_CREATE_TOPICS: name:partitions:replicas[:cleanup.policy],..."""
     for entry in text.strip("\"'").replace(",", " ").split():
         name, partitions, factor, policy, *_ = *entry.split(":"), "", "", ""
-        topic = inventory.topic(name)
-        topic.partitions = count(partitions or 0, f"The partition count of {name}", 1_000_000)
-        topic.replication_factor = count(factor or 0, f"The replication factor of {name}")
+        topic = inventory.declare_topic(name, partitions or 0, factor or 0)
         if policy:
             topic.config["cleanup.policy"] = policy

@@ -13,7 +13,8 @@ from typing import Any
 
 from fencepost.importer.compose_variables import interpolate, read_env_file
 from fencepost.importer.grace_periods import service_grace_ms
-from fencepost.importer.inventory import Notes
+from fencepost.importer.limits import EXPANDED_BYTES_MAX, Budget, too_large
+from fencepost.importer.notes import Notes
 from fencepost.importer.yaml_values import Replacement, config_text, count, load_documents, mapping, sequence
 from fencepost.lab.text_files import read_text
 from fencepost.tools.errors import usage
@@ -45,7 +46,13 @@ class Service:
     """Empty if the image is built from a Dockerfile."""
 
     environment: dict[str, str]
-    has_command: bool
+    command: str
+    """Its own entry point and command. Empty if it runs those of the image."""
+
+    keys: list[str]
+    is_active: bool
+    """Whether it has no profile, or one that is selected."""
+
     mounts: dict[PurePosixPath, Mount]
     replicas: int
     grace_ms: int
@@ -77,6 +84,9 @@ class _Project:
         self._services: dict[str, dict[str, Any]] = {}
         self._configs: dict[str, Any] = {}
         self._volumes: dict[str, Any] = {}
+        self._size = Budget(
+            EXPANDED_BYTES_MAX, too_large(f"{path} expands to", EXPANDED_BYTES_MAX >> 20, "MiB", _REMEDY)
+        )
         env_file = path.parent / ".env"
         self._variables = read_env_file(env_file, {}) if env_file.is_file() else {}
 
@@ -95,7 +105,7 @@ class _Project:
         if "include" in document:
             raise usage(f"{path} includes other Compose files.", _REMEDY)
         if self._files:
-            self._notes.add(f"Merged into {self._path}, as Compose does", str(path))
+            self._notes.remark(f"Merged into {self._path}, as Compose does", str(path))
         self._files.append(path)
         added = {name: self._load_service(document, name, path) for name in mapping(document, "services")}
         self._services = _merge(self._services, added)
@@ -118,18 +128,10 @@ class _Project:
             if is_default_project:
                 self.add(path, _load(path))
             else:
-                self._notes.omit("Compose files that were not given", str(path))
+                self._notes.cannot_apply("Compose files that were not given", str(path))
 
     def services(self) -> list[Service]:
-        active = set(self._variables.get("COMPOSE_PROFILES", "").split(","))
-        found = []
-        for name, service in self._services.items():
-            profiles = set(map(config_text, sequence(service.get("profiles"))))
-            if profiles and not active & {*profiles, "*"}:
-                self._notes.omit("services whose profile is not in COMPOSE_PROFILES of the .env file", name)
-            else:
-                found.append(self._service(name, service))
-        return found
+        return [self._service(name, service) for name, service in self._services.items()]
 
     def _service(self, name: str, service: Mapping[str, Any]) -> Service:
         environment: dict[str, str] = {}
@@ -137,14 +139,18 @@ class _Project:
             if path.is_file():
                 environment |= read_env_file(path, self._variables)
             else:
-                self._notes.omit("env_file not found", str(path))
+                self._notes.cannot_apply("env_file not found", str(path))
         replicas = mapping(service, "deploy").get("replicas", service.get("scale", 1))
+        profiles = set(map(config_text, sequence(service.get("profiles"))))
+        selected = self._variables.get("COMPOSE_PROFILES", "").split(",")
         return Service(
             name=name,
             source=f"{self._path} (service {name})",
             image="" if "build" in service else config_text(service.get("image")),
             environment=environment | service.get("environment", {}),
-            has_command=bool(service.get("entrypoint") or service.get("command")),
+            command=f"{config_text(service.get('entrypoint'))} {config_text(service.get('command'))}".strip(),
+            keys=[key for key in service if not key.startswith("x-")],
+            is_active=not profiles or not {*profiles, "*"}.isdisjoint(selected),
             mounts=self._mounts(service),
             replicas=count(replicas, f"{self._path}: the replica count of {name}"),
             grace_ms=service_grace_ms(self._notes, service),
@@ -216,7 +222,11 @@ class _Project:
             return {key: self._interpolated(each, depth + 1) for key, each in value.items()}
         if isinstance(value, list):
             return [self._interpolated(each, depth + 1) for each in value]
-        return interpolate(value, self._variables) if isinstance(value, str) else value
+        if not isinstance(value, str):
+            return value
+        text = interpolate(value, self._variables)
+        self._size.spend(len(text))
+        return text
 
 
 def _load(path: Path) -> dict[str, Any]:

@@ -7,9 +7,11 @@ A variable without a value stays as it is written, and is later reported as a pl
 from __future__ import annotations
 
 import re
+from collections import ChainMap
 from collections.abc import Mapping
 from pathlib import Path
 
+from fencepost.importer.limits import Budget, too_large
 from fencepost.lab.text_files import read_text
 
 _ASSIGNMENT = re.compile(
@@ -19,13 +21,17 @@ _START = re.compile(r"\$\$|\$([A-Za-z_]\w*)|\$\{")
 _BRACED = re.compile(r"(\w+)(?:(:?)([-+?])(.*))?", re.DOTALL)
 _BRACE = re.compile(r"\$\{|\}")
 _NESTING_MAX = 20
+_VALUES_BYTES_MAX = 2 << 20  # Linux starts no program with a larger environment
+_TOO_LONG = ("Compose's variables expand to", _VALUES_BYTES_MAX >> 20, "MiB", "Check the .env files.")
 
 
 def read_env_file(path: Path, variables: Mapping[str, str]) -> dict[str, str]:
     """Return the assignments of a `.env` file. A value can refer to `variables` and to earlier lines."""
     values: dict[str, str] = {}
+    size, known = Budget(_VALUES_BYTES_MAX, too_large(*_TOO_LONG)), ChainMap(dict(variables), values)
     for name, quote, value in _ASSIGNMENT.findall(read_text(path)):
-        values[name] = value if quote == "'" else interpolate(value, {**values, **variables})
+        values[name] = value if quote == "'" else interpolate(value, known)
+        size.spend(len(values[name]))
     return values
 
 
@@ -45,6 +51,8 @@ def interpolate(text: str, variables: Mapping[str, str], depth: int = 0) -> str:
             value = _evaluate(text[position:end], variables, depth)
             parts.append(text[start.start() : end + 1] if value is None else value)
             position = end + 1
+    if sum(map(len, parts)) > len(text) + _VALUES_BYTES_MAX:
+        raise too_large(*_TOO_LONG)
     return "".join(parts) + text[position:]
 
 

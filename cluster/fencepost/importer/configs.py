@@ -11,7 +11,7 @@ from typing import Any
 
 from fencepost.base.config.types import Basis, ConfigDefinition
 from fencepost.base.errors import KafkaError
-from fencepost.importer.inventory import Notes
+from fencepost.importer.notes import Notes
 from fencepost.scenario.language.keys.client_configs import accepted_configs, check_client
 from fencepost.scenario.language.keys.scenario import Client
 from fencepost.tools.errors import usage
@@ -19,6 +19,17 @@ from fencepost.tools.errors import usage
 _NAME = re.compile(r"[a-z][a-z0-9]{0,24}(?:\.[a-z0-9_-]{1,25})+|listeners|port|retries|opts")
 _SECURITY = re.compile(r"ssl|sasl|password|secret|token|jaas|auth|principal|security|super\.users|\.acl\b|credential")
 _DURABILITY = re.compile(r"min\.insync|min\.isr|replication\.factor|unclean\.leader\.election\.enable")
+_IRRELEVANT = re.compile(
+    r"^(?:zookeeper|listener|log4j|tools\.log4j|jmx|advertised|kafka\.rest|rest)\.|^(?:port|host\.name)$|opts$"
+    r"|metric|telemetry|monitor|license|schema\.registry|message\.format\.version|inter\.broker\.protocol\.version"
+)
+"""Among the configs that Kafka 4.2 does not have, those that cannot affect placement or durability."""
+
+_RELEVANT_BUT_NOT_MODELED = (
+    *("remote.storage.enable", "remote.log.storage.system.enable", "cordoned.log.dirs"),
+    *("create.topic.policy.class.name", "controller.quorum.auto.join.enable"),
+)
+_CLIENT_DURABILITY = re.compile(r"acks|idempoten|retries|replication|transaction|processing\.guarantee")
 _REASONS = {
     Basis.GIVEN: "Fencepost assigns addresses and directories",
     Basis.ABSENT: "not supported",
@@ -32,7 +43,11 @@ def server_configs(given: Mapping[str, str], table: Mapping[str, ConfigDefinitio
     for name, value in _without_secrets(given, notes).items():
         definition = table.get(name)
         if definition is None:
-            notes.omit("ZooKeeper settings" if name.startswith("zookeeper.") else "not a Kafka 4.2 config", name)
+            # A vendor's broker or an older release may read it.
+            record = notes.omit if _IRRELEVANT.search(name) else notes.cannot_apply
+            record("ZooKeeper settings" if name.startswith("zookeeper.") else "not a Kafka 4.2 config", name)
+        elif name in _RELEVANT_BUT_NOT_MODELED and value not in ("", "false"):
+            notes.cannot_apply("not supported", name)
         elif definition.basis is not Basis.EFFECTIVE:
             notes.omit(_REASONS[definition.basis], name)
         elif name in ("log.dirs", "metadata.log.dir"):
@@ -46,7 +61,7 @@ def server_configs(given: Mapping[str, str], table: Mapping[str, ConfigDefinitio
             except KafkaError:
                 if _DURABILITY.search(name):
                     raise _invalid(name) from None
-                notes.omit("the value is a placeholder, invalid or not supported", name)
+                notes.cannot_apply("the value is a placeholder, invalid or not supported", name)
     return kept
 
 
@@ -60,12 +75,12 @@ def client_settings(given: Mapping[str, str], role: str, notes: Notes) -> dict[s
             raise _invalid("acks")
         settings["acks"] = int(acks) if acks in ("0", "1") else "all"
         if settings["acks"] == "all" and "enable.idempotence" not in given:
-            notes.add("Assumed the Java producer's defaults, such as enable.idempotence=true; librdkafka's differ")
+            notes.assume("Assumed the Java producer's defaults, such as enable.idempotence=true; librdkafka's differ")
         if settings["acks"] != "all" and "max.in.flight.requests.per.connection" in given:
             given.setdefault("enable.idempotence", "false")  # Kafka 4 needs it spelled out for more than 5
         if settings["acks"] == "all" and given.pop("transactional.id", ""):
             settings |= {"transactional-id": "imported", "transaction": "1s"}
-            notes.add("Assumed that each transaction stays open for 1 s")
+            notes.assume("Assumed that each transaction stays open for 1 s")
     elif group := given.pop("group.id", ""):
         settings["group"] = group
     config = _usable(_without_secrets(given, notes), {role: "topic", "library": "java", **settings}, notes)
@@ -92,10 +107,11 @@ def _usable(given: Mapping[str, str], keys: Mapping[str, Any], notes: Notes) -> 
                 config[name] = value
     supported = {"transactional.id", *accepted_configs(Client.model_validate(keys), "java")}
     for name in given:
+        record = notes.cannot_apply if _CLIENT_DURABILITY.search(name) else notes.omit
         if name not in supported:
-            notes.omit("not supported by the built-in clients", name)
+            record("not supported by the built-in clients", name)
         elif name not in config:
-            notes.omit("the value is invalid, or does not fit the other configs", name)
+            record("the value is invalid, or does not fit the other configs", name)
     return {name: value for name, value in given.items() if name in config}
 
 
@@ -103,7 +119,7 @@ def _without_secrets(given: Mapping[str, str], notes: Notes) -> dict[str, str]:
     kept = {}
     for name, value in given.items():
         if not _NAME.fullmatch(name):  # a stray line of a key or password is parsed as a name
-            notes.add("Left out entries that do not look like Kafka configs")
+            notes.assume("Assumed that entries which do not look like Kafka configs have no effect")
         elif _SECURITY.search(name):
             notes.omit("security settings are never copied", name)
         else:

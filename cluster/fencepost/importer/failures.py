@@ -69,16 +69,17 @@ def node_failures(inventory: Inventory, at_s: int, outage_s: int, *, lags: bool)
             steps.append({**_fault(at_s), "kill": kept if erased else selector, "for": f"{outage_s}s"})
         return Failure(kind, {name: "wipe" if name in erased else "kill" for name in lost}, steps, at_s + outage_s)
 
+    has_spare_voter = sum(node.is_controller for node in nodes.values()) >= 3
     failures = {
         f"lose-{name}": loss("broker" if name in brokers else "controller", name, [name])
         for name, node in nodes.items()
-        if node.is_broker or node.is_ephemeral
+        if node.is_broker or node.is_ephemeral or not has_spare_voter
     }
     for rack in sorted({node.rack for node in nodes.values() if node.rack}):
         members = [name for name, node in nodes.items() if node.rack == rack]
         failures[f"lose-rack-{rack}"] = loss("rack", f"rack({rack})", members)
     if ephemeral:
-        inventory.notes.add(
+        inventory.notes.remark(
             "Ephemeral storage is erased when a node is lost or restarted; power-loss shows the case that it survives",
             *ephemeral,
         )

@@ -11,10 +11,13 @@ from typing import Any
 
 from fencepost.importer.compose import read_compose
 from fencepost.importer.compose_project import ComposeFile
-from fencepost.importer.helm import read_stateful_sets, values_error
 from fencepost.importer.inventory import Inventory
+from fencepost.importer.kubernetes.helm import values_error
+from fencepost.importer.kubernetes.reader import read_resources
+from fencepost.importer.kubernetes.resource import Resource
+from fencepost.importer.limits import INPUT_BYTES_MAX, Budget, too_large
+from fencepost.importer.notes import Notes
 from fencepost.importer.properties import read_properties
-from fencepost.importer.strimzi import read_strimzi
 from fencepost.importer.topic_description import ROW, read_topic_description
 from fencepost.importer.yaml_values import load_documents, mapping, sequence
 from fencepost.lab.text_files import read_text, text_lines
@@ -27,10 +30,10 @@ _PROGRAM = re.compile(r"\A#!/|^[ \t]*(?:[})\]]+[,;]?[ \t]*$|```|</\w)|^[^#!\n]*<
 """Scripts, blocks and markup. Any text parses as properties, including the ones that such a file only embeds."""
 
 _COMPOSE_KEYS = {"version", "name", "networks", "volumes", "configs", "secrets"}
-_BYTES_MAX = 256 << 20  # the description of about two million partitions
+_TERRAFORM_SUFFIXES = (".tf", ".tfvars", ".tfvars.json", ".tf.json", ".tofu", ".tofu.json")
 _FORMATS = (
     "Give server, producer or consumer properties, the output of kafka-topics --describe, "
-    "Strimzi resources, Terraform files, or a Compose file with KAFKA_* variables."
+    "resources of Strimzi or Confluent for Kubernetes, Terraform files, or a Compose file with KAFKA_* variables."
 )
 
 
@@ -38,46 +41,65 @@ _FORMATS = (
 class _Projects:
     """The files of the formats in which several files form one description."""
 
-    resources: list[dict[str, Any]] = field(default_factory=list)
+    resources: list[Resource] = field(default_factory=list)
     compose: list[ComposeFile] = field(default_factory=list)
     terraform: dict[Path, str] = field(default_factory=dict)
     terraform_states: list[dict[str, Any]] = field(default_factory=list)
 
-    def add_yaml(self, path: Path, source: str, text: str) -> None:
-        documents = [mapping(each) for each in load_documents(text, source)]
-        items = (mapping(item) for each in documents for item in sequence(each.get("items", each)))
-        resources = [item for item in items if "kind" in item]
-        compose = [(path, each) for each in documents if _is_compose(each)]
-        states = [each for each in documents if "terraform_version" in each]
-        if not (resources or compose or states):
-            raise values_error(path, source, next(iter(documents), {}), _FORMATS)
-        self.resources += resources
-        self.compose += compose
-        self.terraform_states += states
+    def add_yaml(self, path: Path, source: str, text: str, notes: Notes) -> None:
+        documents = load_documents(text, source)
+        entries = [entry for document in documents for entry in sequence(mapping(document).get("items", document))]
+        unknown = 0
+        for entry in map(mapping, entries):
+            if "kind" in entry:
+                self.resources.append(Resource(entry))
+            elif _is_compose(entry):
+                self.compose.append((path, entry))
+            elif "terraform_version" in entry:
+                self.terraform_states.append(entry)
+            else:
+                unknown += 1
+        if unknown == len(entries):
+            raise values_error(path, source, mapping(next(iter(documents), None)), _FORMATS)
+        if unknown:
+            notes.cannot_apply("YAML documents of no known format", source)
 
 
 def read_files(inventory: Inventory, paths: Sequence[Path], rack_count: int = 0) -> None:
     """Add every file to the inventory; `-` is standard input. `rack_count` is from `--rack`. Raises LabError."""
     projects = _Projects()
+    size = Budget(INPUT_BYTES_MAX, too_large("the files have", INPUT_BYTES_MAX >> 20, "MiB", "Check their names."))
     for path in dict.fromkeys(paths):
-        if str(path) == "-":
-            source, text = "Standard input", "\n".join(text_lines(sys.stdin.buffer, "Standard input"))
-        else:
-            source, text = str(path), read_text(path, or_latin_1=True, bytes_max=_BYTES_MAX)
+        source, text = "Standard input" if str(path) == "-" else str(path), _read(path, size)
         is_named_properties = path.suffix == ".properties"
-        if path.name.endswith((".tf", ".tfvars", ".tfvars.json")) or _TERRAFORM.search(text):
+        if path.name.endswith(_TERRAFORM_SUFFIXES) or _TERRAFORM.search(text):
             projects.terraform[path] = text
         elif path.suffix in (".yaml", ".yml", ".json") or _YAML.search(text):
-            projects.add_yaml(path, source, text)
+            projects.add_yaml(path, source, text, inventory.notes)
         elif ROW.search(text):
             read_topic_description(inventory, text, source)
         elif not is_named_properties and _NESTED_YAML.search(text):
-            projects.add_yaml(path, source, text)
+            projects.add_yaml(path, source, text, inventory.notes)
         elif (not is_named_properties and _PROGRAM.search(text)) or not read_properties(inventory, text, source):
             raise usage(f"{source} does not describe Kafka brokers, topics or clients.", _FORMATS)
     _read_projects(inventory, projects, rack_count)
     if not any((inventory.nodes, inventory.unnumbered, inventory.topics, inventory.producers, inventory.consumers)):
-        raise usage("The input does not describe Kafka brokers, topics or clients.", _FORMATS)
+        cause = " ".join(
+            ["The input does not describe Kafka brokers, topics or clients.", *inventory.notes.not_understood]
+        )
+        raise usage(cause, _FORMATS)
+
+
+def _read(path: Path, size: Budget) -> str:
+    if str(path) != "-":
+        text = read_text(path, or_latin_1=True, bytes_max=INPUT_BYTES_MAX)
+        size.spend(len(text))
+        return text
+    lines = []
+    for line in text_lines(sys.stdin.buffer, "Standard input"):
+        size.spend(sys.getsizeof(line))
+        lines.append(line)
+    return "\n".join(lines)
 
 
 def _read_projects(inventory: Inventory, projects: _Projects, rack_count: int) -> None:
@@ -89,8 +111,7 @@ def _read_projects(inventory: Inventory, projects: _Projects, rack_count: int) -
         from fencepost.importer.terraform.resources import read_terraform  # noqa: PLC0415 - slow to import
 
         read_terraform(inventory, projects.terraform, projects.terraform_states, rack_count)
-    has_nodes = inventory.has_described_nodes or any(each["kind"] == "Kafka" for each in projects.resources)
-    read_strimzi(inventory, projects.resources if has_nodes else read_stateful_sets(inventory, projects.resources))
+    read_resources(inventory, projects.resources)
 
 
 def _is_compose(document: dict[str, Any]) -> bool:

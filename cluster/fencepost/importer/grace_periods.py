@@ -6,7 +6,8 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from fencepost.importer.inventory import Inventory, Notes
+from fencepost.importer.inventory import Inventory
+from fencepost.importer.notes import Notes
 from fencepost.importer.yaml_values import config_text, mapping
 
 _KUBERNETES_DEFAULT_S = 30
@@ -23,10 +24,12 @@ def pod_grace_ms(notes: Notes, pool: Mapping[str, Any], kafka: Mapping[str, Any]
     if pod.get(_KUBERNETES_KEY) is None:
         return _KUBERNETES_DEFAULT_S * 1000
     if template and "pod" not in template:
-        notes.add(f"Assumed that the Kafka resource's {_KUBERNETES_KEY} applies to pools with a template of their own")
+        notes.assume(
+            f"Assumed that the Kafka resource's {_KUBERNETES_KEY} applies to pools with a template of their own"
+        )
     seconds = config_text(pod[_KUBERNETES_KEY])
     if not re.fullmatch(r"[0-9]{1,9}", seconds):
-        notes.add(f"Assumed Kubernetes' default of {_KUBERNETES_DEFAULT_S} s for an invalid value", _KUBERNETES_KEY)
+        notes.assume(f"Assumed Kubernetes' default of {_KUBERNETES_DEFAULT_S} s for an invalid value", _KUBERNETES_KEY)
         return _KUBERNETES_DEFAULT_S * 1000
     return int(seconds) * 1000
 
@@ -39,7 +42,7 @@ def service_grace_ms(notes: Notes, service: Mapping[str, Any]) -> int:
     if not text:
         return _COMPOSE_DEFAULT_S * 1000
     if text != "0" and _PART.sub("", text):
-        notes.add(f"Assumed Compose's default of {_COMPOSE_DEFAULT_S} s for an invalid value", "stop_grace_period")
+        notes.assume(f"Assumed Compose's default of {_COMPOSE_DEFAULT_S} s for an invalid value", "stop_grace_period")
         return _COMPOSE_DEFAULT_S * 1000
     return round(sum(float(number) * _UNITS_MS[unit] for number, unit in _PART.findall(text)))
 
@@ -50,8 +53,8 @@ def cluster_grace(inventory: Inventory) -> str:
     if not periods_ms:
         return ""
     if len(periods_ms) > 1:
-        inventory.notes.add("Used the shortest grace period, because it differs between brokers")
-    inventory.notes.add(
+        inventory.notes.assume("Used the shortest grace period, because it differs between brokers")
+    inventory.notes.assume(
         "Assumed that brokers start, recover and shut down at once; add their times beside the grace period in restarts"
     )
     shortest_ms = min(periods_ms)

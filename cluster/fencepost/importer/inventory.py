@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from fencepost.importer.limits import NODES_MAX, too_large
+from fencepost.importer.notes import Notes
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
+from fencepost.importer.yaml_values import count
 from fencepost.tools.errors import usage
 
 ELR_FEATURE = "eligible.leader.replicas.version"
 TRANSACTION_FEATURE = "transaction.version"
 
 _TOPIC_NAME = re.compile(r"[A-Za-z0-9._-]{1,249}")
-_LISTED_MAX = 40
+
+Release = tuple[int, int]
 
 
 @dataclass(slots=True)
@@ -48,30 +52,13 @@ class ImportedTopic:
     in_sync: dict[int, tuple[int, ...]] = field(default_factory=dict)
     """The ISR of each under-replicated partition. It is empty for one without a leader."""
 
+    cluster: str = ""
+    """How its source names the cluster that it belongs to, if one source can describe several."""
+
     @property
     def placement(self) -> list[tuple[str, ...]]:
         """The brokers of each partition, by their names in the scenario."""
         return [broker_names(each) for _, each in sorted(self.replicas.items())]
-
-
-class Notes:
-    """Omissions and assumptions, grouped by reason. They hold config names but never values, which may be secret."""
-
-    def __init__(self) -> None:
-        self._subjects: dict[str, dict[str, None]] = {}
-
-    def add(self, text: str, *subjects: str) -> None:
-        """Record a note, and what it applies to."""
-        self._subjects.setdefault(text, {}).update(dict.fromkeys(subjects))
-
-    def omit(self, reason: str, subject: str) -> None:
-        """Record that something is not in the scenario."""
-        self.add(f"Left out ({reason})", subject)
-
-    def __iter__(self) -> Iterator[str]:
-        for text, subjects in sorted(self._subjects.items()):
-            line = f"{text}: {listed(list(subjects))}" if subjects else f"{text}."
-            yield "".join(character if character.isprintable() else "?" for character in line)
 
 
 @dataclass(slots=True)
@@ -95,6 +82,9 @@ class Inventory:
 
     identities: dict[str, tuple[str, set[str]]] = field(default_factory=dict)
     """For each property that identifies a cluster, the first source that gave it and the values so far."""
+
+    releases: set[Release] = field(default_factory=set)
+    """The Kafka releases of the nodes, as far as the sources name them."""
 
     features: dict[str, int] = field(default_factory=dict)
     topics: dict[str, ImportedTopic] = field(default_factory=dict)
@@ -122,15 +112,18 @@ class Inventory:
         """Whether the cluster has eligible leader replicas, as new ones do unless a source shows otherwise."""
         return not self.zookeepers and self.features.get(ELR_FEATURE) != 0
 
-    def set_version(self, version: tuple[int, int]) -> None:
-        """Record the Kafka release of a node, or the cluster's metadata version."""
+    def set_release(self, release: Release) -> None:
+        """Record the Kafka release of a node."""
+        self.releases.add(release)
+        self.limit_features(release)
+
+    def limit_features(self, version: Release) -> None:
+        """Turn off the features that a release or a metadata version does not have by default."""
         if version < (4, 0):
             self.features[TRANSACTION_FEATURE] = 0
         if version < (4, 1) and ELR_FEATURE not in self.features:
             self.features[ELR_FEATURE] = 0
-            self.notes.add(
-                "Simulated Kafka 4.2 without eligible leader replicas, because the cluster is older than 4.1"
-            )
+            self.notes.remark("Turned off eligible leader replicas, because the cluster is older than Kafka 4.1")
 
     def require_same_cluster(self, what: str, values: set[str], source: str) -> None:
         """Raise LabError if a source has none of the values, such as quorum addresses, that earlier ones gave."""
@@ -143,14 +136,37 @@ class Inventory:
         known |= values
 
     def node(self, number: int) -> ImportedNode:
-        """Return a node, adding it if it is new."""
-        return self.nodes.setdefault(number, ImportedNode())
+        """Return a node, adding it if it is new. Raises LabError if there are too many."""
+        if number not in self.nodes:
+            self.add_node(ImportedNode(), number)
+        return self.nodes[number]
+
+    def add_node(self, node: ImportedNode, number: int | None) -> None:
+        """Add a node, whose ID may be unknown. Raises LabError if there are too many."""
+        if number is None:
+            self.unnumbered.append(node)
+        else:
+            self.nodes[number] = node
+        if len(self.nodes) + len(self.unnumbered) > NODES_MAX:
+            raise too_large("it has", NODES_MAX, "nodes")
 
     def topic(self, name: str) -> ImportedTopic:
         """Return a topic, adding it if it is new. Raises LabError for an invalid name."""
         if not _TOPIC_NAME.fullmatch(name):
             raise usage(f"{name!r} is not a valid topic name.", "If the file is a template, render it first.")
         return self.topics.setdefault(name, ImportedTopic())
+
+    def declare_topic(self, name: str, partitions: object, replication_factor: object) -> ImportedTopic:
+        """Return a topic with the counts that a definition gives it. 0 or -1 is the default. Raises LabError."""
+        topic = self.topic(name)
+        topic.partitions, topic.replication_factor = (
+            0 if str(value) == "-1" else count(value, f"The {what} of {name}", most)
+            for value, what, most in (
+                (partitions, "partition count", 1_000_000),
+                (replication_factor, "replication factor", 1000),
+            )
+        )
+        return topic
 
     def add_partition(self, name: str, index: int, replicas: Sequence[int], isr: Sequence[int]) -> None:
         """Record where a partition is placed. Raises LabError if another source disagrees."""
@@ -160,7 +176,7 @@ class Inventory:
             self.node(number).is_broker = True
         if set(replicas) - set(isr):
             self.topic(name).in_sync[index] = tuple(number for number in replicas if number in isr)
-            self.notes.add(
+            self.notes.assume(
                 "Currently under-replicated; the findings count that, but the simulated copy starts in sync",
                 f"{name}-{index}",
             )
@@ -171,7 +187,7 @@ def broker_names(numbers: Sequence[int]) -> tuple[str, ...]:
     return tuple(f"b{number}" for number in numbers)
 
 
-def listed(names: Sequence[str]) -> str:
-    """Join names, truncating a long list."""
-    more = f" and {len(names) - _LISTED_MAX:,} more" if len(names) > _LISTED_MAX else ""
-    return ", ".join(names[:_LISTED_MAX]) + more
+def release_in(text: str) -> Release | None:
+    """Return the release with which a version such as `4.1.0`, `3.9.x` or `4.0-IV3` begins."""
+    found = re.match(r"(\d{1,2})\.(\d{1,2})", text)
+    return (int(found[1]), int(found[2])) if found else None

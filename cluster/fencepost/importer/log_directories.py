@@ -32,13 +32,13 @@ def extract_log_directories(inventory: Inventory) -> dict[str, str]:
     if not any(layout.has_several for layout in layouts):
         return {}
     if len({len(layout.paths) for layout in layouts}) > 1:
-        inventory.notes.add("Used the smallest number of log directories, because it differs between brokers")
+        inventory.notes.assume("Used the smallest number of log directories, because it differs between brokers")
     chosen = min(layouts, key=lambda layout: len(layout.paths))
     if not chosen.has_several:
         return {}
     for node in inventory.nodes.values():
         node.config = {name: value for name, value in node.config.items() if name not in (_DIRECTORIES, _METADATA)}
-    inventory.notes.add("Assumed that replicas are spread over the log directories as Kafka places new ones")
+    inventory.notes.assume("Assumed that replicas are spread over the log directories as Kafka places new ones")
     metadata_path = _OUTSIDE if inventory.zookeepers else chosen.metadata_path  # such a broker survives any one disk
     config = {_DIRECTORIES: ",".join(chosen.paths)}
     return config if metadata_path == chosen.paths[0] else {**config, _METADATA: metadata_path}

@@ -19,6 +19,9 @@ _CONSUMER_KEYS = {"group.id", "auto.offset.reset", "enable.auto.commit", "isolat
 _PRODUCER_ONLY = _PRODUCER_KEYS | set(ProducerConfig.names()) - set(ConsumerConfig.names())
 _CONSUMER_ONLY = _CONSUMER_KEYS | set(ConsumerConfig.names()) - set(ProducerConfig.names())
 
+_VARIABLE = re.compile(r"[$#%]|\{\{|<\w")
+_PLACEHOLDER = "the value is a placeholder, invalid or not supported"
+
 
 def read_properties(inventory: Inventory, text: str, source: str) -> bool:
     """Add a broker or a client. Return False if the text configures neither."""
@@ -40,7 +43,7 @@ def read_properties(inventory: Inventory, text: str, source: str) -> bool:
         if is_consumer:
             inventory.consumers[source] = _without(config, _PRODUCER_ONLY if is_producer else ())
     elif is_client:
-        inventory.notes.omit("no producer or consumer settings", source)
+        inventory.notes.cannot_apply("no producer or consumer settings", source)
     elif broker_configs or "zookeeper.connect" in config:
         add_node(inventory, config, source)
     else:
@@ -64,10 +67,20 @@ def add_node(inventory: Inventory, properties: Mapping[str, str], source: str) -
             raise usage(f"{source} configures node {number} a second time.", "Give one file per node of one cluster.")
     else:
         node = ImportedNode()
-        inventory.unnumbered.append(node)
+        inventory.add_node(node, None)
+    if "broker" not in roles and "controller" not in roles:
+        roles = "broker"
+        inventory.notes.cannot_apply(_PLACEHOLDER, "process.roles")
     node.is_broker |= "broker" in roles
     node.is_controller |= "controller" in roles
-    node.rack = config.pop("broker.rack", node.rack)
+    rack = config.pop("broker.rack", node.rack)
+    if _VARIABLE.search(rack):
+        inventory.notes.cannot_apply(_PLACEHOLDER, "broker.rack (see --rack)")
+    else:
+        node.rack = rack
+    for name in ("controller.quorum.voters", "controller.quorum.bootstrap.servers", "zookeeper.connect"):
+        if _VARIABLE.match(config.get(name, "")):
+            inventory.notes.cannot_apply(_PLACEHOLDER, name)
     for voter in re.findall(r"(\d+)@", config.pop("controller.quorum.voters", "")):
         inventory.node(int(voter)).is_controller = True
     if quorum := config.pop("controller.quorum.bootstrap.servers", ""):

@@ -76,7 +76,7 @@ def split_mixed_topics(inventory: Inventory) -> dict[str, str]:
         sizes = sorted(set(map(len, topic.replicas.values())))
         if len(sizes) == 1:
             continue
-        inventory.notes.add("Simulated as one topic for each replica count of its partitions", name)
+        inventory.notes.remark("Simulated as one topic for each replica count of its partitions", name)
         for size in sizes:
             part = name if size == sizes[0] else f"{name}.with-{size}-replicas"
             own = (each for _, each in sorted(topic.replicas.items()) if len(each) == size)

@@ -34,12 +34,12 @@ def cluster_configs(inventory: Inventory) -> dict[str, str]:
     brokers = [config for node, config in described if node.is_broker]
     controllers = [config for node, config in described if node.is_controller]
     if not brokers:
-        notes.add("Assumed Kafka's default broker configs, because the input has none")
+        notes.assume("Assumed Kafka's default broker configs, because the input has none")
     merged = {}
     for name in sorted({name for _, config in described for name in config}):
         readers = controllers if _is_read_by_controller(inventory, name) else brokers
         if not readers and readers is controllers:
-            notes.add("Assumed that the controllers, which read these, have the same values as the brokers", name)
+            notes.assume("Assumed that the controllers, which read these, have the same values as the brokers", name)
             readers = brokers
         elif not readers or (name.startswith(_NODE_PREFIXES) and not any(name in config for config in readers)):
             readers = controllers if name.startswith(_NODE_PREFIXES) else [{}]
@@ -74,9 +74,9 @@ def _choose(inventory: Inventory, name: str, readers: Sequence[Mapping[str, str]
     if len(values) == 1:
         return values[0]
     if name == _UNCLEAN or name.endswith((_MIN_ISR, ".min.isr", ".replication.factor")):
-        inventory.notes.add("Used the least durable value, because it differs between nodes", name)
+        inventory.notes.assume("Used the least durable value, because it differs between nodes", name)
         return "true" if name == _UNCLEAN else min(map(str, values), key=int)
-    inventory.notes.add("Used the first node's value, although it differs between nodes", name)
+    inventory.notes.assume("Used the first node's value, although it differs between nodes", name)
     return values[0]
 
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from fencepost.importer.inventory import ELR_FEATURE, TRANSACTION_FEATURE, Inventory
+from fencepost.base.features import BROKER_VERSIONS, METADATA_FEATURE, supported_features
+from fencepost.importer.inventory import ELR_FEATURE, TRANSACTION_FEATURE, Inventory, release_in
 from fencepost.protocol.wire import ApiKey
 from fencepost.tools.admin.cluster import describe_features, describe_quorum
 from fencepost.tools.client.protocol_client import ProtocolClient, check
@@ -28,7 +29,13 @@ def read_running_cluster(inventory: Inventory, client: ProtocolClient) -> None:
     if client.serves(ApiKey.DESCRIBE_QUORUM):
         for voter in describe_quorum(client).voters:
             inventory.node(voter.node_id).is_controller = True
-        levels = {feature.name: feature.level for feature in describe_features(client)}
+        features = describe_features(client)
+        levels = {feature.name: feature.level for feature in features}
+        newest = {feature.name: feature.newest for feature in features}.get(METADATA_FEATURE)
+        for version in BROKER_VERSIONS:
+            if supported_features(version)[METADATA_FEATURE].newest == newest and (release := release_in(version)):
+                inventory.releases.add(release)
+                break
         inventory.has_dynamic_quorum = levels.get("kraft.version", 0) > 0
         inventory.features |= {name: levels.get(name, 0) for name in (ELR_FEATURE, TRANSACTION_FEATURE)}
     topics = client.send(ApiKey.METADATA, {"topics": None, "allow_auto_topic_creation": False}).topics

@@ -48,13 +48,13 @@ def _read_row(inventory: Inventory, row: str, counts: dict[str, int]) -> None:
     counts.setdefault(name, 0)
     if fields.get("Elr", "N/A") == "N/A" and ELR_FEATURE not in inventory.features:  # releases before 4.0
         inventory.features[ELR_FEATURE] = 0
-        inventory.notes.add("Assumed no eligible leader replicas, because the topic description has no Elr values")
+        inventory.notes.assume("Assumed no eligible leader replicas, because the topic description has no Elr values")
     replicas = _ids(fields["Replicas"])
     for label, reason in (("Adding Replicas", "replicas that a reassignment is adding"), ("Observers", "observers")):
         if extra := _ids(fields.get(label, "")):
             replicas = [number for number in replicas if number not in extra]
             inventory.topic(name).is_placement_assumed = True
-            inventory.notes.omit(reason, f"{name}-{fields['Partition']}")
+            inventory.notes.cannot_apply(reason, f"{name}-{fields['Partition']}")
     if not replicas:
         raise ValueError("no replicas")
     isr, is_offline = _ids(fields["Isr"]), fields.get("Leader") in ("none", "-1")

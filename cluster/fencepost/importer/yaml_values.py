@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import json
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 import yaml
 
+from fencepost.importer.limits import EXPANDED_BYTES_MAX, YAML_BYTES_MAX, too_large
 from fencepost.tools.errors import usage
+
+_NODE_BYTES = 16
+"""What an element counts for in the size of a document, apart from its text."""
 
 
 @dataclass(frozen=True)
@@ -19,6 +25,27 @@ class Replacement:
 
 class _TagTolerantLoader(yaml.SafeLoader):
     """Reads Compose's `!reset` and `!override`, and ignores other application tags."""
+
+    def construct_document(self, node: yaml.Node) -> Any:
+        check_aliases(node)
+        return super().construct_document(node)
+
+
+def check_aliases(document: yaml.Node) -> None:
+    """Raise LabError if aliases make a document too large. One that contains itself raises RecursionError."""
+    sizes: dict[int, int] = {}
+
+    def size_of(node: yaml.Node) -> int:
+        if isinstance(node, yaml.ScalarNode):
+            return _NODE_BYTES + len(node.value)
+        if id(node) not in sizes:
+            is_mapping = isinstance(node, yaml.MappingNode)
+            children = [child for pair in node.value for child in pair] if is_mapping else node.value
+            sizes[id(node)] = _NODE_BYTES + sum(map(size_of, children))
+        return sizes[id(node)]
+
+    if size_of(document) > EXPANDED_BYTES_MAX:
+        raise too_large("YAML's aliases expand it to", EXPANDED_BYTES_MAX >> 20, "MiB", "Check its anchors.")
 
 
 def _untagged(loader: yaml.SafeLoader, _: str, node: yaml.Node) -> object:
@@ -34,8 +61,14 @@ yaml.add_constructor("!override", lambda loader, node: Replacement(_untagged(loa
 
 def load_documents(text: str, source: str) -> list[Any]:
     """Parse YAML or JSON. Raises LabError without quoting the text, which may hold a secret."""
+    is_like_json = text.lstrip()[:1] == "{"
+    if is_like_json:
+        with suppress(ValueError, RecursionError):  # YAML's parser is slower, but accepts more and locates errors
+            return [json.loads(text)]
+    if len(text) > YAML_BYTES_MAX:
+        raise too_large(f"{source} has", YAML_BYTES_MAX >> 20, "MiB of YAML", "Give it as JSON: kubectl get -o json")
     try:
-        return list(yaml.load_all(text.replace("\t", " ") if text.lstrip()[:1] == "{" else text, _TagTolerantLoader))
+        return list(yaml.load_all(text.replace("\t", " ") if is_like_json else text, _TagTolerantLoader))
     except (yaml.YAMLError, RecursionError, ValueError) as error:
         mark = getattr(error, "problem_mark", None)
         where = source if mark is None else f"{source}, line {mark.line + 1},"
@@ -60,9 +93,16 @@ def config_text(value: object) -> str:
     return ",".join(str(each).lower() if isinstance(each, bool) else str(each) for each in scalars)
 
 
+def config_map(value: object, what: str) -> dict[str, str]:
+    """Return Kafka configs that are written as a mapping. Raises LabError for another form, instead of losing them."""
+    if value and not isinstance(value, dict):
+        raise usage(f"{what} is not a mapping.", "Write each config as name: value.")
+    return {name: config_text(entry) for name, entry in mapping(value).items() if entry is not None}
+
+
 def count(value: object, what: str, most: int = 1000) -> int:
     """Return a whole number. Raises LabError."""
     text = config_text(value)
-    if not text.isdecimal() or int(text) > most:
+    if not text.isdecimal() or len(text) > 20 or int(text) > most:
         raise usage(f"{what} must be a whole number up to {most:,}.", "If the file is a template, render it first.")
     return int(text)

@@ -36,9 +36,9 @@ def import_cluster(
 ) -> None:
     """Print a scenario that models your own Kafka cluster.
 
-    Reads the output of kafka-topics --describe, server.properties, producer and consumer properties, Strimzi resources,
-    rendered Helm charts, Terraform and Compose files. Omissions and assumptions are listed on standard error.
-    Secrets are never copied.
+    Reads the output of kafka-topics --describe, server.properties, producer and consumer properties, resources of
+    Strimzi or Confluent for Kubernetes, rendered Helm charts, Terraform and Compose files. What is assumed, not
+    understood or left out is listed on standard error. Secrets are never copied.
     """
     from fencepost.importer.files import read_files
     from fencepost.importer.generator import generate_scenario

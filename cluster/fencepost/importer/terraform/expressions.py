@@ -16,6 +16,7 @@ from typing import Any
 
 import yaml
 
+from fencepost.importer.limits import Budget
 from fencepost.importer.terraform.syntax import Node, parse_expression, parts, source_of
 from fencepost.importer.terraform.values import (
     FUNCTIONS,
@@ -35,6 +36,10 @@ from fencepost.lab.text_files import read_text
 
 INVALID = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError, yaml.YAMLError)
 """What an expression raises where Terraform would report an error, such as for a missing key."""
+
+_CHARACTER_COST = 1 / 200
+_ELEMENT_COST = 1 / 4
+_CONSTANT_TIME_FUNCTIONS = ("element", "length", "lookup")
 
 _OPERATORS: Mapping[str, tuple[Callable[[Any, Any], Any], Callable[[Any], Any]]] = {
     "+": (operator.add, to_number),
@@ -60,10 +65,12 @@ class Scope:
 
     names: Mapping[str, Any]
     folder: Path
+    budget: Budget
+    """The work that remains for the whole import, in evaluations of one node."""
 
     def with_names(self, names: dict[str, Any]) -> Scope:
         """Return an inner scope."""
-        return Scope({**self.names, **names}, self.folder)
+        return Scope({**self.names, **names}, self.folder, self.budget)
 
     def element(self, node: Node) -> Any:
         """Like `evaluate`, but return `Unresolved` instead of raising it."""
@@ -76,10 +83,22 @@ class Scope:
         """Return an expression's value. Raises Unresolved, or one of INVALID."""
         if node.data not in _RULES:
             raise Unresolved(f"the expression in line {node.meta.line}, whose syntax is not supported")
-        return known(_RULES[node.data](self, node))
+        value = known(_RULES[node.data](self, node))
+        self.budget.spend(1 + len(value) * _CHARACTER_COST if isinstance(value, str) else 1)
+        return value
+
+    def spend_on(self, value: Any) -> None:
+        """Count a visit of every element. Lists can share elements, so a short file can define a huge value."""
+        if isinstance(value, list | dict):
+            self.budget.spend(len(value) * _ELEMENT_COST)
+            for element in value.values() if isinstance(value, dict) else value:
+                self.spend_on(element)
+        elif isinstance(value, str):
+            self.budget.spend(len(value) * _CHARACTER_COST)
 
     def convert(self, value: Any, constraint: Node) -> Any:
         """Apply a variable's type, which can make a list a set, and give optional attributes their defaults."""
+        self.budget.spend(1)
         call = parts(constraint)[0]
         if isinstance(value, Unresolved):
             return value
@@ -131,6 +150,7 @@ def _template(scope: Scope, text: str) -> str:
             continue
         ends = (brace.start() for brace in re.finditer("}", text) if found[0] == "${")
         for end in ends:
+            scope.budget.spend(end + len(done) * _CHARACTER_COST)
             if (expression := parse_expression(text[:end])) is not None:
                 done, text = done + to_text(scope.evaluate(expression)), text[end + 1 :]
                 break
@@ -163,6 +183,7 @@ def _step(scope: Scope, value: Any, step: Node) -> Any:
         for at, inner in enumerate(parts(step)):
             if step.data == "attr_splat" and inner.data == "braces_index":  # unlike after [*], it indexes the result
                 return reduce(partial(_step, scope), parts(step)[at:], values)
+            scope.budget.spend(len(values))
             values = [_step(scope, each, inner) for each in values]
         return values
     key = to_text(scope.evaluate(parts(step)[0])) if step.data == "braces_index" else source_of(step)[1:]
@@ -180,7 +201,9 @@ def _binary(scope: Scope, node: Node) -> Any:
     left, term = parts(node)
     sign, right = parts(term)
     apply, convert = _OPERATORS[source_of(sign)]
-    return apply(convert(scope.evaluate(left)), convert(scope.evaluate(right)))
+    operands = [scope.evaluate(left), scope.evaluate(right)]
+    scope.spend_on(operands)
+    return apply(*map(convert, operands))
 
 
 def _unary(scope: Scope, node: Node) -> Any:
@@ -193,10 +216,9 @@ def _for(scope: Scope, node: Node) -> Any:
         raise Unresolved(f"the grouping in line {node.meta.line}, which is not supported")
     intro, *results = parts(node)
     *variables, collection = parts(intro)
-    scopes = [
-        scope.with_names(dict(zip(map(source_of, variables), entry[-len(variables) :], strict=True)))
-        for entry in entries(scope.evaluate(collection))
-    ]
+    names, pairs = [source_of(variable) for variable in variables], entries(scope.evaluate(collection))
+    scope.budget.spend(len(pairs))
+    scopes = [scope.with_names(dict(zip(names, pair[-len(names) :], strict=True))) for pair in pairs]
     if results[-1].data == "for_cond":
         (condition,) = parts(results.pop())
         scopes = [inner for inner in scopes if to_bool(inner.evaluate(condition))]
@@ -221,10 +243,31 @@ def _call(scope: Scope, node: Node) -> Any:
     if name == "coalesce":  # the arguments after its result may be unresolved
         return [each for each in values if each not in (None, "")][0]  # noqa: RUF015 - IndexError is for try()
     values = list(map(known, values))
+    if name not in _CONSTANT_TIME_FUNCTIONS:
+        scope.spend_on(values)
     if name in FUNCTIONS:
+        scope.budget.spend(_extra_cost(name, values))
         return _apply(name, values)
     text = read_text(scope.folder / values[0])
-    return text if name == "file" else _template(Scope(values[1], scope.folder), text)
+    return text if name == "file" else _template(Scope(values[1], scope.folder, scope.budget), text)
+
+
+def _extra_cost(name: str, values: list[Any]) -> float:
+    """Return the cost of a call that grows faster than its arguments. It must be known before the call."""
+    match name, values:
+        case "replace", [str(text), str(old), str(new)]:
+            return text.count(old) * len(new) * _CHARACTER_COST
+        case "join", [str(separator), list(elements)]:
+            return len(elements) * len(separator) * _CHARACTER_COST
+        case "split", [str(separator), str(text)]:
+            return text.count(separator) * _ELEMENT_COST
+        case "yamldecode", [str(text)]:
+            return len(text) * _ELEMENT_COST
+        case "distinct" | "toset", [list(elements)] if name == "distinct" or not all(
+            isinstance(element, str) for element in elements
+        ):
+            return len(elements) ** 2 * _CHARACTER_COST
+    return 0
 
 
 def _apply(name: str, values: list[Any]) -> Any:

@@ -7,16 +7,18 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from fencepost.importer.inventory import Inventory
+from fencepost.base.config.configs import TOPIC_DEFINITIONS
+from fencepost.importer.inventory import Inventory, release_in
 from fencepost.importer.properties import add_node
 from fencepost.importer.survival.classes import FAILURE_CONFIGS
 from fencepost.importer.terraform.modules import (
-    FROM_STATE,
+    Provider,
     Resource,
     file_resources,
     state_resources,
     unresolved_error,
 )
+from fencepost.importer.terraform.syntax import FROM_STATE
 from fencepost.importer.terraform.values import Unresolved, to_text
 from fencepost.importer.yaml_values import count, load_documents, mapping
 from fencepost.tools.errors import usage
@@ -32,22 +34,39 @@ _BY_ZONES = {
     2: {"default.replication.factor": "2", "min.insync.replicas": "1"},
     3: {"default.replication.factor": "3", "min.insync.replicas": "2"},
 }
+_META_ARGUMENTS = "count for_each provider depends_on lifecycle timeouts id arn region tags tags_all"
+_KNOWN_KEYS = {
+    _CLUSTER: f"{_NODES} number_of_broker_nodes kafka_version configuration_info storage_mode cluster_name "
+    "client_authentication encryption_info enhanced_monitoring logging_info open_monitoring",
+    _CONFIGURATION: "server_properties name description kafka_versions",
+    "kafka_topic": "name partitions replication_factor config",
+    "aws_msk_topic": "name partition_count replication_factor configs cluster_arn",
+}
+"""For each type that is read, the arguments that are applied, or cannot affect placement or durability."""
+
+_RELATED = re.compile(r"kafka|msk|confluent|helm_release|_manifest|null_resource|terraform_data|cloudformation")
+_ACCESS_CONTROL = re.compile(r"acl|user|scram|policy|role|api_key|service_account|quota")
+"""Of the thousands of other types, the related ones can run Kafka or change it, unless they only control access."""
 
 
 def read_terraform(
     inventory: Inventory, texts: Mapping[Path, str], states: Sequence[Mapping[str, Any]], rack_count: int
 ) -> None:
     """Add the resources of all files and states. `rack_count` is from `--rack`. Raises LabError."""
-    resources = list(file_resources(texts, (_CLUSTER, _CONFIGURATION, *_TOPICS), inventory.notes))
+    resources = list(file_resources(texts, _KNOWN_KEYS, inventory.notes))
     for state in states:
+        if "values" not in state:
+            raise usage("A file of Terraform's is a plan, a raw state or an empty one.", f"Instead, {FROM_STATE}")
         found = state_resources(mapping(state, "values", "root_module"))
         resources += [each for each in found if each.type == _CONFIGURATION or f"data.{each.type}." not in each.address]
+    for resource in resources:
+        _note_unread(inventory, resource)
     clusters = [each for each in resources if each.type == _CLUSTER]
     topics = [each for each in resources if each.type in _TOPICS]
     if not clusters and not topics:
+        cause = f"The Terraform input has no {_CLUSTER}, {' or '.join(_TOPICS)} resource."
         raise usage(
-            f"The Terraform input has no {_CLUSTER}, {' or '.join(_TOPICS)} resource.",
-            f"If a remote module creates them, or this is a plan, {FROM_STATE}",
+            " ".join([cause, *inventory.notes.not_understood]), f"If a remote module creates them, {FROM_STATE}"
         )
     if len(clusters) > 1:
         names = ", ".join(each.address for each in clusters)
@@ -57,35 +76,80 @@ def read_terraform(
         _add_cluster(inventory, cluster, properties, rack_count)
     for name, topic in _by_name(topics).items():
         _add_topic(inventory, name, topic)
+    _assign_clusters(inventory, topics, clusters[0] if clusters else None)
+
+
+def _note_unread(inventory: Inventory, resource: Resource) -> None:
+    notes = inventory.notes
+    if resource.type not in _KNOWN_KEYS:
+        if _RELATED.search(resource.type) and not _ACCESS_CONTROL.search(resource.type):
+            notes.cannot_apply("Terraform resources", resource.type)
+        else:
+            notes.omit("other kinds of resource", resource.type)
+    elif resource.provider is not None:  # a state has many computed attributes, and the values that really apply
+        known = f"{_META_ARGUMENTS} {_KNOWN_KEYS[resource.type]}".split()
+        for key in resource.values:
+            if key not in known:
+                notes.cannot_apply(f"arguments of {resource.type}", key)
+        if _lookup(resource, "lifecycle", "ignore_changes") not in (None, []):
+            notes.cannot_apply("ignore_changes, with which the cluster may differ from the files", resource.type)
+
+
+def _assign_clusters(inventory: Inventory, topics: Sequence[Resource], cluster: Resource | None) -> None:
+    """Label each topic with the cluster that it is sent to. Providers with the same servers share a label."""
+    labels: dict[str, str] = {}
+    for topic in topics:
+        provider = topic.provider
+        if topic.type == "aws_msk_topic":
+            target, label = str(_lookup(topic, "cluster_arn")), f"the cluster_arn of {topic.address}"
+        elif provider is None:
+            inventory.notes.assume("Assumed that all kafka_topic resources use one provider; a state does not name it")
+            continue
+        else:
+            target, label = _servers_of(provider), f"provider {provider.name} in {provider.root}"
+        if cluster is not None and (f"{cluster.address}." in target or target == cluster.values.get("arn")):
+            target = label = cluster.address
+        elif cluster is not None:
+            inventory.notes.assume(f"Assumed that the topics are those of {cluster.address}; the files do not show it")
+        inventory.topic(_text(topic, "name")).cluster = labels.setdefault(target, label)
+
+
+def _servers_of(provider: Provider) -> str:
+    """Unresolved values can depend on the same thing and still differ, so they identify only their own provider."""
+    servers = provider.values.get("bootstrap_servers", Unresolved("the environment"))
+    values = servers if isinstance(servers, list) else [servers]
+    text = ",".join(sorted(str(value) for value in values if not isinstance(value, list | Mapping)))
+    is_unresolved = any(isinstance(value, Unresolved) for value in values)
+    return f"{provider.root} {provider.name}: {text}" if is_unresolved else text
 
 
 def _add_cluster(inventory: Inventory, cluster: Resource, properties: Mapping[str, str], rack_count: int) -> None:
     brokers, version = _count(cluster, "number_of_broker_nodes", 1000), _text(cluster, "kafka_version")
     if not brokers:
         raise usage(f"number_of_broker_nodes of {cluster.address} is 0.", "Give its real value in a .tfvars file.")
-    release = re.match(r"(\d{1,2})\.(\d{1,2})", version)
+    release = release_in(version)
     if release is None:
         raise usage(f"{cluster.address} has no valid kafka_version.", 'Write, for example, "3.9.x".')
-    inventory.set_version((int(release[1]), int(release[2])))
-    if int(release[1]) < 4 and "kraft" not in version:
+    inventory.set_release(release)
+    if release < (4, 0) and "kraft" not in version:
         inventory.zookeepers = 3
     zones = _zone_count(cluster, brokers) or rack_count
     defaults = _defaults(cluster, zones)
     if _UNCLEAN not in defaults | dict(properties):
-        inventory.notes.add("Used Kafka's default, because MSK's is unknown for these brokers", _UNCLEAN)
+        inventory.notes.assume("Used Kafka's default, because MSK's is unknown for these brokers", _UNCLEAN)
     if missing := [name for name in _BY_ZONES[3] if name not in defaults and name not in properties]:
         raise usage(
             f"client_subnets of {cluster.address} cannot be resolved, and their number decides {missing[0]}.",
             f"Name the zones, as in --rack a=1,4 --rack b=2,5 --rack c=3,6, or {FROM_STATE}",
         )
     for name in sorted(defaults.keys() - properties.keys()):
-        inventory.notes.add("Used MSK's defaults", name)
+        inventory.notes.assume("Used MSK's defaults", name)
     if not zones:
-        inventory.notes.omit("zones, because client_subnets cannot be resolved; see --rack", cluster.address)
+        inventory.notes.cannot_apply("zones, because client_subnets cannot be resolved; see --rack", cluster.address)
     elif not rack_count:
-        inventory.notes.add("Assumed that brokers are assigned to the zones in turn; correct that with --rack")
+        inventory.notes.assume("Assumed that brokers are assigned to the zones in turn; correct that with --rack")
     if brokers < 3:
-        inventory.notes.add("Assumed that internal topics have a replica on each broker")
+        inventory.notes.assume("Assumed that internal topics have a replica on each broker")
         defaults |= dict.fromkeys(
             ("offsets.topic.replication.factor", "transaction.state.log.replication.factor"), str(brokers)
         )
@@ -127,13 +191,15 @@ def _server_properties(inventory: Inventory, cluster: Resource, configurations: 
     is_excerpt = _NODES not in cluster.values  # Terraform requires this block
     if not used and is_excerpt and len(configurations) == 1:
         used = list(configurations)
-        inventory.notes.add("Assumed that this applies, because the cluster's resource is incomplete", used[0].address)
+        inventory.notes.assume(
+            "Assumed that this applies, because the cluster's resource is incomplete", used[0].address
+        )
     for each in configurations:
         if not used or each is not used[0]:
             inventory.notes.omit("configurations that the cluster's configuration_info does not name", each.address)
     revision = _lookup(cluster, "configuration_info", "revision")
     if used and revision is not None and str(revision) != str(used[0].values.get("latest_revision")):
-        inventory.notes.add("Used the latest revision, although the cluster may run an earlier one", used[0].address)
+        inventory.notes.assume("Used the latest revision, although the cluster may run an earlier one", used[0].address)
     text = _text(used[0], "server_properties") if used else ""
     return {name: value.strip() for name, value in parse_properties(text).items()}
 
@@ -148,10 +214,8 @@ def _by_name(topics: Sequence[Resource]) -> dict[str, Resource]:
 
 def _add_topic(inventory: Inventory, name: str, resource: Resource) -> None:
     partitions_key, config_key = _TOPICS[resource.type]
-    topic = inventory.topic(name)
-    topic.partitions = _count(resource, partitions_key, 1_000_000)
-    if _text(resource, "replication_factor") != "-1":
-        topic.replication_factor = _count(resource, "replication_factor", 1000)
+    factor = 0 if _text(resource, "replication_factor") == "-1" else _count(resource, "replication_factor", 1000)
+    topic = inventory.declare_topic(name, _count(resource, partitions_key, 1_000_000), factor)
     subject, config = f"{config_key} of {resource.address}", _lookup(resource, config_key) or {}
     if isinstance(config, Unresolved):
         raise unresolved_error(subject, config)
@@ -160,7 +224,7 @@ def _add_topic(inventory: Inventory, name: str, resource: Resource) -> None:
     if not isinstance(config, Mapping):
         raise usage(f"{subject} is not a map.", "Check the file with `terraform validate`.")
     for key, value in config.items():
-        if isinstance(value, Unresolved) and key not in FAILURE_CONFIGS:
+        if isinstance(value, Unresolved) and key not in FAILURE_CONFIGS and key in TOPIC_DEFINITIONS:
             inventory.notes.omit("Terraform values that cannot be resolved", f"{key} of {name}")
         elif value is not None:
             topic.config.setdefault(key, _scalar(value, f"{key} of {resource.address}"))

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Any
 
 import hcl2
 from lark import LarkError, Tree
 
+from fencepost.importer.limits import TERRAFORM_BYTES_MAX, too_large
 from fencepost.tools.errors import usage
 
 Node = Tree[Any]
+
+FROM_STATE = "import the state: terraform show -json | fencepost import -"
 
 
 @dataclass
@@ -25,16 +29,19 @@ class Block:
 
 def parse_file(text: str, source: str) -> Block:
     """Raises LabError without quoting the text, which may hold a secret."""
+    if len(text) > TERRAFORM_BYTES_MAX:
+        raise too_large(f"{source} has", TERRAFORM_BYTES_MAX >> 20, "MiB of Terraform", f"Instead, {FROM_STATE}")
     try:
         return _block(hcl2.parses_to_tree(text))
     except (LarkError, RecursionError) as error:
-        where, remedy = source, "Check it with `terraform validate`."
+        where, remedy = source, f"Check it with `terraform validate`. If it is valid, {FROM_STATE}"
         if hasattr(error, "line"):
             where, line = f"{source}, line {error.line},", "".join(text.split("\n")[error.line - 1 : error.line])
             remedy = _invisible_cause(line) or remedy
-        raise usage(f"{where} is not valid Terraform.", remedy) from None
+        raise usage(f"{where} has syntax that Fencepost cannot read as Terraform.", remedy) from None
 
 
+@lru_cache(maxsize=1024)  # each instance of a module has the same templates
 def parse_expression(text: str) -> Node | None:
     """Return None if the text is not one expression."""
     try:

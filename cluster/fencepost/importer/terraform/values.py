@@ -10,6 +10,8 @@ from typing import Any
 
 import yaml
 
+from fencepost.importer.yaml_values import check_aliases
+
 
 class Unresolved(Exception):
     """A value that the files do not determine. The message names what it depends on, and never quotes a value.
@@ -117,7 +119,10 @@ def _or_null(convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
 
 def _yaml_value(text: str) -> Any:
     """The detour through JSON makes every key a string, as it is in Terraform."""
-    return json.loads(json.dumps(yaml.safe_load(text), default=str))
+    if (document := yaml.compose(text, yaml.SafeLoader)) is None:
+        return None
+    check_aliases(document)
+    return json.loads(json.dumps(yaml.SafeLoader("").construct_document(document), default=str))
 
 
 def _flatten(values: list[Any]) -> Iterator[Any]:

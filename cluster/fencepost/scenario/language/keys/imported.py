@@ -39,6 +39,8 @@ class Imported(Strict):
 
     failures: dict[str, FailureKind] = Field(default_factory=dict, description="What fails in each variant.")
     fixes: list[str] = Field(default_factory=list, description="The variants that repeat a failure with the cures.")
+    assumptions: list[str] = Field(default_factory=list, description="What the input did not confirm.")
+    not_understood: list[str] = Field(default_factory=list, description="Relevant input that was not applied.")
     stand_ins: dict[str, str] = Field(default_factory=dict, description="The simulated broker for each omitted one.")
     assumed_placement: ConfigText = Field("", description="The topics whose real placement is not fully known.")
     assumed_brokers: list[str] = Field(default_factory=list, description="The brokers whose IDs no source gives.")

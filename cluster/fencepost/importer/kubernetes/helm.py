@@ -1,4 +1,4 @@
-"""Reads the StatefulSets that Helm charts render for Kafka, and explains how to render a file of values."""
+"""Reads the workloads that run Kafka, such as those of a Helm chart, and explains how to render a file of values."""
 
 from __future__ import annotations
 
@@ -10,19 +10,21 @@ from typing import Any
 from fencepost.importer.grace_periods import pod_grace_ms
 from fencepost.importer.images import image_of
 from fencepost.importer.inventory import Inventory
+from fencepost.importer.kubernetes.resource import Resource
 from fencepost.importer.properties import add_node
 from fencepost.importer.yaml_values import config_text, count, mapping, sequence
 from fencepost.lab.errors import LabError
 from fencepost.tools.errors import usage
 from fencepost.tools.property_files import parse_properties
 
-_Resource = Mapping[str, Any]
+_Values = Mapping[str, Any]
 
 _BITNAMI_CHART = "oci://registry-1.docker.io/bitnamicharts/kafka"
+_LISTENERS = {"listeners", "advertised.listeners", "advertised.host.name"}
 _DECIDES_ROLE = {"process.roles", "zookeeper.connect"}
 
 
-def values_error(path: Path, source: str, values: _Resource, formats: str) -> LabError:
+def values_error(path: Path, source: str, values: _Values, formats: str) -> LabError:
     """Return the error for YAML of no known format. Helm values cannot be read without their chart's defaults."""
     chart = "CHART"
     if (path.parent / "Chart.yaml").is_file():
@@ -37,14 +39,21 @@ def values_error(path: Path, source: str, values: _Resource, formats: str) -> La
     )
 
 
-def read_stateful_sets(inventory: Inventory, resources: Sequence[_Resource]) -> list[_Resource]:
-    """Add the nodes of Kafka's StatefulSets, and return the other resources. Raises LabError."""
-    files = {_name(each): mapping(each, "data") for each in resources if each["kind"] == "ConfigMap"}
-    return [each for each in resources if not (each["kind"] == "StatefulSet" and _add_set(inventory, each, files))]
+def read_workloads(inventory: Inventory, resources: Sequence[Resource]) -> list[Resource]:
+    """Add the nodes of the StatefulSets and Deployments that run Kafka, and return those resources. Raises LabError."""
+    maps = (resource for resource in resources if resource.kind == "ConfigMap" and not resource.group)
+    files = {resource.name: mapping(resource.body, "data") for resource in maps}
+    return [
+        resource
+        for resource in resources
+        if resource.kind in ("StatefulSet", "Deployment")
+        and resource.group in ("apps", "extensions", None)
+        and _add_workload(inventory, resource, files)
+    ]
 
 
-def _add_set(inventory: Inventory, resource: _Resource, files: Mapping[str, _Resource]) -> bool:
-    pod, name = mapping(resource, "spec", "template", "spec"), _name(resource)
+def _add_workload(inventory: Inventory, resource: Resource, files: Mapping[str, _Values]) -> bool:
+    pod, name = mapping(resource.spec, "template", "spec"), resource.name
     mounted = (files.get(config_text(mapping(each, "configMap").get("name")), {}) for each in _items(pod, "volumes"))
     text = next((config_text(each["server.properties"]) for each in mounted if "server.properties" in each), "")
     for container in _items(pod, "containers"):
@@ -54,25 +63,28 @@ def _add_set(inventory: Inventory, resource: _Resource, files: Mapping[str, _Res
         config = {key: value.strip() for key, value in parse_properties(text).items()} or dict(image.defaults)
         if not (text and image.file_disables_variables):
             config |= variables
-        if _DECIDES_ROLE & config.keys():
+        has_listeners = not _LISTENERS.isdisjoint(config)  # tools such as a web UI also name ZooKeeper
+        if _DECIDES_ROLE & config.keys() and (has_listeners or resource.kind == "StatefulSet"):
             break
     else:
         return False
-    inventory.notes.omit("settings, racks and topics that scripts, Jobs, Secrets or envFrom add", name)
+    inventory.notes.cannot_apply("any settings and racks that scripts, arguments, Secrets or envFrom add", name)
     if version := image.kafka_version(reference):
-        inventory.set_version(version)
+        inventory.set_release(version)
     first_ids = [_environment(each).get("KAFKA_MIN_ID") for each in _items(pod, "initContainers")]  # Bitnami's chart
     first_id = next(filter(None, first_ids), None)
     directories = config.get("log.dirs") or config.get("log.dir") or image.log_dir
-    for index in range(count(mapping(resource, "spec").get("replicas", 1), f"The replica count of {name}")):
+    replicas = count(resource.spec.get("replicas", 1), f"The replica count of {name}")
+    for index in range(replicas):
         number = "" if first_id is None else str(count(first_id, "KAFKA_MIN_ID", 2**30) + index)
-        node = add_node(inventory, config | {"node.id": number, "broker.rack": ""}, f"StatefulSet {name}")
+        is_single_node = first_id is None and replicas == 1
+        node = add_node(inventory, config if is_single_node else config | {"node.id": number}, resource.title)
         node.is_ephemeral = any(_is_ephemeral(pod, container, each.strip()) for each in directories.split(",") if each)
         node.grace_ms = pod_grace_ms(inventory.notes, {"template": {"pod": pod}}, {})
     return True
 
 
-def _is_ephemeral(pod: _Resource, container: _Resource, directory: str) -> bool:
+def _is_ephemeral(pod: _Values, container: _Values, directory: str) -> bool:
     mounts = {
         PurePosixPath(config_text(each.get("mountPath"))): each.get("name")
         for each in _items(container, "volumeMounts")
@@ -82,7 +94,7 @@ def _is_ephemeral(pod: _Resource, container: _Resource, directory: str) -> bool:
     return volume is None or any(each.get("name") == volume and "emptyDir" in each for each in _items(pod, "volumes"))
 
 
-def _environment(container: _Resource) -> dict[str, str]:
+def _environment(container: _Values) -> dict[str, str]:
     """A value from another resource becomes a placeholder, which is reported if its config matters."""
     return {
         config_text(each.get("name")): config_text(each.get("value", "$(valueFrom)"))
@@ -90,9 +102,5 @@ def _environment(container: _Resource) -> dict[str, str]:
     }
 
 
-def _items(parent: _Resource, key: str) -> list[dict[str, Any]]:
+def _items(parent: _Values, key: str) -> list[dict[str, Any]]:
     return [mapping(each) for each in sequence(parent.get(key))]
-
-
-def _name(resource: _Resource) -> str:
-    return config_text(mapping(resource, "metadata").get("name"))
