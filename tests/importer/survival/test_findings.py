@@ -60,9 +60,39 @@ def test_topic_is_unknown_once_the_one_that_stood_for_it_is_changed():
 
 def test_lost_quorum_is_the_cause_for_a_well_placed_topic():
     survey = survey_of(document_of(cluster({"t": (2, ["134"])}, controllers=(1, 2, 3))), ["lose-rack-a"])
-    assert [(each.effect, each.cause.code, each.cures) for each in survey.findings()] == [
+    assert [(each.effect, each.cause.code, each.cures) for each in survey.findings() if "t" in each.topics] == [
         ("unreadable", "no-controller", {})
     ]
+    assert "Some consumer groups, some transactions and leader elections stop with" in text_of(survey)
+
+
+def test_only_dedicated_controller_is_a_finding_although_no_topic_stops():
+    inventory = cluster({"t": (2, ["134"])})
+    inventory.node(9).is_controller = True
+    survey = survey_of(document_of(inventory), ["lose-c1"])
+    assert (survey.without_quorum, survey.findings()) == (["c1"], [])
+    assert text_of(survey).startswith("Leader elections stop with the loss of one controller.")
+
+
+def test_all_clear_comes_with_its_assumptions_and_the_settings_that_allow_a_loss():
+    inventory = cluster({"t": (2, ["134"]), "u": (1, ["134"])}, **{"vendor.placement": "x"})
+    inventory.topic("t").config["unclean.leader.election.enable"] = "true"
+    survey = survey_of(document_of(inventory), ["lose-b1"])
+    assert survey.loss_settings() == {
+        "unclean.leader.election.enable=true": ["t"],
+        "min.insync.replicas=1": ["__consumer_offsets", "u"],
+    }
+    text = text_of(survey)
+    assert text.startswith("2 of 2 topics survive the loss of b1. Some of the input was not understood")
+    for expected in ("unclean.leader.election.enable=true lets", "Assumed 3 dedicated controllers", "vendor.placement"):
+        assert expected in text
+
+
+def test_summary_names_failures_instead_of_variants():
+    document = document_of(cluster({"t": (1, ["1"])}))
+    text = text_of(survey_of(document, ["lose-b1", *document["imported"]["fixes"]]))
+    assert "With the fixes, all simulated topics survive the loss of b1." in text
+    assert "lose-" not in text
 
 
 def test_assumed_placement_gets_no_plan():
@@ -110,7 +140,10 @@ def test_fix_names_the_failure_that_it_does_not_cure():
 def test_internal_topic_without_a_placement_is_checked_by_its_configs():
     configs = {"offsets.topic.replication.factor": "2", "min.insync.replicas": "2"}
     survey = survey_of(document_of(cluster({"t": (2, ["134"])}, **configs)), ["lose-b2"])
-    assert "__consumer_offsets has 2 replicas and needs them all" in text_of(survey)
+    assert [(each.effect, each.cause.code, list(each.topics)) for each in survey.findings()] == [
+        ("unwritable", "no-spare-replica", ["__consumer_offsets"])
+    ]
+    assert text_of(survey).startswith("Some consumer groups stop with the loss of b2.")
 
 
 @pytest.mark.thorough
@@ -155,7 +188,8 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_cures_them(saved
     folder, out = saved
     text = " ".join(out.split())
     expected = [
-        "3 of 6 topics do not survive the loss of one broker. 1 more does not",
+        "3 of 6 topics do not survive the loss of one broker.",
+        "1 more does not",
         "__consumer_offsets (b2, b4)",
         "tmp.a (b1, b3), tmp.b (b1)",
         "strict (b2, b3, b4) Fix: set min.insync.replicas=2.",
@@ -169,11 +203,13 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_cures_them(saved
     plan = json.loads((folder / "reassignment.json").read_text())["partitions"]
     assert {"topic": "payments", "partition": 2, "replicas": [1, 3, 4]} in plan
     assert {each["topic"] for each in plan} == {"__consumer_offsets", "payments", "tmp.a", "tmp.b"}
-    assert json.loads((folder / "findings.json").read_text())["topics"].keys() == TOPICS.keys()
+    assert json.loads((folder / "findings.json").read_text())["topics"].keys() == {*TOPICS, "__transaction_state"}
 
     result = json.loads(fencepost("run", folder / "cluster.yaml", "--variant", "lose-b1", "--json").stdout)
     down = {each["topic"]: each["unreadable_until_healed"] for each in result["topics"]}
     assert down == {name: name.startswith("tmp") for name in TOPICS if name != "__consumer_offsets"}
+    counts = {row["topic"]: (row["acked"], row["lost"]) for row in result["topics"]}
+    assert (counts["tmp.b"], counts["tmp.a"][1]) == ((None, None), 0)
 
 
 @pytest.mark.thorough
@@ -189,8 +225,9 @@ def test_matrix_is_filtered_by_topic_failure_and_effect(saved):
     with sync_playwright() as playwright:
         page = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"]).new_page()
         page.goto((saved[0] / "report.html").as_uri())
+        assert page.locator("main h1").first.inner_text().startswith("3 of 6 topics do not survive")
         names = page.locator("#matrix tbody th")
-        assert sorted(names.all_text_contents()) == sorted(TOPICS)
+        assert sorted(names.all_text_contents()) == sorted([*TOPICS, "__transaction_state"])
         page.select_option("#matrix [name=failure]", label="b3")
         page.select_option("#matrix [name=effect]", label="stays down")
         assert names.all_text_contents() == ["tmp.a", "strict"]

@@ -15,7 +15,9 @@ from fencepost.scenario import make_plan
 def test_findings_equal_those_of_the_full_cluster(seed):
     reduced, full = compare(seed)
     assert reduced == full != set()
-    assert {fact for fact in full if "unknown" in fact} == {("power loss", "__consumer_offsets", "unknown")}
+    assert {fact for fact in full if "unknown" in fact} == {
+        ("power loss", name, "unknown") for name in ("__consumer_offsets", "__transaction_state")
+    }
 
 
 @pytest.mark.parametrize("seed", [0, 1, 4, 5])
@@ -28,5 +30,6 @@ def test_every_class_of_every_real_failure_has_a_simulated_partition(seed):
         classes = {class_of(*each, failure.hits): UNAFFECTED for each in partitions}
         survey.add(variant, Observation(failure.hits, {}, classes, False, False))
     assert len(plan.cluster.brokers) < len(survey.of_kind("broker")) == 20
-    assert len(survey.cluster.topics) == 41
-    assert {impact for column in survey.columns for impact in column.topics.values()} == {UNAFFECTED}
+    listed = [name for name, topic in survey.cluster.topics.items() if not topic.is_derived]
+    assert len(listed) == 41
+    assert {column.topics[name] for column in survey.columns for name in listed} == {UNAFFECTED}

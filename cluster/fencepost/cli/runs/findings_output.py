@@ -65,7 +65,7 @@ class FindingsOutput(ResultOutput):
         if not self.survey.columns:
             return
         findings = self.survey.findings()
-        self._has_findings = bool(findings)
+        self._has_findings = bool(findings or self.survey.without_quorum)
         described, plan = summarize(self.survey, findings), reassignment_json(self.survey, findings)
         place = "is written only with a saved run."
         if saved is not None:

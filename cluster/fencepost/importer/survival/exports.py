@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import asdict
-from importlib.resources import files
 from math import ceil
 from typing import Any
 
 from fencepost.analysis.report import RunResult, TopicResult
+from fencepost.analysis.report.html.templates import environment
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
 from fencepost.importer.survival.findings import Finding, Survey
 from fencepost.importer.survival.matrix import Column
@@ -24,25 +24,29 @@ def run_json(survey: Survey, result: RunResult, column: Column) -> dict[str, Any
         if name in INTERNAL_TOPICS:
             continue
         is_inferred = not survey.cluster.topics[name].is_simulated or name not in rows or impact.is_out_of_sync
-        row = asdict(_inferred(name, impact, measured.get(name))) if is_inferred else rows[name]
+        row = _inferred(name, impact, measured.get(name)) if is_inferred else rows[name]
         partitions = list(column.harmed.get(name, ()))
         rows[name] = row | {"effect": impact.effect, "harmed_partitions": partitions, "inferred": is_inferred}
     return result.to_json() | {"topics": list(rows.values())}
 
 
-def _inferred(name: str, impact: Impact, measured: TopicResult | None) -> TopicResult:
-    counted = (measured.lost or None) if measured else None
-    return TopicResult(
+def _inferred(name: str, impact: Impact, measured: TopicResult | None) -> dict[str, Any]:
+    """Records are counted only in a topic that was simulated. Its other partitions may lose records as well."""
+    row = TopicResult(
         name,
         writable=not (impact.unwritable_s or impact.stays_unwritable or impact.is_unknown),
         readable=not (impact.unreadable_s or impact.stays_unreadable or impact.is_unknown),
         unwritable_s=impact.unwritable_s,
         unreadable_s=impact.unreadable_s,
-        acked=measured.acked if measured else 0,
-        lost=counted if impact.loses_records or impact.is_unknown else 0,
+        acked=0,
+        lost=None,
         unwritable_until_healed=impact.stays_unwritable,
         unreadable_until_healed=impact.stays_unreadable,
     )
+    if measured is None:
+        return asdict(row) | {"acked": None}
+    lost = (measured.lost or None) if impact.loses_records or impact.is_unknown else 0
+    return asdict(row) | {"acked": measured.acked, "lost": lost}
 
 
 def findings_json(survey: Survey, findings: Sequence[Finding]) -> dict[str, Any]:
@@ -62,6 +66,10 @@ def findings_json(survey: Survey, findings: Sequence[Finding]) -> dict[str, Any]
         ],
         "failures": {each.name: {"kind": each.kind, "variant": each.variant} for each in survey.columns},
         "not_run": survey.missing,
+        "without_quorum": survey.without_quorum,
+        "loss_settings": survey.loss_settings(),
+        "assumptions": survey.cluster.imported.assumptions,
+        "not_understood": survey.cluster.imported.not_understood,
         "topics": {
             name: {each.name: each.topics[name].effect for each in survey.columns} for name in survey.cluster.topics
         },
@@ -84,7 +92,6 @@ def reassignment_json(survey: Survey, findings: Sequence[Finding]) -> dict[str, 
 
 def findings_html(survey: Survey, summary: Summary) -> str:
     """Return the summary and the matrix, whose worst topics come first. All names are escaped."""
-    import jinja2  # noqa: PLC0415 - only a saved run needs it
 
     def rank(name: str) -> int:
         return -EFFECTS.index(
@@ -97,10 +104,9 @@ def findings_html(survey: Survey, summary: Summary) -> str:
         for name in sorted(survey.cluster.topics, key=rank)
     ]
     matrix = {
-        "failures": [{"name": each.name, "kind": each.kind, "variant": each.variant} for each in survey.columns],
+        "failures": [each.name for each in survey.columns],
         "cells": [{"effect": each.effect, "seconds": ceil(each.unwritable_s)} for each in cells],
         "rows": rows,
     }
-    source = files(__package__).joinpath("findings.html").read_text(encoding="utf-8")
-    environment = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined, trim_blocks=True)
-    return environment.from_string(source).render(summary=summary, matrix=matrix)
+    template = environment(__package__).get_template("findings.html")
+    return template.render(name=survey.name, summary=summary, matrix=matrix)

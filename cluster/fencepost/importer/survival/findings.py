@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple
 
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
 from fencepost.importer.survival.cures import Cure, CurePlanner, Weakness, weakness_of
-from fencepost.importer.survival.matrix import Column, columns_of
+from fencepost.importer.survival.matrix import Column, columns_of, failure_name
 from fencepost.importer.survival.observation import EFFECTS, Effect, Observation
 from fencepost.importer.survival.real_cluster import RealCluster, RealTopic
 from fencepost.scenario.language.planning.plan import Plan
@@ -43,16 +43,18 @@ class Survey:
     def __init__(self, plan: Plan) -> None:
         assert plan.scenario.imported is not None
         self.cluster = RealCluster(plan, plan.scenario.imported)
+        self.name = plan.scenario.name
         self.columns: list[Column] = []
         self.fixes: dict[str, bool] = {}
-        """For each variant with the cures, whether all its topics survived."""
-        self._has_unsafe_acks = any(str(client.acks) in ("0", "1") for client in plan.clients.values())
+        """For each failure that was repeated with the cures, whether all simulated topics survived."""
+        self.has_unsafe_acks = any(str(client.acks) in ("0", "1") for client in plan.clients.values())
 
     def add(self, variant: str, seen: Observation) -> Column | None:
         """Add a run, and return its column if it is one of the failures."""
         if variant in self.cluster.imported.fixes:
             impacts = (each for own in seen.by_topic.values() for each in own)
-            self.fixes[variant] = not any(each.harms or each.is_unknown for each in impacts)
+            name = failure_name(self.cluster, variant.removeprefix("fixed-"), seen.hits)
+            self.fixes[name] = not any(each.harms or each.is_unknown for each in impacts)
         if variant not in self.cluster.imported.failures:
             return None
         columns = columns_of(self.cluster, variant, seen)
@@ -64,6 +66,29 @@ class Survey:
         """The failures that have not run."""
         done = {column.variant for column in self.columns}
         return [variant for variant in self.cluster.imported.failures if variant not in done]
+
+    @property
+    def without_quorum(self) -> list[str]:
+        """The failures during which no controller is active."""
+        return [column.name for column in self.columns if column.observation.has_lost_quorum]
+
+    def loss_settings(self) -> dict[str, list[str]]:
+        """Return the topics of each setting with which a sequence of failures can lose acknowledged records."""
+        topics = self.cluster.topics
+        settings = {
+            "unclean.leader.election.enable=true": [
+                name
+                for name, topic in topics.items()
+                if topic.allows_unclean_elections and any(len(replicas) > 1 for replicas in topic.partitions)
+            ],
+            "min.insync.replicas=1": [
+                name
+                for name, topic in topics.items()
+                if topic.min_isr == 1 and any(len(replicas) > 1 for replicas in topic.partitions)
+            ],
+            "replication.factor=1": [name for name, topic in topics.items() if 1 in map(len, topic.partitions)],
+        }
+        return {setting: names for setting, names in settings.items() if names}
 
     def of_kind(self, *kinds: str) -> list[Column]:
         """Return some of the failures."""
@@ -103,7 +128,7 @@ class Survey:
             is_at_once = column.kind != "restart" or len(replicas) == 1
             if is_at_once and all(column.hits.get(broker) == "wipe" for broker in replicas):
                 return Cause("ephemeral-storage")
-            return Cause("acks" if self._has_unsafe_acks and not column.hits.keys().isdisjoint(replicas) else "unknown")
+            return Cause("acks" if self.has_unsafe_acks and not column.hits.keys().isdisjoint(replicas) else "unknown")
         if column.kind in ("restart", "power"):
             return Cause("unknown")
         if column.harmed[topic][index].is_out_of_sync:

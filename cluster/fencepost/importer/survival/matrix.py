@@ -29,21 +29,26 @@ class Column:
 
 def columns_of(cluster: RealCluster, variant: str, seen: Observation) -> list[Column]:
     """Return the failures that a run stands for, beginning with its own."""
-    kind = cluster.imported.failures[variant]
-    if kind == "broker" and len(seen.hits) == 1:
+    if cluster.imported.failures[variant] == "broker" and len(seen.hits) == 1:
         ((node, verb),) = seen.hits.items()
         return [_column(cluster, name, variant, {name: verb}, seen) for name in cluster.represented_by(node)]
-    nodes = "+".join(seen.hits) or variant
-    if kind in ("disk", "controller", "broker"):
-        return [_column(cluster, f"a disk of {nodes}" if kind == "disk" else nodes, variant, seen.hits, seen)]
-    hits = {name: verb for node, verb in seen.hits.items() for name in cluster.represented_by(node)}
+    hits = seen.hits
+    if cluster.imported.failures[variant] not in ("disk", "controller", "broker"):
+        hits = {name: verb for node, verb in hits.items() for name in cluster.represented_by(node)}
+    return [_column(cluster, failure_name(cluster, variant, seen.hits), variant, hits, seen)]
+
+
+def failure_name(cluster: RealCluster, variant: str, hits: Hits) -> str:
+    """Return what the findings call the failure of a variant, such as `b1` or `rack east`."""
+    nodes = "+".join(hits) or "no node"
     racks = {cluster.racks[name] for name in hits if name in cluster.racks}
     names = {
+        "disk": f"a disk of {nodes}",
         "restart": "rolling restart",
         "power": "power loss",
         "rack": f"rack {min(racks)}" if len(racks) == 1 else nodes,
     }
-    return [_column(cluster, names[kind], variant, hits, seen)]
+    return names.get(cluster.imported.failures.get(variant, ""), nodes)
 
 
 def _column(cluster: RealCluster, name: str, variant: str, hits: Hits, seen: Observation) -> Column:
@@ -59,7 +64,9 @@ def _column(cluster: RealCluster, name: str, variant: str, hits: Hits, seen: Obs
     combined = cache(worst)
     topics, harmed = {}, {}
     for topic, real in cluster.topics.items():
-        if real.is_simulated and hits.keys() >= seen.hits.keys():
+        if real.is_derived:
+            impacts = [_derived(kind, replicas, real.min_isr, hits, seen) for replicas in real.partitions]
+        elif real.is_simulated and hits.keys() >= seen.hits.keys():
             impacts = seen.by_topic.get(topic, [UNKNOWN])[: len(real.partitions)]
         else:
             impacts = [inferred(real.settings, replicas) for replicas in real.partitions]
@@ -69,6 +76,24 @@ def _column(cluster: RealCluster, name: str, variant: str, hits: Hits, seen: Obs
         if topics[topic].harms:
             harmed[topic] = {index: impact for index, impact in enumerate(impacts) if impact.harms}
     return Column(name, variant, kind, hits, seen, topics, harmed)
+
+
+def _derived(kind: FailureKind, replicas: Replicas, min_isr: int, hits: Hits, seen: Observation) -> Impact:
+    """Return the impact on a partition of an internal topic that no run has, by Kafka's rules for the ISR."""
+    if hits and hits.keys().isdisjoint(replicas):
+        return UNAFFECTED
+    if not hits or kind in ("disk", "power"):
+        return UNKNOWN
+    is_erased = all(hits.get(broker) == "wipe" for broker in replicas)
+    if kind == "restart":
+        lacks_spare = weakness_of(replicas, min_isr, replicas[:1]) is not None
+        return Impact(is_interrupted=lacks_spare, loses_records=is_erased and len(replicas) == 1)
+    # Without a controller, no leader is elected, and a lost follower never leaves the ISR.
+    has_no_leader = all(broker in hits for broker in replicas) or (seen.has_lost_quorum and replicas[0] in hits)
+    stays_down = seen.has_lost_quorum or weakness_of(replicas, min_isr, hits) is not None
+    return Impact(
+        stays_unwritable=stays_down, stays_unreadable=has_no_leader, loses_records=is_erased, is_interrupted=True
+    )
 
 
 def _with_real_isr(impact: Impact, real: RealTopic, index: int, hits: Hits) -> Impact:

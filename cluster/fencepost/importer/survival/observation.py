@@ -38,6 +38,8 @@ class Impact(NamedTuple):
     is_unknown: bool = False
     is_out_of_sync: bool = False
     """Whether it stays down only because of replicas that were out of sync at the import."""
+    is_interrupted: bool = False
+    """Whether it recovers from an outage whose length was not measured."""
 
     @property
     def harms(self) -> list[Effect]:
@@ -54,7 +56,7 @@ class Impact(NamedTuple):
             return harms[0]
         if self.is_unknown:
             return "unknown"
-        return "recovers" if self.unwritable_s else "unaffected"
+        return "recovers" if self.unwritable_s or self.is_interrupted else "unaffected"
 
 
 UNAFFECTED, UNKNOWN = Impact(), Impact(is_unknown=True)

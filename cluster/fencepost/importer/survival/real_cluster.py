@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from random import Random
 
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs, check_config
 from fencepost.base.errors import KafkaError
-from fencepost.importer.survival.classes import Replicas, Settings, settings_of
+from fencepost.base.ids import NodeId
+from fencepost.importer.survival.classes import INTERNAL_TOPICS, Replicas, Settings, settings_of
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.keys.imported import Imported
 from fencepost.scenario.language.planning.plan import Plan
+from fencepost.server.controller.placement import UsableBroker, place_replicas
+
+_INTERNAL_PARTITIONS_MAX = 10_000
+"""More partitions only repeat the same placements."""
 
 
 @dataclass(frozen=True)
@@ -24,6 +30,10 @@ class RealTopic:
 
     out_of_sync: dict[int, set[str]]
     """For each partition that was under-replicated at the import, the replicas outside its ISR."""
+
+    allows_unclean_elections: bool = False
+    is_derived: bool = False
+    """Whether it is an internal topic that the input does not list. The broker configs decide what it looks like."""
 
 
 class RealCluster:
@@ -55,20 +65,42 @@ class RealCluster:
                     )
                 config = simulated[name].config if name in simulated else group.config
                 topics[name] = self._topic(name, partitions, config, is_simulated=False)
+        for name, prefix in INTERNAL_TOPICS.items():
+            is_in_use = name != "__share_group_state" or any(
+                key.startswith(prefix) for key in plan.scenario.cluster.config
+            )
+            if name not in topics and is_in_use:
+                topics[name] = self._internal_topic(name, prefix)
+                self.assumed.add(name)
         self.topics = dict(sorted(topics.items()))
 
     def represented_by(self, node: str) -> list[str]:
         """Return a simulated node, and the real brokers that it stands for."""
         return [node, *(name for name, stand_in in self.imported.stand_ins.items() if stand_in == node)]
 
+    def _internal_topic(self, name: str, prefix: str) -> RealTopic:
+        """Return an internal topic as a coordinator would create it."""
+        names = list(self.racks)
+        brokers = [UsableBroker(NodeId(index), self.racks[broker], False) for index, broker in enumerate(names)]
+        factor = min(self.config.integer(f"{prefix}.replication.factor"), len(brokers))
+        count = min(self.config.integer(f"{prefix}.num.partitions"), _INTERNAL_PARTITIONS_MAX)
+        placement = place_replicas(brokers, count, factor, Random(name))
+        partitions = [tuple(names[index] for index in replicas) for replicas in placement]
+        config = {} if name == "__consumer_offsets" else {"min.insync.replicas": self.config.text(f"{prefix}.min.isr")}
+        topic = self._topic(name, partitions, config, is_simulated=False)
+        if name == "__transaction_state":  # its coordinator turns unclean elections off
+            topic = replace(topic, allows_unclean_elections=False)
+        return replace(topic, is_derived=True)
+
     def _topic(self, name: str, partitions: list[Replicas], config: dict[str, str], *, is_simulated: bool) -> RealTopic:
-        min_isr = self.config.for_topic(config).integer("min.insync.replicas")
+        effective = self.config.for_topic(config)
+        min_isr, is_unclean = effective.integer("min.insync.replicas"), effective.flag("unclean.leader.election.enable")
         out_of_sync = {
             index: set(replicas) - set(isr)
             for index, replicas in enumerate(partitions)
             if (isr := self.imported.in_sync.get(f"{name}-{index}")) is not None
         }
-        return RealTopic(partitions, settings_of(name, config), min_isr, is_simulated, out_of_sync)
+        return RealTopic(partitions, settings_of(name, config), min_isr, is_simulated, out_of_sync, is_unclean)
 
 
 def _check_configs(config: dict[str, str]) -> None:

@@ -35,13 +35,26 @@ _ADVICE = {
     "no-controller": "Fix: place the controllers so that a majority remains.",
     "ephemeral-storage": "Fix: use persistent volumes.",
     "acks": "Fix: set acks=all.",
-    "unknown": "Run the failure's variant for its events.",
+    "unknown": "The report has the events of that run.",
 }
 _DEPENDENTS = {
     "__consumer_offsets": "consumer groups",
     "__transaction_state": "transactions",
     "__share_group_state": "share groups",
 }
+_CONSEQUENCES = {
+    "__consumer_offsets": ("some consumer groups cannot commit or rebalance", "consumer groups lose their offsets"),
+    "__transaction_state": ("some transactions cannot begin or commit", "the state of transactions is lost"),
+    "__share_group_state": ("some share groups cannot acknowledge records", "share groups lose their progress"),
+}
+"""What happens while an internal topic is down, and if it loses records."""
+
+_LOSS_SETTINGS = {
+    "unclean.leader.election.enable=true": "lets a replica that lacks records become the leader",
+    "min.insync.replicas=1": "lets a leader acknowledge records that no other broker has",
+    "replication.factor=1": "keeps the only copy on one disk",
+}
+_LOSSES = {"broker": "one broker", "controller": "one controller", "rack": "a rack"}
 _PARTITIONS_NAMED_MAX = 5
 _ALL_TOPICS_NAMED_MAX = 20
 _NO_BREAK = "\0"
@@ -60,29 +73,34 @@ class Paragraph:
 class Summary:
     """The answer, its findings, and what else the runs showed."""
 
-    headline: str
+    headline: list[str]
     paragraphs: list[Paragraph]
     remarks: list[str]
+    caveats: dict[str, list[str]]
+    """By their heading, the lists that limit what the findings rule out."""
 
     def text(self) -> str:
         """Return the summary for a terminal. A topic stays on one line with its brokers if they fit."""
-        lines = [*wrapped(self.headline, 0, 0), *([""] if self.paragraphs else [])]
+        lines = [*wrapped(" ".join(self.headline), 0, 0), *([""] if self.paragraphs else [])]
         for each in self.paragraphs:
             topics = ", ".join(
                 one.replace(" ", _NO_BREAK) if len(wrapped(f"{one},")) == 1 else one for one in each.topics
             )
             lines += [*wrapped(each.heading, 0, 4), *wrapped(topics, 2, 2), *wrapped(each.fix)]
         lines += ["", *(line for remark in self.remarks for line in wrapped(remark, 0, 2))]
+        for heading, items in self.caveats.items():
+            lines += ["", f"{heading}:", *(line for item in items for line in wrapped(item, 2, 4))]
         return "\n".join(lines).replace(_NO_BREAK, " ").strip()
 
 
 def summarize(survey: Survey, findings: Sequence[Finding]) -> Summary:
     """Describe the failures that have run."""
     weak = {name for finding in findings for name in finding.topics}
-    remarks = [*_cluster_remarks(survey), *_other_topics(survey, weak), *_restart(survey, weak), *_power_loss(survey)]
+    remarks = [*_cluster_remarks(survey), *_other_topics(survey, weak), *_other_coordinators(survey, weak)]
+    remarks += [*_restart(survey, weak), *_power_loss(survey)]
     for has_worked, share in ((True, "all"), (False, "not all")):
-        if variants := [name for name, outcome in survey.fixes.items() if outcome == has_worked]:
-            remarks.append(f"With the fixes, {share} simulated topics survive {listed(variants)}.")
+        if failures := [name for name, outcome in survey.fixes.items() if outcome == has_worked]:
+            remarks.append(f"With the fixes, {share} simulated topics survive the loss of {' or '.join(failures)}.")
     if weak & survey.cluster.assumed:
         remarks.append(
             "The placement of topics with a * is assumed. For their real brokers and a "
@@ -96,34 +114,88 @@ def summarize(survey: Survey, findings: Sequence[Finding]) -> Summary:
         )
     if survey.missing:
         remarks.append(f"{count(len(survey.missing), 'other failure')} did not run. --all-variants runs them all.")
-    return Summary(_headline(survey, findings), [_paragraph(survey, each) for each in findings], remarks)
+    paragraphs = [*_quorum_paragraph(survey), *(_paragraph(survey, finding) for finding in findings)]
+    return Summary(_headline(survey), paragraphs, remarks, _caveats(survey))
 
 
-def _headline(survey: Survey, findings: Sequence[Finding]) -> str:
+def _caveats(survey: Survey) -> dict[str, list[str]]:
+    settings = []
+    for setting, names in survey.loss_settings().items():
+        more = f" and {len(names) - _ALL_TOPICS_NAMED_MAX:,} more" if len(names) > _ALL_TOPICS_NAMED_MAX else ""
+        settings.append(f"{setting} {_LOSS_SETTINGS[setting]}: {', '.join(names[:_ALL_TOPICS_NAMED_MAX])}{more}")
+    if survey.has_unsafe_acks:
+        settings.append("With acks=0 or acks=1, producers do not wait until their records are replicated.")
+    lists = {
+        "Settings that allow a loss of acknowledged records": settings,
+        "These results rest on assumptions": survey.cluster.imported.assumptions,
+        "Parts of the input were not applied, and could change these results": survey.cluster.imported.not_understood,
+    }
+    return {heading: items for heading, items in lists.items() if items}
+
+
+def _losses(survey: Survey) -> Iterator[tuple[str, list[Column]]]:
+    """Yield the failures of each kind that has run, smallest kind first, with words for losing any of them."""
+    for kind, what in _LOSSES.items():
+        if columns := survey.of_kind(kind):
+            is_complete = all(survey.cluster.imported.failures[variant] != kind for variant in survey.missing)
+            is_as_imported = kind == "rack" or all(len(column.hits) == 1 for column in columns)
+            lost = what if is_complete and is_as_imported else " or ".join(column.name for column in columns)
+            yield f"the loss of {lost}", columns
+
+
+def _headline(survey: Survey) -> list[str]:
+    """State what stops, and then what does not. Each harm is named with the smallest loss that causes it."""
     total = len(_user_topics(survey.cluster.topics))
-    sentences: list[str] = []
+    harms: list[str] = []
+    all_clear: list[str] = []
     counted: set[str] = set()
-    for kind, what in (("broker", "one broker"), ("rack", "a rack")):
-        columns = survey.of_kind(kind)
-        if not columns:
-            continue
-        is_complete = all(survey.cluster.imported.failures[each] != kind for each in survey.missing)
-        is_as_imported = kind == "rack" or all(len(column.hits) == 1 for column in columns)
-        loss = f"the loss of {what if is_complete and is_as_imported else ' or '.join(each.name for each in columns)}"
-        harmed = _user_topics(name for column in columns for name in column.harmed) - counted
-        unknown = _unknown(columns) - harmed - counted
+    stopped: set[str] = set()
+    for loss, columns in _losses(survey):
+        names = {name for column in columns for name in column.harmed}
+        harmed = _user_topics(names) - counted
         if harmed:
             subject = f"{len(harmed):,} more" if counted else f"{len(harmed):,} of {_topics(total)}"
-            sentences.append(f"{subject} {noun_for(len(harmed), 'does', 'do')} not survive {loss}.")
-        elif not counted:
-            safe = total - len(unknown)
-            sentences.append(f"{safe:,} of {_topics(total)} {noun_for(safe, 'survives', 'survive')} {loss}.")
+            harms.append(f"{subject} {noun_for(len(harmed), 'does', 'do')} not survive {loss}.")
+        elif not counted and columns[0].kind != "controller":
+            safe = total - len(_unknown(columns))
+            all_clear.append(f"{safe:,} of {_topics(total)} {noun_for(safe, 'survives', 'survive')} {loss}.")
         counted |= harmed
-    if internal := sorted({_DEPENDENTS[name] for each in findings if each.is_internal for name in each.topics}):
-        sentences.append(
-            f"Some {listed(internal)} {'fail too' if counted else 'fail, because an internal topic does'}."
+        services = [f"some {clients}" for name, clients in _DEPENDENTS.items() if name in names]
+        if any(column.observation.has_lost_quorum for column in columns):
+            services.append("leader elections")
+        if services := [service for service in services if service not in stopped]:
+            harms.append(f"{listed(services).capitalize()} stop with {loss}.")
+        stopped.update(services)
+    if all_clear and survey.cluster.imported.not_understood:
+        all_clear.append("Some of the input was not understood: see below.")
+    elif all_clear and survey.cluster.imported.assumptions:
+        all_clear.append("That rests on the assumptions below.")
+    return [*harms, *all_clear]
+
+
+def _quorum_paragraph(survey: Survey) -> Iterator[Paragraph]:
+    if survey.without_quorum:
+        yield Paragraph(
+            "The controllers lose their quorum, so no leader fails over, no ISR changes, and no topic can be created",
+            [f"without {name}" for name in survey.without_quorum],
+            "Fix: run three or five controllers, with fewer than half of them in any rack.",
         )
-    return " ".join(sentences)
+
+
+def _other_coordinators(survey: Survey, weak: set[str]) -> Iterator[str]:
+    losses = [(loss, columns) for loss, columns in _losses(survey) if columns[0].kind != "controller"]
+    unharmed = [name for name in _DEPENDENTS if name in survey.cluster.topics and name not in weak]
+    known = [
+        name
+        for name in unharmed
+        if not any(column.topics[name].is_unknown for _, columns in losses for column in columns)
+    ]
+    if losses and known:
+        names = _DEPENDENTS | (
+            {"__transaction_state": "transactions that commit no offsets"} if "__consumer_offsets" in weak else {}
+        )
+        clients = listed([names[name] for name in known]).capitalize()
+        yield f"{clients} survive {' and '.join(loss for loss, _ in losses)}, if their topics do."
 
 
 def _paragraph(survey: Survey, finding: Finding) -> Paragraph:
@@ -132,17 +204,15 @@ def _paragraph(survey: Survey, finding: Finding) -> Paragraph:
     cause = _CAUSES[finding.cause.code].format(
         they_have=noun_for(size, "it has", "they have"), **finding.cause._asdict()
     )
+    heading = f"{count(size, 'internal topic') if finding.is_internal else _topics(size)} {effect}: {cause}"
     if finding.is_internal:
-        heading = (
-            f"{count(size, 'internal topic')} {effect}, which stops {listed([_DEPENDENTS[each] for each in names])}"
-        )
-    else:
-        heading = f"{_topics(size)} {effect}"
+        consequences = [_CONSEQUENCES[name][finding.effect == "loses-records"] for name in names]
+        heading += f". Then {', and '.join(consequences)}"
     if size > _ALL_TOPICS_NAMED_MAX and size == len(_user_topics(survey.cluster.topics)):
         topics = ["All topics. The report and --json have the brokers of each."]
     else:
         topics = [f"{name}{'*' if name in survey.cluster.assumed else ''} ({_where(finding, name)})" for name in names]
-    return Paragraph(f"{heading}: {cause}", topics, _ADVICE.get(finding.cause.code) or _fix(finding))
+    return Paragraph(heading, topics, _ADVICE.get(finding.cause.code) or _fix(finding))
 
 
 def _where(finding: Finding, topic: str) -> str:
@@ -172,19 +242,10 @@ def _fix(finding: Finding) -> str:
 
 
 def _cluster_remarks(survey: Survey) -> Iterator[str]:
-    if names := [each.name for each in survey.columns if each.observation.has_lost_quorum]:
-        yield f"No controller is active in these failures: {', '.join(names)}."
-    if names := list(dict.fromkeys(each.variant for each in survey.columns if each.observation.has_stalled_clients)):
-        yield f"Clients stay stalled although their partitions are available. See the variants {', '.join(names)}."
+    if names := [column.name for column in survey.columns if column.observation.has_stalled_clients]:
+        yield f"Clients stay stalled although their partitions are available, in these failures: {', '.join(names)}."
     if names := [name for name, real in survey.cluster.topics.items() if _was_down(real)]:
         yield f"These topics had too few replicas in sync for acks=all even at the import: {', '.join(names)}."
-    config = survey.cluster.config
-    for name, prefix in INTERNAL_TOPICS.items():
-        factor = config.integer(f"{prefix}.replication.factor")
-        needed = config.integer("min.insync.replicas" if name == "__consumer_offsets" else f"{prefix}.min.isr")
-        if name not in survey.cluster.topics and factor <= needed:
-            replicas = "1 replica" if factor == 1 else f"{factor} replicas and needs them all"
-            yield f"{name} has {replicas}, so the loss of a broker can stop {_DEPENDENTS[name]}."
 
 
 def _was_down(real: RealTopic) -> bool:
@@ -235,12 +296,15 @@ def _restart(survey: Survey, weak: set[str]) -> Iterator[str]:
         down = {name: each.unwritable_s for name, each in column.topics.items() if each.unwritable_s}
         known, others = down.keys() & weak, sorted(down.keys() - weak)
         names = [f"{len(known):,} of the topics above"] if known else []
-        is_every_topic = len(others) > _ALL_TOPICS_NAMED_MAX and len(down) == len(column.topics)
+        is_every_topic = len(others) > _ALL_TOPICS_NAMED_MAX and down.keys() >= _user_topics(column.topics)
+        interrupted = [_DEPENDENTS[name] for name, impact in column.topics.items() if impact.is_interrupted]
         if down:
             which = "all topics" if is_every_topic else listed(names + others)
             yield f"{roll} interrupts {which}, for up to {ceil(max(down.values()))} s at a time."
         elif not _unknown([column]):
-            yield f"{roll} interrupts no topic."
+            yield f"{roll} interrupts no topic{' except internal ones' if interrupted else ''}."
+        if interrupted:
+            yield f"It interrupts some {listed(interrupted)}."
 
 
 def _power_loss(survey: Survey) -> Iterator[str]:
