@@ -81,6 +81,9 @@ def comparison_table(results: Sequence[RunResult]) -> list[str]:
     rows.append(["verdict", *(result.verdict for result in results)])
     rows += [[name, *(_outcome(_check(result, name)) for result in results)] for name in _check_ids(results)]
     rows += [[name, *(str(getattr(result, field)) for result in results)] for name, field in _FIGURES]
+    blocked = [sum(topic.blocked for topic in result.records) for result in results]
+    if any(blocked):
+        rows.append(["blocked", *map(str, blocked)])
     rows.append(["without a leader", *(f"{result.leaderless_s:.1f} s" for result in results)])
     for subject in dict.fromkeys((one.kind, one.name) for result in results for one in result.outages):
         if subject[0] in CLIENT_KINDS:

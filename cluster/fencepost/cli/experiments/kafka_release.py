@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from fencepost.cli.show import say
+
+if TYPE_CHECKING:
+    from fencepost.scenario import Plan
 
 KafkaDirectory = Annotated[
     Path | None, typer.Option("--kafka", metavar="DIR", help="The Apache Kafka directory. Default: KAFKA_HOME.")
@@ -29,3 +33,19 @@ def kafka_directory(directory: Path | None, release: str | None, *, starts_kafka
     from fencepost.lab.targets.kafka.distribution import fetch_release
 
     return fetch_release(release, say)
+
+
+def version_overrides(directory: Path | None, plans: Sequence[Plan]) -> tuple[str, ...]:
+    """Return the `--set` that makes the other backends of a comparison behave like this installation, if they differ.
+
+    Raises LabError if there is no installation.
+    """
+    from fencepost.base.features import DEFAULT_VERSION, version_of_release
+    from fencepost.lab.targets.kafka.distribution import find_distribution
+
+    distribution = find_distribution(directory)
+    version = version_of_release(distribution.release)
+    if all((plan.scenario.cluster.version or DEFAULT_VERSION) == version for plan in plans):
+        return ()
+    typer.echo(f"Comparing with Apache Kafka {distribution.version}, so cluster.version is set to {version}.", err=True)
+    return (f"cluster.version={version}",)

@@ -206,6 +206,7 @@ class _Runner:
             replicas=await self._read_back.replicas(),
             high_watermarks=self._read_back.high_watermarks(),
             stable_offsets=self._read_back.stable_offsets,
+            blocked=self._read_back.blocked,
             workloads=tuple(self._plan.clients),
             copied_topics=self._workloads.copied_topics(),
             stalled=self._stalled() if has_recovered else {},

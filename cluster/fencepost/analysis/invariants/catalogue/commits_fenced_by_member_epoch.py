@@ -1,4 +1,4 @@
-"""commits-fenced-by-member-epoch: a KIP-848 member cannot commit offsets in an earlier epoch, or after its removal.
+"""commits-fenced-by-member-epoch: a KIP-848 member cannot commit offsets in a stale epoch, or after its removal.
 
 A commit is evaluated as of its arrival. The response waits for replication, and the group can change meanwhile.
 
