@@ -479,6 +479,54 @@
     org.apache.kafka.tools.ConfigCommandIntegrationTest:
       - testAlterStreamsGroupNumOfStandbyReplicas
       - testDescribeStreamsGroupConfigs
+    org.apache.kafka.tools.streams.DeleteStreamsGroupOffsetTest:
+      - testDeleteOffsetsNonExistingGroup
+      - testDeleteOffsetsOfEmptyStreamsGroupWithAllTopics
+      - testDeleteOffsetsOfEmptyStreamsGroupWithMultipleTopics
+      - testDeleteOffsetsOfEmptyStreamsGroupWithTopicOnly
+      - testDeleteOffsetsOfEmptyStreamsGroupWithTopicPartition
+      - testDeleteOffsetsOfEmptyStreamsGroupWithUnknownTopicOnly
+      - testDeleteOffsetsOfEmptyStreamsGroupWithUnknownTopicPartition
+      - testDeleteOffsetsOfStableStreamsGroupWithTopicOnly
+      - testDeleteOffsetsOfStableStreamsGroupWithTopicPartition
+      - testDeleteOffsetsOfStableStreamsGroupWithUnknownTopicOnly
+      - testDeleteOffsetsOfStableStreamsGroupWithUnknownTopicPartition
+      - testDeleteStreamsGroupOffsetsMultipleGroups
+    org.apache.kafka.tools.streams.DeleteStreamsGroupTest:
+      - testDeleteAllGroupsAfterVersionDowngrade
+      - testDeleteAllGroupsWithDeletingInternalTopics
+      - testDeleteMultipleGroupsWithoutDeletingInternalTopics
+      - testDeleteSingleGroupWithDeletingInternalTopics
+      - testDeleteSingleGroupWithoutDeletingInternalTopics
+      - testDeleteWithDeleteInternalTopicOption
+      - testDeleteWithUnrecognizedOption
+      - testDeleteWithoutGroupOption
+    org.apache.kafka.tools.streams.DescribeStreamsGroupTest:
+      - testDescribeMultipleStreamsGroupWithMembersAndVerboseOptions
+      - testDescribeNonExistingStreamsGroup
+      - testDescribeStreamsGroup
+      - testDescribeStreamsGroupWithMembersAndVerboseOptions
+      - testDescribeStreamsGroupWithMembersOption
+      - testDescribeStreamsGroupWithShortTimeout
+      - testDescribeStreamsGroupWithStateAndVerboseOptions
+      - testDescribeStreamsGroupWithStateOption
+      - testDescribeStreamsGroupWithVerboseOption
+      - testDescribeWithUnrecognizedOption
+      - testDescribeWithoutGroupOption
+    org.apache.kafka.tools.streams.ListStreamsGroupTest:
+      - testListStreamsGroupOutput
+      - testListStreamsGroupWithSpecifiedStates
+      - testListStreamsGroupWithStates
+      - testListStreamsGroupWithoutFilters
+      - testListWithUnrecognizedNewOption
+    org.apache.kafka.tools.streams.ResetStreamsGroupOffsetTest:
+      - testResetOffset
+      - testResetOffsetsWithDeleteAllInternalTopics
+      - testResetOffsetsWithDeleteInternalTopicsOption
+      - testResetOffsetsWithDeleteSpecifiedInternalTopics
+      - testResetOffsetsWithoutDryRunOrExecuteOption
+      - testResetOffsetsWithoutGroupOption
+      - testResetWithUnrecognizedOption
 
 - kind: unsupported
   reason: Tiered storage
@@ -725,6 +773,36 @@
   tests:
     integration.kafka.api.ClientOAuthIntegrationTest:
       - unloadable
+
+- kind: adapter
+  reason: They need EmbeddedKafkaCluster, which is not in the published jars
+  omitted: true
+  tests:
+    org.apache.kafka.tools.ResetIntegrationTest:
+      - shouldAllowGroupProtocolClassic
+      - shouldDefaultToClassicGroupProtocol
+      - shouldNotAllowToResetWhenInputTopicAbsent
+      - shouldNotAllowToResetWhenIntermediateTopicAbsent
+      - shouldNotAllowToResetWhenSpecifiedInternalTopicDoesNotExist
+      - shouldNotAllowToResetWhenSpecifiedInternalTopicIsNotInternal
+      - shouldNotAllowToResetWhileStreamsIsRunning
+      - shouldOverwriteGroupProtocolOtherThanClassic
+      - testCommandConfig
+      - testCommandConfigAndDeprecatedConfigPresent
+      - testDeprecatedConfig
+      - testReprocessingByDurationAfterResetWithoutIntermediateUserTopic
+      - testReprocessingFromDateTimeAfterResetWithoutIntermediateUserTopic
+      - testReprocessingFromFileAfterResetWithoutIntermediateUserTopic
+      - testReprocessingFromScratchAfterResetWithIntermediateInternalTopic
+      - testReprocessingFromScratchAfterResetWithIntermediateUserTopic
+      - testReprocessingFromScratchAfterResetWithoutIntermediateUserTopic
+      - testResetWhenInternalTopicsAreSpecified
+      - testResetWhenLongSessionTimeoutConfiguredWithForceOption
+    org.apache.kafka.tools.ResetIntegrationWithSslTest:
+      - testReprocessingFromScratchAfterResetWithIntermediateInternalTopic
+      - testReprocessingFromScratchAfterResetWithIntermediateUserTopic
+      - testReprocessingFromScratchAfterResetWithoutIntermediateUserTopic
+      - testResetWhenInternalTopicsAreSpecified
 
 - kind: adapter
   reason: They replace a Kafka broker's directories, or read its metadata snapshots

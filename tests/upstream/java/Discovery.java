@@ -46,7 +46,7 @@ public final class Discovery {
     }
 
     private static List<String> clusterTests(String name, String bytecode) throws ClassNotFoundException {
-        boolean hasHarness = bytecode.contains("KafkaClusterTestKit");
+        boolean hasHarness = bytecode.contains("KafkaClusterTestKit") || bytecode.contains("EmbeddedKafkaCluster");
         try {
             Class<?> type = load(name);
             if (Modifier.isAbstract(type.getModifiers())) return List.of();
