@@ -134,7 +134,14 @@ def test_slow_start_explains_a_difference_only_if_it_reproduces_it():
     *_, conclusion, advice = lines_with(JvmTimes(startup_s=5, loading_s=1))
     assert "agree with Apache Kafka" in conclusion and "check quick" in advice
     subjects = {line.partition(":")[0] for line in lines_with(JvmTimes(startup_s=0.5)) if line.startswith("  ")}
-    assert subjects == {"  check quick", "  outage of b1", "  outage of p1", "  outage of orders-0", "  orders-0"}
+    assert subjects == {
+        "  check quick",
+        "  outage of b1",
+        "  outage of p1",
+        "  outage of orders-0",
+        "  orders-0",
+        "  time without a leader",
+    }
 
 
 @pytest.mark.parametrize(("handoff_s", "stopped_s"), [(4.2, 5.7), (7, 3.55)])

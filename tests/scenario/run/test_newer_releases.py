@@ -4,6 +4,7 @@ import pytest
 
 from fencepost.base.trace.events import FeatureApplied, PartitionMetadataApplied, TopicDeleted
 from fencepost.base.trace.selection import select
+from fencepost.cli.experiments.kafka_release import version_overrides
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in
 from fencepost.scenario.language.planning.target_support import require_release, unsupported_features
 
@@ -68,6 +69,22 @@ def test_apache_kafka_runs_only_its_own_version():
     require_release(plan_of("brokers: 1"), (4, 4))
     with pytest.raises(ScenarioError, match=r"pass --fetch-kafka 4\.4"):
         require_release(plan, (4, 2))
+
+
+@pytest.mark.parametrize(
+    ("release", "cluster", "overrides"),
+    [
+        ("4.2.0", "brokers: 1", ()),
+        ("4.4.0", "brokers: 1", ("cluster.version=4.4",)),
+        ("4.2.1", "version: 4.4", ("cluster.version=4.2",)),
+        ("5.0.0", "version: 4.4", ()),
+    ],
+)
+def test_comparison_uses_the_release_that_it_runs(release, cluster, overrides, tmp_path, monkeypatch):
+    (tmp_path / "libs").mkdir()
+    (tmp_path / "libs" / f"kafka_2.13-{release}.jar").touch()
+    monkeypatch.setattr("shutil.which", lambda name: name)
+    assert version_overrides(tmp_path, [plan_of(cluster)]) == overrides
 
 
 @pytest.mark.thorough

@@ -5,13 +5,14 @@ Exit codes: 0 every verdict as expected, 1 one differs, 2 a bad scenario, 3 inco
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, cast
 
 import typer
 
 from fencepost.base.fault_catalogue import TARGETS
-from fencepost.cli.experiments.kafka_release import FetchKafka, KafkaDirectory, kafka_directory
+from fencepost.cli.experiments.kafka_release import FetchKafka, KafkaDirectory, kafka_directory, version_overrides
 from fencepost.cli.runs.consent import AllowExec, Port, with_consent
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
@@ -94,7 +95,11 @@ def run(
         if on is None and any(plan.programs for plan in plans):
             backends = ("local",)
         plans = [with_consent(plan, backends, allow_exec=allow_exec, port=port) for plan in plans]
-        kafka = kafka_directory(kafka, fetch_kafka, starts_kafka="kafka" in backends and not bootstrap)
+        starts_kafka = "kafka" in backends and not bootstrap
+        kafka = kafka_directory(kafka, fetch_kafka, starts_kafka=starts_kafka)
+        if starts_kafka and has_backends and (as_kafka := version_overrides(kafka, plans)):
+            overrides += as_kafka
+            plans = [replace(make_plan(document, plan.variant, overrides), execution=plan.execution) for plan in plans]
         request = RunRequest(
             file, document, overrides, plans, backends, seed, image, kafka, bootstrap, command_config, jobs
         )
