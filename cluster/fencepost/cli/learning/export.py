@@ -63,15 +63,19 @@ def export(
     if not lessons:
         raise LabError("There is nothing to write.", "Name a file of your own, or leave --only none out.", USAGE)
     notes = prepare_notes(directory, notes, files or ())
-    size = write_course(
-        directory,
-        lessons,
-        jobs,
-        lambda name: say(f"recorded {name}"),
-        solutions=solutions,
-        notes=notes,
-        playground=playground,
-    )
+    try:
+        size = write_course(
+            directory,
+            lessons,
+            jobs,
+            lambda name: say(f"recorded {name}"),
+            solutions=solutions,
+            notes=notes,
+            playground=playground,
+        )
+    except OSError as error:
+        error.filename = error.filename or str(directory)  # only opening a file names it, and writing does not
+        raise
     for warning in exposure_warnings(directory, notes):
         say(warning)
     typer.echo(f"{directory / 'index.html'}: {len(lessons)} lessons and exercises, {size / 1e6:.1f} MB")

@@ -96,6 +96,7 @@ class SavedRuns:
         try:
             write()
         except OSError as error:
+            error.filename = error.filename or str(self.place)  # only opening a file names it, and writing does not
             if self._is_explicit:
                 raise
             self._is_broken = True

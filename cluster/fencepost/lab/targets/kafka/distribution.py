@@ -10,6 +10,7 @@ import subprocess
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from itertools import takewhile
 from pathlib import Path
 
 from fencepost.base.plain_text import shown
@@ -22,6 +23,7 @@ _OLDEST = (3, 9)
 _SERVER_JAR = "kafka_2.1[23]-*.jar"
 _FETCH_LIMIT_S = 900.0
 _FETCH_REMEDY = "Check the release's number and Maven's connection, or unpack a release and pass --kafka DIR."
+_JVM_NOTICES = ("Picked up ", "NOTE: Picked up ", "WARNING: ")
 _PROGRAMS = {"java": "a Java runtime (version 17 or later) to run Apache Kafka", "mvn": "Maven to download a release"}
 
 _POM = """<project xmlns="http://maven.apache.org/POM/4.0.0">
@@ -146,6 +148,15 @@ def _find_programs(*names: str) -> list[str]:
     return list(paths.values())
 
 
+def _maven_error(output: str) -> str:
+    """Return Maven's first error. The JVM prints its notices and warnings before that."""
+    lines = [line.strip() for line in re.sub(r"\x1b\[[0-9;]*m", "", output).splitlines()]
+    lines = [line for line in lines if line and not line.startswith(_JVM_NOTICES)]
+    errors = [line.removeprefix("[ERROR]").strip() for line in lines if line.startswith("[ERROR]")]
+    # Maven 3.9 puts the cause on the indented lines below its first error, and its advice after an empty one.
+    return " ".join(takewhile(bool, errors)) or " ".join(lines) or "it printed no message"
+
+
 def _fetch(libraries: Path, version: str) -> None:
     (maven,) = _find_programs("mvn")
     unfinished = libraries.with_name(f"libs-{os.getpid()}")
@@ -155,11 +166,11 @@ def _fetch(libraries: Path, version: str) -> None:
         pom.write_text(_POM.format(version=version))
         goal = ["dependency:copy-dependencies", f"-DoutputDirectory={unfinished}", "-DincludeScope=runtime"]
         done = subprocess.run(
-            [maven, "-q", "-B", "-f", str(pom), *goal],
+            [maven, "-q", "-B", "--strict-checksums", "-f", str(pom), *goal],
             check=False, timeout=_FETCH_LIMIT_S, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         )  # fmt: skip
         if done.returncode:
-            reason = shown(done.stdout.strip().partition("\n")[0], 600)
+            reason = shown(_maven_error(done.stdout), 600)
             raise LabError(f"Maven could not fetch Apache Kafka {version}: {reason}", _FETCH_REMEDY)
         with suppress(OSError):  # another process finished the download first
             unfinished.rename(libraries)
