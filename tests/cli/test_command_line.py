@@ -145,7 +145,7 @@ def test_first_brokers_are_voters_in_combined_mode() -> None:
         (["down", "--name", "x"], 4, "No cluster called x is running."),
         (["ps", "--name", "../x"], 2, "is not a valid cluster name"),
         (["up", "--topic", "orders:a"], 2, "name:partitions:replication-factor"),
-        (["up", "-n", "1", "--topic", "orders:1:3"], 2, "needs 3 replicas, but there are 1 brokers"),
+        (["up", "-n", "1", "--topic", "orders:1:3"], 2, "needs 3 replicas, but there is 1 broker."),
         (["up", "-n", "1", "--topic", "a:1:1", "--topic", "a:2:1"], 2, "The topic a is listed twice"),
         (["up", "-n", "0"], 2, "1 to 64 brokers, not 0"),
         (["up", "-n", "-1"], 2, "1 to 64 brokers, not -1"),

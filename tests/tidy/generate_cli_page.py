@@ -25,6 +25,7 @@ VARIABLES = {
     "FENCEPOST_RELAY_IMAGE": "The image of the [relay](../compose.md) in a Compose test",
     "FENCEPOST_ADMIN_PROPERTIES": "Internal: the client properties of an admin tool that configures OpenSSL",
     "FENCEPOST_ORDER": "Internal: the launch parameters of a node in a container",
+    "SCHEMA_REGISTRY_URL": "Printed by `up --schema-registry`: the address of the registry",
     "KAFKA_HOME": "An unpacked Apache Kafka, for `--on kafka`",
     "NO_COLOR": "Disables colored output",
     "XDG_CACHE_HOME": "The cache for compiled code and Kafka's jars. Default: `~/.cache`",

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from dead_port import DEAD_ADDRESS
-from fencepost.cli.tools.kafka_options import bootstrap, client_properties, expand_arguments, only_action
+from fencepost.cli.tools.kafka_options import client_properties, expand_arguments, only_action, with_servers
 from fencepost.lab import LabError
 from fencepost.lab.security.credentials import java_properties_text
 from fencepost.tools.client.client_properties import Role, translate
@@ -197,7 +197,12 @@ def test_optional_and_multiple_option_values_are_expanded(typed: list[str], spel
     assert expand_arguments(typed, {"--codec": "gzip"}, ["--props"]) == spelled
 
 
-def test_bootstrap_and_action_errors_use_kafkas_messages() -> None:
+def bootstrap(server: str | None, broker_list: str | None = None) -> str:
+    return with_servers({}, server, broker_list)["bootstrap.servers"]
+
+
+def test_bootstrap_and_action_errors_use_kafkas_messages(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
     assert bootstrap("a:1,b:2") == "a:1,b:2"
     assert bootstrap("environment:1", "typed:2") == "typed:2"
     with pytest.raises(LabError, match=r'Missing required argument "\[bootstrap-server\]"'):

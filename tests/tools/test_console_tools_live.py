@@ -307,7 +307,7 @@ def test_ctrl_c_discards_buffered_records_if_no_broker_is_reachable(tmp_path: Pa
         producer.stdin.write("hello\n")
         producer.stdin.flush()
         assert producer.stderr.readline() == f"No response from a broker at {DEAD_ADDRESS}; retrying.\n"
-        assert "Waiting for 1 records" in producer.stderr.readline()
+        assert "Waiting for 1 record to" in producer.stderr.readline()
         producer.send_signal(signal.SIGINT)
         assert producer.wait(20) == 130
         assert "PURGE_QUEUE" in producer.stderr.read()

@@ -23,6 +23,10 @@ __all__ = ["main"]
 
 _COULD_NOT_START = 4
 _INTERRUPTED = 130
+_WORKER_KILLED = (
+    "fencepost: A worker process was killed before it had finished. The system does that when memory runs out.\n"
+    "Use fewer workers, such as --jobs 1, or a smaller scenario."
+)
 _MODULES = {"break": "break_", "import": "import_"}  # a keyword cannot be imported by name
 
 
@@ -61,6 +65,7 @@ def _begin(arguments: list[str]) -> int:
             stream.reconfigure(errors="replace" if stream.isatty() else "backslashreplace")
     os.environ.setdefault("GRPC_VERBOSITY", "ERROR")  # otherwise gRPC logs every disconnected peer
     importlib.import_module("fencepost.runtime.without_hypothesis")
+    importlib.import_module("fencepost.runtime.whole_bytecode")
     if sys.dont_write_bytecode:  # set in some shells; recompiling would dominate startup time
         launcher = importlib.import_module("fencepost.runtime.python_process")
         sys.pycache_prefix = sys.pycache_prefix or str(launcher.compiled_code_directory())
@@ -108,6 +113,9 @@ def _run(arguments: list[str]) -> int:
     except Exception as error:  # a bug: print the traceback, and never exit with a verdict's code
         if _is_interrupt(error):
             raise
+        if type(error).__name__ == "BrokenProcessPool":  # by name, because importing it would slow every command
+            print_error(_WORKER_KILLED)
+            return _COULD_NOT_START
         import traceback
 
         traceback.print_exc()

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Annotated, Any, NamedTuple
 
 import typer
-from typer.core import TyperGroup
+from typer.core import TyperCommand, TyperGroup
 
 from fencepost import __version__
+from fencepost.cli.suggestions import meant_command, meant_options
 
 
 class Command(NamedTuple):
@@ -23,16 +24,17 @@ class Command(NamedTuple):
 SECTIONS: Mapping[str, Mapping[str, Command]] = {
     "Run a local cluster": {
         "up": Command("clusters", "Start a cluster."),
+        "top": Command("clusters", "Watch its replicas and clients, and break it with keys."),
         "ps": Command("clusters", "Show its nodes and bootstrap servers."),
         "topic": Command("clusters", "Create, list, describe and remove its topics."),
         "sample": Command("clusters", "Start and stop a sample producer and consumer."),
         "logs": Command("clusters", "Print its nodes' logs."),
         "ui": Command("clusters", "Open the web UI for clusters, runs and lessons."),
-        "down": Command("clusters", "Stop a cluster."),
+        "down": Command("clusters", "Stop a cluster, and keep, copy or remove its data."),
     },
     "Experiment with faults": {
         "test": Command("experiments", "Test whether your service loses or duplicates records."),
-        "break": Command("experiments", "Inject a fault into a running cluster."),
+        "break": Command("experiments", "Inject a fault, add a broker or move a partition."),
         "faults": Command("experiments", "List the active faults."),
         "heal": Command("experiments", "Undo a fault."),
         "scenarios": Command("experiments", "List the bundled scenarios and incidents."),
@@ -99,24 +101,9 @@ def root(
 ) -> None:
     """A Kafka-compatible cluster you can break.
 
-    Start with `fencepost run demo` to see a failover, `fencepost up` to get a cluster, or `fencepost learn` to take the
-    course. Every command has its own --help.
+    Start with `fencepost run demo` to see a failover, `fencepost up --sample` to get a cluster, or `fencepost learn` to
+    take the course. Every command has its own --help.
     """
-
-
-_SUGGESTIONS: Mapping[str, str] = {
-    "start": "up",
-    "create": "up",
-    "stop": "down",
-    "delete": "down",
-    "purge": "down --purge",
-    "status": "ps",
-    "list": "ps",
-    "kill": "break kill",
-    "produce": "console-producer",
-    "consume": "console-consumer",
-}
-"""The names that other tools use for these commands."""
 
 
 class FullHelpGroup(TyperGroup):
@@ -124,8 +111,26 @@ class FullHelpGroup(TyperGroup):
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:
         """Write each subcommand with its first sentence, in the order in which they were added."""
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, each.get_short_help_str(_SENTENCE_MAX)) for name, each in self.commands.items()])
+        self.write_commands("Commands", list(self.commands), formatter)
+
+    def write_commands(self, title: str, names: Sequence[str], formatter: Any) -> None:
+        """Write one section of subcommands."""
+        with formatter.section(title):
+            formatter.write_dl([(name, self.commands[name].get_short_help_str(_SENTENCE_MAX)) for name in names])
+
+
+def with_option_sections(sections: Mapping[str, Sequence[str]]) -> type[TyperCommand]:
+    """Return the class of a command whose help groups its options. `sections` lists parameter names by title."""
+
+    class SectionedCommand(TyperCommand):
+        def format_options(self, ctx: Any, formatter: Any) -> None:
+            records = {parameter.name: parameter.get_help_record(ctx) for parameter in self.get_params(ctx)}
+            listed = {title: [records.pop(name) for name in names] for title, names in sections.items()}
+            for title, section in {**listed, "Other options": list(records.values())}.items():
+                with formatter.section(title):
+                    formatter.write_dl([record for record in section if record is not None])
+
+    return SectionedCommand
 
 
 class CommandList(TyperGroup):
@@ -133,13 +138,23 @@ class CommandList(TyperGroup):
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         """Find the command, or suggest the one that another tool's name stands for."""
-        if args and args[0] in _SUGGESTIONS and args[0] not in self.commands:
-            ctx.fail(f"No such command '{args[0]}'. Did you mean '{_SUGGESTIONS[args[0]]}'?")
+        if args and args[0] not in COMMANDS and (meant := meant_command(args[0], COMMANDS)):
+            ctx.fail(f"No such command '{args[0]}'. Did you mean '{meant}'?")
         command = COMMANDS.get(args[0]) if args else None
         takes_brokers = command is not None and (command.folder == "tools" or args[0] == "import")
         if takes_brokers and any(word.partition("=")[0] == "--zookeeper" for word in args):
             ctx.fail("Kafka 4 has no ZooKeeper. Replace --zookeeper with a broker: --bootstrap-server localhost:9092")
         return super().resolve_command(ctx, args)
+
+    def invoke(self, ctx: Any) -> Any:
+        """Run the command, with better suggestions for an unknown option."""
+        try:
+            return super().invoke(ctx)
+        except Exception as error:
+            # NoSuchOption is Click's class or Typer's own, depending on Typer's version.
+            if type(error).__name__ == "NoSuchOption":
+                _improve_suggestions(error)
+            raise
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
         """Return a command whose help shows no Python type names."""
@@ -153,6 +168,11 @@ class CommandList(TyperGroup):
         for title, section in SECTIONS.items():
             with formatter.section(title):
                 formatter.write_dl([(name, command.summary) for name, command in section.items()])
+
+
+def _improve_suggestions(error: Any) -> None:
+    if error.ctx is not None and (meant := meant_options(error.option_name, error.ctx.command)):
+        error.possibilities = meant
 
 
 def _hide_type_names(command: Any) -> None:

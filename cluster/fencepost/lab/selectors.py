@@ -138,6 +138,12 @@ def did_you_mean(word: str, choices: Iterable[str]) -> str:
     return f"; available: {', '.join(known)}" if 0 < len(known) <= 24 else ""
 
 
+def is_name(text: str) -> bool:
+    """Whether a client ID can be written as a selector, and is not taken for a role."""
+    match = _TERM.fullmatch(text)
+    return match is not None and match["name"] == text and text not in ROLES
+
+
 def parse_selector(text: str) -> Selector:
     """Parse a selector. Raises SelectorError."""
     selector, position = parse_selector_at(text, 0)

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from fencepost.analysis.cluster.wording import count
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs, check_config
 from fencepost.base.config.presets import preset_configs
 from fencepost.base.config.quorum import INITIAL_VOTERS, initial_voters
@@ -85,10 +86,10 @@ class TopicSpec:
     def parse(cls, text: str) -> TopicSpec:
         """Read `orders`, `orders:6` or `orders:6:3` (partitions, replication factor). Raises LabError (usage)."""
         name, *counts = text.split(":")
-        if not name or len(counts) > 2 or not all(count.isdigit() and int(count) > 0 for count in counts):
+        if not name or len(counts) > 2 or not all(number.isdigit() and int(number) > 0 for number in counts):
             remedy = "Write it as name:partitions:replication-factor, such as orders:6:3."
             raise LabError(f"{text!r} is not a topic.", remedy, USAGE)
-        partitions, replication_factor = ([int(count) for count in counts] + [1, 1])[:2]
+        partitions, replication_factor = ([int(number) for number in counts] + [1, 1])[:2]
         return cls(name, partitions, replication_factor)
 
 
@@ -119,6 +120,8 @@ class ClusterSpec:
     """Whether clients bootstrap from addresses that follow the brokers, as DNS names do, and that none advertises."""
     grace_us: int | None = None
     """The grace period of each step that stops a node and states none."""
+    rack_cycle: tuple[str, ...] = ()
+    """The racks that the brokers have in turn. A broker that is added continues the cycle."""
 
     @property
     def racks(self) -> Mapping[str, str]:
@@ -221,7 +224,8 @@ class ClusterSpec:
         expected = f"b{len(self.brokers) + 1}"  # running nodes derive the new broker's name from its ID
         if name != expected:
             raise LabError(f"A new broker cannot be called {name!r}.", f"The next broker is {expected}.", USAGE)
-        grown = replace(self, brokers=(*self.brokers, BrokerSpec(name, joins_later=True)))
+        rack = self.rack_cycle[len(self.brokers) % len(self.rack_cycle)] if self.rack_cycle else ""
+        grown = replace(self, brokers=(*self.brokers, BrokerSpec(name, rack, joins_later=True)))
         grown.check()
         return grown
 
@@ -239,7 +243,9 @@ class ClusterSpec:
 def check_placement(topic: TopicSpec, brokers: Sequence[str]) -> None:
     """Raise LabError (usage) if a topic's explicit placement does not fit its size or these brokers."""
     if topic.placement and len(topic.placement) != topic.partitions:
-        cause = f"{topic.name} has {topic.partitions} partitions, but its placement lists {len(topic.placement)}."
+        cause = (
+            f"{topic.name} has {count(topic.partitions, 'partition')}, but its placement lists {len(topic.placement)}."
+        )
         raise LabError(cause, "List the brokers of every partition.", USAGE)
     for index, replicas in enumerate(topic.placement):
         where = f"{topic.name}-{index} is placed on {', '.join(replicas) or 'no broker'}"
@@ -265,7 +271,10 @@ def check_topic(topic: TopicSpec, broker_count: int) -> None:
         cause = f"{topic.name} would have {topic.partitions} partitions; the limit is {PARTITIONS_PER_TOPIC_MAX}."
         raise LabError(cause, "Use fewer partitions.", USAGE)
     if topic.replication_factor > broker_count:
-        cause = f"{topic.name} needs {topic.replication_factor} replicas, but there are {broker_count} brokers."
+        are = "is" if broker_count == 1 else "are"
+        cause = (
+            f"{topic.name} needs {topic.replication_factor} replicas, but there {are} {count(broker_count, 'broker')}."
+        )
         raise LabError(cause, "Start more brokers with -n, or lower the replication factor.", USAGE)
     from fencepost.server.controller import check_topic_name  # lazy: a start without topics does not need it
 

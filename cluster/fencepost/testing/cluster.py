@@ -80,7 +80,8 @@ class Cluster(FaultVerbs[Fault]):
     `topics` maps names to partition counts, and `config` has broker configs. `profile` is `fast` (a tenth of Kafka's
     timeouts) or `kafka`. A `with` statement or `open()` starts it. With `security` (`sasl`, `tls` or `both`), clients
     also need `client_properties`, which has entries for `java`, `librdkafka` and `python`. A check is inconclusive
-    if the trace since the last `mark()` exceeds `trace_limit`.
+    if the trace since the last `mark()` exceeds `trace_limit`. With `schema_registry`, a registry runs at
+    `schema_registry_url`.
     """
 
     _default_victim = "victim"
@@ -98,9 +99,11 @@ class Cluster(FaultVerbs[Fault]):
         name: str = "",
         security: str = "",
         trace_limit: str = "500MB",
+        schema_registry: bool = False,
     ) -> None:
         self.name = name or f"python-{os.getpid()}-{next(_numbers)}"
         self.bootstrap = ""
+        self.schema_registry_url = ""
         self.client_properties: Mapping[str, Mapping[str, str]] = {}
         self.was_faulted = False  # since the last mark
         self.unawaited = Unawaited()
@@ -115,6 +118,7 @@ class Cluster(FaultVerbs[Fault]):
         for key, value in {SAFEGUARDS: False, **(config or {})}.items():
             words += ["--config", f"{key}={config_text(value)}"]
         words += ["--security", security] if security else []
+        words += ["--schema-registry"] if schema_registry else []
         self._words = [*words, "--trace-limit", trace_limit]
 
     def open(self) -> Self:
@@ -127,6 +131,7 @@ class Cluster(FaultVerbs[Fault]):
             raise LabError(cause, remedy, started.returncode)
         ready = json.loads(started.stdout)
         self.bootstrap, self.client_properties = ready["bootstrap"], ready.get("client_properties", {})
+        self.schema_registry_url = ready.get("schema_registry", "")
         return self
 
     def close(self) -> None:
@@ -330,6 +335,11 @@ class AioCluster(FaultVerbs[PendingFault[Fault]]):
     def bootstrap(self) -> str:
         """Kafka's `bootstrap.servers`."""
         return self.cluster.bootstrap
+
+    @property
+    def schema_registry_url(self) -> str:
+        """The URL of the schema registry, or an empty string if the cluster has none."""
+        return self.cluster.schema_registry_url
 
     @property
     def client_properties(self) -> Mapping[str, Mapping[str, str]]:

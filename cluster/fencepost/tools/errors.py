@@ -21,7 +21,10 @@ _REMEDIES = {
     "COORDINATOR_NOT_AVAILABLE": "Try again when the brokers have elected a leader for the coordinator's partition.",
     "GROUP_SUBSCRIBED_TO_TOPIC": "Stop the group's consumers that are subscribed to the topic first.",
     "NON_EMPTY_GROUP": "Stop the group's consumers first.",
-    "NOT_ENOUGH_REPLICAS": "Too few replicas are in sync for min.insync.replicas: see `fencepost topics --describe`.",
+    **dict.fromkeys(
+        ("NOT_ENOUGH_REPLICAS", "NOT_ENOUGH_REPLICAS_AFTER_APPEND"),
+        "Too few replicas are in sync for min.insync.replicas: see `fencepost topics --describe`.",
+    ),
 }
 
 

@@ -27,7 +27,7 @@ def start(data, capsys):
     up.register(app)
 
     def run(words=""):
-        spec, settings = cluster_of(typer.main.get_command(app).make_context("up", words.split()), data)
+        spec, settings, _ = cluster_of(typer.main.get_command(app).make_context("up", words.split()), data)
         DataDirectory(data, spec, "default").close()
         save_settings(data, settings)
         return spec, capsys.readouterr().err
@@ -116,3 +116,16 @@ def test_purge_removes_the_settings(start, data):
     start()
     remove_data(data, "default")
     assert not data.exists()
+
+
+def test_racks_are_split_at_commas_and_kept(start):
+    for words in ("-n 4 --rack a,b --rack c", "", "--rack a,b,c"):
+        assert [broker.rack for broker in start(words)[0].brokers] == ["a", "b", "c", "a"]
+
+
+def test_stored_rack_with_a_comma_stays_one_rack(start, data):
+    start()
+    (data / "settings.json").write_text('{"rack": ["a,b"]}')
+    assert {broker.rack for broker in start()[0].brokers} == {"a,b"}
+    spec, notices = start("--rack a,b")
+    assert {broker.rack for broker in spec.brokers} == {"a,b"} and "--rack a --rack b" in notices

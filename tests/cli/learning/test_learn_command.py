@@ -117,6 +117,8 @@ def test_invalid_non_interactive_input_is_a_usage_error_with_a_hint(tmp_path: Pa
         (("13", "--answer", "z"), "", "'z' is not one of 1, 2, 3"),
         (("13",), "seven\n", "'seven' is not one of 1, 2, 3"),
         (("acks-1-lose",), "", "did you mean acks-1-loses?"),
+        (("acks",), "", "did you mean acks-0-never-knows or acks-1-loses?"),
+        (("min.insync.replicas",), "", "isr-of-one"),
         (("99",), "", "There is no lesson '99'"),
         (("nowhere.yaml",), "", "There is no lesson 'nowhere.yaml'"),
         (("13", "--answer", "a", "--variant", "acks-al"), "", "did you mean acks-all?"),
@@ -181,13 +183,14 @@ def test_every_page_of_a_lesson_fits_on_a_small_screen(path: Path, monkeypatch: 
     scenario = check_schema(read_document(path.read_text()))
     lesson = scenario.lesson
     result = RunResult("", None, "sim", 1, "as-expected", (), 9999, 9999, 0, 0, 9999, 999, 999, 99.9, "", "")
+    picture = ["x" * lesson_pages.picture_width()] * 9
     wrong = next(choice for choice in lesson.choices if choice != lesson.answer)
     changes = {name: patch_in_words(variant.patch) for name, variant in scenario.variants.items()}
     pages = [
         lesson_pages.question("Lesson", lesson, changed_settings(scenario)),
         *lesson_pages.outcome(
             lesson,
-            [LocatedMoment(0, 10.0, "", "", "", moment.text, (), moment.terms) for moment in lesson.moments],
+            [(LocatedMoment(0, 10.0, "", "", "", step.text, (), step.terms), picture) for step in lesson.moments],
             result,
             Path("runs/some-scenario/20260102-030405-1/report.html"),
         ),
@@ -196,6 +199,16 @@ def test_every_page_of_a_lesson_fits_on_a_small_screen(path: Path, monkeypatch: 
     for page in pages:
         assert max(map(len, page)) <= 80
         assert len(page) < 24 and not JARGON.search("\n".join(page))
+
+
+@pytest.mark.thorough
+def test_each_step_of_a_lesson_draws_the_logs_of_that_moment(tmp_path: Path) -> None:
+    output = learn(tmp_path, "acks-1-loses", "--answer", "1", "--no-report").stdout
+    before, crashed, returned = output.split("orders-0  epoch ")[1:]
+    assert (before[0], crashed[0], returned[0]) == ("0", "1", "1")
+    assert "only copy of" in before and "lost: " not in before
+    assert "killed" in crashed and "lost: " in crashed
+    assert "truncated" in returned and "killed" not in returned
 
 
 @pytest.mark.thorough

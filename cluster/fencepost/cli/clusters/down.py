@@ -26,7 +26,16 @@ def down(
     purge: Annotated[bool, typer.Option("--purge", help="Remove the cluster's data as well.")] = False,
     as_json: JsonOption = False,
 ) -> None:
-    """Stop a cluster; its data is kept unless it is purged."""
+    """Stop a cluster; its data is kept unless it is purged.
+
+    To save this state, copy the directory that `down` prints. To return to it, start from a copy of that copy, which
+    --rm removes again:
+
+    \b
+      fencepost down
+      cp -r ~/.fencepost/default/data saved
+      cp -r saved copy && fencepost up -d --data-dir copy --rm
+    """
     directory = cluster_home(name)
     data = last_data_directory(name)
     was_running = is_running(name)

@@ -9,6 +9,7 @@ from typing import Annotated
 
 import typer
 
+from fencepost.cli.clusters.internal_lines import summarized
 from fencepost.cli.options import DEFAULT, NameOption
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import last_data_directory
@@ -25,6 +26,9 @@ def register(app: typer.Typer) -> None:
 def logs(
     node: Annotated[str | None, typer.Argument(help="Node name. Default: all nodes.")] = None,
     follow: Annotated[bool, typer.Option("-f", "--follow", help="Keep printing new lines.")] = False,
+    show_all: Annotated[
+        bool, typer.Option("--all", help="Print every line about internal topics, instead of a summary.")
+    ] = False,
     name: NameOption = DEFAULT,
 ) -> None:
     """Print node logs, prefixed with the node's name when several are shown."""
@@ -38,7 +42,7 @@ def logs(
     while True:
         for each, path in files.items():
             prefix = "" if node is not None else f"{each.ljust(width)} | "
-            positions[each] = _print_from(path, positions[each], prefix)
+            positions[each] = _print_from(path, positions[each], prefix, show_all=show_all)
         if not follow:
             return
         time.sleep(_POLL_S)
@@ -54,7 +58,7 @@ def _files(name: str) -> dict[str, Path]:
     return found
 
 
-def _print_from(path: Path, position: int, prefix: str) -> int:
+def _print_from(path: Path, position: int, prefix: str, *, show_all: bool) -> int:
     """Print the complete lines after `position`, and return the new position."""
     if not path.exists():
         return position
@@ -64,6 +68,7 @@ def _print_from(path: Path, position: int, prefix: str) -> int:
         file.seek(position)
         content = file.read()
     whole = content[: content.rfind(b"\n") + 1]
-    for line in whole.decode("utf-8", "replace").splitlines():
+    lines = whole.decode("utf-8", "replace").splitlines()
+    for line in lines if show_all else summarized(lines):
         typer.echo(prefix + line)
     return position + len(whole)

@@ -24,6 +24,7 @@ def ps(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
     if as_json:
         show_json(status)
         return
+    has_racks = any(node.get("rack") for node in status["nodes"])  # a supervisor of an earlier release sends none
     rows = [
         (
             node["name"],
@@ -34,12 +35,15 @@ def ps(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
             node["pid"],
             node["kafka"],
             node["rpc"],
+            *([node.get("rack")] if has_racks else []),
         )
         for node in status["nodes"]
     ]
-    show_table(("NODE", "ID", "ROLES", "STATE", "CONTROLLER", "PID", "KAFKA", "RPC"), rows)
+    show_table(("NODE", "ID", "ROLES", "STATE", "CONTROLLER", "PID", "KAFKA", "RPC", *["RACK"] * has_racks), rows)
     if status["bootstrap"]:
         typer.echo(f"export BOOTSTRAP_SERVERS={status['bootstrap']}")
+    if "schema_registry" in status:
+        typer.echo(f"export SCHEMA_REGISTRY_URL={shlex.quote(status['schema_registry'])}")
     if "http" in status:
         typer.echo(f"export FENCEPOST_URL={shlex.quote(status['http']['url'])}")
         say("Its token and the address of the web UI: fencepost ps --json")

@@ -71,17 +71,9 @@ def stop(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
         say("The sample clients are stopped.")
 
 
-def summary(rows: list[dict[str, Any]]) -> str:
-    """Describe the sample clients in one sentence."""
-    producer, *consumers = rows
-    orders = f"{producer['rate']:g} {'order' if producer['rate'] == 1 else 'orders'}"
-    writes = f"The producer {producer['name']} writes {orders} per second to {producer['topic']}"
-    reads = f", and the group {consumers[0]['group']} reads them" if consumers else ""
-    return f"{writes} with acks={producer['acks']}{reads}."
-
-
 def _report(rows: list[dict[str, Any]], as_json: bool) -> None:
     if as_json:
         show_json(rows)
     else:
-        say(summary(rows))
+        producer, *consumers = rows
+        say(samples.describe(producer["topic"], producer["acks"], producer["rate"], has_group=bool(consumers)))

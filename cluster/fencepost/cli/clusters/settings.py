@@ -37,6 +37,7 @@ class ClusterSettings:
     port: int = 9092
     listeners: str = ""
     advertised_listeners: str = ""
+    schema_registry: bool = False
     config: dict[str, str] = field(default_factory=dict)
 
     def overridden(self, given: Mapping[str, Any]) -> ClusterSettings:
@@ -52,9 +53,12 @@ class ClusterSettings:
 
     def options(self) -> dict[str, str]:
         """Return each setting as command-line text, by option or config name. Secrets are hidden."""
-        values = {name: getattr(self, name) for name in STORED_OPTIONS if name not in ("rack", "config")}
+        values = {
+            name: getattr(self, name) for name in STORED_OPTIONS if name not in ("rack", "config", "schema_registry")
+        }
         texts = {name: f"--{name.replace('_', '-')} {shlex.quote(str(value))}" for name, value in values.items()}
         texts["rack"] = " ".join(f"--rack {shlex.quote(rack)}" for rack in self.rack) or "no racks"
+        texts["schema_registry"] = "--schema-registry" if self.schema_registry else "--no-schema-registry"
         for name, value in self.config.items():
             is_public = name in DEFINITIONS and not DEFINITIONS[name].is_sensitive
             texts[f"config {name}"] = f"--config {shlex.quote(f'{name}={value}' if is_public else f'{name}=...')}"

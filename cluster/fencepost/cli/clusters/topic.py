@@ -7,11 +7,19 @@ from typing import Annotated, Any
 
 import typer
 
+from fencepost.analysis.cluster.wording import count
 from fencepost.cli.command_list import FullHelpGroup
+from fencepost.cli.min_isr_note import note_capped_min_isr
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption, properties
 from fencepost.cli.show import say, show_json, show_table
 from fencepost.lab import USAGE, LabError, TopicSpec
 from fencepost.lab.supervisor.client import send_command
+from fencepost.lab.topic_names import topic_remedy
+
+TopicArgument = Annotated[str | None, typer.Argument(help="Topic name.")]
+TopicFlag = Annotated[str | None, typer.Option("--topic", help="The same as the argument, as in Kafka's tools.")]
+
+_NOTES_MAX = 5
 
 
 def register(app: typer.Typer) -> None:
@@ -21,12 +29,14 @@ def register(app: typer.Typer) -> None:
     topic.command("list", help="The same as ls.")(list_)
     topic.command("describe")(describe)
     topic.command("rm")(remove)
+    topic.command("delete", help="The same as rm.")(remove)
     app.add_typer(topic, name="topic")
 
 
 def create(
     *,
-    topic: Annotated[str, typer.Argument(help="name, or name:partitions:replication-factor.")],
+    topic: Annotated[str | None, typer.Argument(help="name, or name:partitions:replication-factor.")] = None,
+    flag: TopicFlag = None,
     partitions: Annotated[int | None, typer.Option("--partitions", min=1, help="Number of partitions.")] = None,
     replication_factor: Annotated[
         int | None, typer.Option("--replication-factor", min=1, help="Replicas of each partition. Default: up to 3.")
@@ -36,6 +46,7 @@ def create(
     as_json: JsonOption = False,
 ) -> None:
     """Create a topic; return when every replica is in sync."""
+    topic = _required(topic, flag, "create")
     given = TopicSpec.parse(topic)
     brokers = [node for node in send_command(name, "ps")["nodes"] if "broker" in node["roles"]]
     default = given.replication_factor if topic.count(":") == 2 else min(3, len(brokers))
@@ -49,7 +60,9 @@ def create(
     if as_json:
         show_json(created)
     else:
-        say(f"Created {spec.name}: {spec.partitions} partitions, {spec.replication_factor} replicas each.")
+        shape = f"{count(spec.partitions, 'partition')}, {count(spec.replication_factor, 'replica')}"
+        say(f"Created {spec.name}: {shape}{' each' if spec.partitions > 1 else ''}.")
+    note_capped_min_isr(spec.name, spec.configs, spec.replication_factor)
 
 
 def list_(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
@@ -70,29 +83,70 @@ def list_(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
 
 def describe(
     topic: Annotated[str | None, typer.Argument(help="Topic name. Default: all topics.")] = None,
+    flag: TopicFlag = None,
     name: NameOption = DEFAULT,
     as_json: JsonOption = False,
 ) -> None:
     """Show leader, epoch, ISR and ELR of each partition, and each replica's log end offset and high watermark."""
-    rows = [row for row in send_command(name, "topic-describe") if topic in (None, row["topic"])]
-    if topic is not None and not rows:
-        raise LabError(f"There is no topic called {topic}.", "`fencepost topic ls` lists the topics.", USAGE)
+    topic, rows = _chosen(topic, flag), send_command(name, "topic-describe")
+    if topic is not None:
+        require_topic(topic, rows)
+        rows = [row for row in rows if row["topic"] == topic]
     if as_json:
         show_json(rows)
         return
     header = ("PARTITION", "LEADER", "EPOCH", "ISR", "ELR", "REPLICA", "ROLE", "LEO", "HW")
     show_table(header, [line for row in rows for line in _lines(row)])
+    notes = [note for row in sorted(rows, key=lambda row: row["topic"].startswith("__")) if (note := _consequence(row))]
+    for note in notes[:_NOTES_MAX]:
+        say(note)
+    if len(notes) > _NOTES_MAX:
+        say(f"Also affected: {count(len(notes) - _NOTES_MAX, 'more partition')}.")
+
+
+def _consequence(row: dict[str, Any]) -> str:
+    """Explain what a missing leader or a small ISR means for clients. Only the leader reports the minimum."""
+    partition, in_sync, minimum = f"{row['topic']}-{row['partition']}", len(row["isr"]), row.get("min_isr")
+    if row["leader"] is None:
+        return f"{partition} has no leader, so it cannot be written or read."
+    if minimum is None or in_sync > minimum or in_sync == len(row["replicas"]):
+        return ""
+    figures = f"{count(in_sync, 'replica')} in sync, min.insync.replicas is {minimum}"
+    if in_sync < minimum:
+        return f"{partition} rejects acks=all writes: {figures}."
+    return f"{partition} still accepts acks=all writes, but has no replica to spare: {figures}."
 
 
 def remove(
-    topic: Annotated[str, typer.Argument(help="Topic name.")], name: NameOption = DEFAULT, as_json: JsonOption = False
+    topic: TopicArgument = None, flag: TopicFlag = None, name: NameOption = DEFAULT, as_json: JsonOption = False
 ) -> None:
     """Remove a topic and all its records."""
+    topic = _required(topic, flag, "rm")
     removed = send_command(name, "topic-rm", topic=topic)
     if as_json:
         show_json(removed)
     else:
         say(f"Removed {topic}.")
+
+
+def require_topic(topic: str, partitions: list[dict[str, Any]]) -> None:
+    """Raise LabError (usage) unless one of the rows of `topic-describe` belongs to a topic."""
+    known = [row["topic"] for row in partitions]
+    if topic not in known:
+        raise LabError(f"There is no topic called {topic}.", topic_remedy(topic, known, "fencepost topic ls"), USAGE)
+
+
+def _chosen(argument: str | None, flag: str | None) -> str | None:
+    if argument is not None and flag is not None:
+        raise LabError(f"Two topics are named: {argument} and {flag}.", "Leave out --topic.", USAGE)
+    return flag if argument is None else argument
+
+
+def _required(argument: str | None, flag: str | None, command: str) -> str:
+    topic = _chosen(argument, flag)
+    if topic is None:
+        raise LabError("The topic's name is missing.", f"For example: fencepost topic {command} orders", USAGE)
+    return topic
 
 
 def _lines(row: dict[str, Any]) -> list[tuple[object, ...]]:

@@ -18,16 +18,20 @@ import typer
 from fencepost.base.limits import PORT_MAX
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.clusters import prestart
+from fencepost.cli.clusters.announcement import announce, suggest_next
+from fencepost.cli.clusters.companions import REGISTRY_PORT, Companions, Registry
 from fencepost.cli.clusters.published import with_published
 from fencepost.cli.clusters.settings import ClusterSettings, save_settings
 from fencepost.cli.clusters.up_spec import cluster_of
+from fencepost.cli.command_list import with_option_sections
+from fencepost.cli.min_isr_note import note_capped_min_isr
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption, read_listeners
 from fencepost.cli.show import say, show_json
 from fencepost.lab import USAGE, ClusterSpec, LabError
 from fencepost.lab.faults.parsing import duration_us
-from fencepost.lab.home import SUPERVISOR_LOG, cluster_home, own_data_directory
+from fencepost.lab.home import SCHEMAS_FILE, SUPERVISOR_LOG, cluster_home, own_data_directory
 from fencepost.lab.quantities import parse_size_bytes
-from fencepost.lab.security.credentials import java_properties_text, properties_text
+from fencepost.lab.supervisor import samples
 from fencepost.lab.supervisor.lifetime import Lifetime
 from fencepost.lab.targets.docker.engine import IMAGE
 from fencepost.runtime.collector import keep_existing_objects
@@ -42,8 +46,18 @@ _INTERRUPTED = 130
 _TRACE_LIMIT_BYTES_MIN = 1_000_000
 
 
+_SECTIONS = {
+    "Common options": ("detach", "brokers", "sample", "topic", "profile", "rack", "ui", "name", "port"),
+    "Nodes and configs": ("controllers", "combined", "voters", "config", "as_version", "scenario", "variant"),
+    "Data and lifetime": ("data_dir", "reset_settings", "temporary", "until_exit_of", "for_"),
+    "Security and listeners": ("security", "users", "listeners", "advertised_listeners", "published"),
+    "Schema registry, trace and HTTP API": ("schema_registry", "trace", "trace_limit", "http", "http_host"),
+    "Containers": ("on", "image"),
+}
+
+
 def register(app: typer.Typer) -> None:
-    app.command("up")(up)
+    app.command("up", cls=with_option_sections(_SECTIONS))(up)
 
 
 def up(
@@ -59,7 +73,9 @@ def up(
     combined: Annotated[bool, typer.Option("--combined", help="Brokers are the controllers as well.")] = False,
     scenario: Annotated[
         Path | None,
-        typer.Option("--from", metavar="SCENARIO", help="Start a scenario's cluster and topics, without its clients."),
+        typer.Option(
+            "--from", metavar="SCENARIO", help="Start a scenario's cluster, topics and records, without its clients."
+        ),
     ] = None,
     variant: Annotated[str | None, typer.Option(help="With --from: the scenario's variant.")] = None,
     port: Annotated[
@@ -90,8 +106,15 @@ def up(
         Path | None, typer.Option("--users", help="With --security: a file with a line name=password for each user.")
     ] = None,
     rack: Annotated[
-        list[str] | None, typer.Option("--rack", help="Racks, assigned to brokers round-robin; repeatable.")
+        list[str] | None,
+        typer.Option("--rack", help="Racks, such as a,b,c, which the brokers get in turn; repeatable."),
     ] = None,
+    sample: Annotated[
+        bool, typer.Option("--sample", help="Add the topic orders, with the producer shop and the group billing.")
+    ] = False,
+    schema_registry: Annotated[
+        bool, typer.Option(show_default=False, help="Serve a schema registry, and keep its schemas with the data.")
+    ] = False,
     as_version: Annotated[
         str, typer.Option("--as-version", help="Advertise the API versions of an older Kafka, such as 2.8.")
     ] = "",
@@ -111,7 +134,9 @@ def up(
             metavar="PORT", min=0, max=PORT_MAX, help="Port for the HTTP API, metrics and web UI; 0 picks one."
         ),
     ] = None,
-    http_host: Annotated[str, typer.Option(help="The address that --http listens on.")] = "127.0.0.1",
+    http_host: Annotated[
+        str, typer.Option(help="The address that --http and --schema-registry listen on.")
+    ] = "127.0.0.1",
     detach: Annotated[bool, typer.Option("-d", "--detach", help="Return when the cluster is ready.")] = False,
     until_exit_of: Annotated[
         int | None, typer.Option("--until-exit-of", metavar="PID", min=1, help="Stop when this process exits.")
@@ -123,8 +148,12 @@ def up(
 ) -> None:
     """Start a cluster; it is ready when it accepts acks=all. On existing data, it reuses the last settings."""
     data = data_dir.absolute() if data_dir else own_data_directory(name)
-    spec, settings = cluster_of(context, data)
+    spec, settings, scenario_topics = cluster_of(context, data)
     spec.check()
+    for created in spec.topics:
+        note_capped_min_isr(created.name, {**spec.properties, **created.configs}, created.replication_factor)
+    if not spec.topics:
+        note_capped_min_isr("a topic on every broker", spec.properties, len(spec.brokers))
     several = read_listeners(settings.listeners, settings.advertised_listeners, spec.protocol)
     if published:
         several = with_published(several, published, len(spec.brokers))
@@ -144,9 +173,16 @@ def up(
         if server is not None and (http is not None or as_json):
             ready["http"] = server.access(name)
         with prestart.tolerating_closed_output():
-            _announce(ready, as_json, attached=not detach)
-            if server is not None and ui and not as_json:
-                typer.echo(server.ui_url(name))
+            if as_json:
+                show_json(ready)
+            else:
+                announce(ready)
+                if server is not None and ui:
+                    typer.echo(server.ui_url(name))
+                if sample:
+                    say(samples.describe(samples.TOPIC, samples.ACKS[0], samples.RATE, has_group=True))
+                topics = [samples.TOPIC] if sample else [created.name for created in spec.topics]
+                suggest_next(name, next(iter(topics), ""), spec.brokers[0].name, is_attached=not detach)
         if ready_file is not None:
             ready_file.touch()
         if detach:
@@ -154,6 +190,7 @@ def up(
 
     kept = "removed" if temporary else "kept"
     image, trace = image if on == "docker" else "", trace or http is not None
+    registry = Registry(http_host, REGISTRY_PORT if settings.port else 0, data / SCHEMAS_FILE)
     start = _Start(
         name,
         spec,
@@ -168,6 +205,7 @@ def up(
         users,
         server,
         published,
+        Companions(scenario_topics, registry if settings.schema_registry else None, sample),
     )
     was_ready = _run(start, on_ready)
     keep_existing_objects()  # `down` waits for this process, and the collection at exit is slow
@@ -211,13 +249,13 @@ class _Start(NamedTuple):
     users: Path | None
     server: ClusterServer | None
     published: str
+    companions: Companions
 
 
 def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
     """Supervise the cluster until it stops. Return whether it ever became ready."""
     import asyncio
 
-    from fencepost.cli.clusters.sample_service import SampleService
     from fencepost.lab.supervisor.server import Supervisor
 
     async def supervise() -> bool:
@@ -236,7 +274,7 @@ def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
             lifetime=start.lifetime,
             command=shlex.join(["fencepost", *sys.argv[1:]]),
         )
-        SampleService(supervisor)
+        start.companions.add_to(supervisor)
         service = None
         if start.trace:
             from fencepost.testing.condition_service import ConditionService
@@ -277,44 +315,3 @@ def _target_type(image: str) -> Callable[..., LocalTarget]:
     from fencepost.lab.targets.docker.target import DockerTarget
 
     return partial(DockerTarget, image=image)
-
-
-def _announce(ready: dict[str, Any], as_json: bool, *, attached: bool) -> None:
-    if as_json:
-        show_json(ready)
-    else:
-        nodes = ", ".join(node["name"] for node in ready["nodes"])
-        say(f"Cluster {ready['name']} is ready after {ready['started_in_s']:.2f} s: {nodes}")
-        typer.echo(f"export BOOTSTRAP_SERVERS={ready['bootstrap']}")
-        if "http" in ready:
-            typer.echo(f"export FENCEPOST_URL={shlex.quote(ready['http']['url'])}")
-            typer.echo(f"export FENCEPOST_TOKEN={shlex.quote(ready['http']['token'])}")
-            say(f"Web UI: {ready['http']['ui']}")
-        _show_client_properties(ready)
-        say("Ctrl-C stops it." if attached else f"Stop it with: fencepost down{_named(ready['name'])}")
-    sys.stdout.flush()
-
-
-def _show_client_properties(ready: dict[str, Any]) -> None:
-    """Print the connection properties that each client library needs, if any."""
-    for kind, given in ready.get("client_properties", {}).items():
-        say(f"\n{_KINDS[kind]}:")
-        if kind == "python":
-            say("\n".join(f"    {name}={value!r}," for name, value in given.items()))
-            files = {name: value for name, value in given.items() if name.endswith("file")}
-            if files:
-                arguments = ", ".join(f"{name.removeprefix('ssl_')}={value!r}" for name, value in files.items())
-                say("\naiokafka, in place of these files, with `from aiokafka.helpers import create_ssl_context`:")
-                say(f"    ssl_context=create_ssl_context({arguments}),")
-        else:
-            text = java_properties_text(given) if kind == "java" else properties_text(given)
-            say(text.removesuffix("\n"))
-    if "client_properties" in ready:
-        say(f"\nThese settings and all users: {ready['data_directory']}/security")
-
-
-_KINDS = {"java": "Java clients", "librdkafka": "librdkafka and kcat", "python": "kafka-python and aiokafka"}
-
-
-def _named(name: str) -> str:
-    return "" if name == DEFAULT else f" --name {name}"

@@ -11,12 +11,14 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import typer
 
+from fencepost.analysis.cluster.wording import listed
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.kafka_releases import RELEASES
+from fencepost.base.limits import BROKERS_MAX
 from fencepost.base.security.listeners import PLAINTEXT
 from fencepost.cli.clusters.settings import (
     NO_SECURITY,
@@ -27,25 +29,42 @@ from fencepost.cli.clusters.settings import (
     security_of_earlier_release,
     security_option,
 )
-from fencepost.cli.options import check_profile, node_configs, properties, with_absolute_path
+from fencepost.cli.options import check_profile, name_flag, node_configs, properties, with_absolute_path
 from fencepost.cli.show import say
 from fencepost.lab import USAGE, ClusterSpec, LabError, TopicSpec, numbered_cluster
 from fencepost.lab.home import last_data_directory, last_start
 from fencepost.lab.security.credentials import security_protocol
-from fencepost.lab.supervisor.client import is_running
+from fencepost.lab.supervisor.client import is_running, send_command
 from fencepost.lab.targets.local.data_directory import stored_topology
+
+if TYPE_CHECKING:
+    from fencepost.scenario import Plan
+    from fencepost.scenario.language.keys.cluster import Topic
 
 _NODES = 3
 _REPLICATION_FACTOR = 3
 _SET_BY_SCENARIO = ("brokers", "controllers", "voters", "combined", "rack")
 
 
-def cluster_of(context: typer.Context, data: Path) -> tuple[ClusterSpec, ClusterSettings]:
-    """Return the cluster and settings for a command line, and print the reused settings. Raises LabError."""
+class ChosenCluster(NamedTuple):
+    """The cluster to start. `scenario_topics` are those of `--from`, which state their initial records."""
+
+    spec: ClusterSpec
+    settings: ClusterSettings
+    scenario_topics: Mapping[str, Topic]
+
+
+def cluster_of(context: typer.Context, data: Path) -> ChosenCluster:
+    """Return the cluster for a command line, and print the reused settings. Raises LabError."""
     given, topology = _explicit(context), stored_topology(data)
+    is_up = is_running(context.params["name"])
+    if is_up:
+        _suggest_changing_it(context.params["name"], given)
     overrides = _overrides(given)
+    scenario_topics: Mapping[str, Topic] = {}
     if "scenario" in given:
-        cluster = _scenario_cluster(Path(given["scenario"]), given)
+        plan = _scenario_plan(Path(given["scenario"]), given)
+        cluster, scenario_topics = plan.cluster, plan.scenario.cluster.topics
         overrides = _with_scenario(overrides, cluster)
     elif "variant" in given:
         raise LabError("--variant needs --from.", "Name the scenario with --from.", USAGE)
@@ -54,14 +73,45 @@ def cluster_of(context: typer.Context, data: Path) -> tuple[ClusterSpec, Cluster
         if "voters" in given:
             overrides["config"] |= cluster.voters_config([name.strip() for name in given["voters"].split(",")])
     stored = None
-    if not given.get("reset_settings") and not is_running(context.params["name"]):
+    if not given.get("reset_settings") and not is_up:
         stored = load_settings(data) or (_earlier_settings(context, data) if topology else None)
+    if "rack" in given:
+        overrides["rack"] = _racks(overrides["rack"], stored.rack if stored else ())
     settings = (stored or ClusterSettings()).overridden(overrides)
     spec = _with_settings(cluster, settings, given)
     if stored:
         for notice in notices(stored, settings, overrides):
             say(notice)
-    return spec, settings
+    return ChosenCluster(spec, settings, scenario_topics)
+
+
+def _suggest_changing_it(name: str, given: Mapping[str, Any]) -> None:
+    """Raise LabError with the commands that give a running cluster what these options ask for, if there are any."""
+    if not {"brokers", "topic", "sample"} & {*given}:
+        return
+    nodes = send_command(name, "ps")["nodes"]
+    brokers = sum("broker" in node["roles"] for node in nodes)
+    added = ",".join(f"b{number}" for number in range(brokers + 1, min(given.get("brokers", 0), BROKERS_MAX) + 1))
+    commands = [f"break add-broker {added}"] if added else []
+    commands += [f"topic create {shlex.quote(topic)}" for topic in given.get("topic", ())]
+    commands += ["sample start"] if given.get("sample") else []
+    if commands:
+        lines = "".join(f"  fencepost {command}{name_flag(name)}\n" for command in commands)
+        otherwise = f"Or end it with `fencepost down --name {name}`, or choose another --name."
+        raise LabError(f"A cluster called {name} is running.", f"Change it while it runs:\n{lines}{otherwise}")
+
+
+def _racks(texts: tuple[str, ...], stored: tuple[str, ...]) -> tuple[str, ...]:
+    """Split the values of `--rack` at commas. Earlier releases did not, and their clusters keep their racks."""
+    if texts == stored:
+        for rack in (rack for rack in texts if "," in rack):
+            apart = " ".join(f"--rack {shlex.quote(name)}" for name in rack.split(","))
+            say(f"This cluster was created with {rack} as one rack, and keeps it. To change that: {apart}")
+        return texts
+    for text in texts:
+        if "," in text and not all(name.strip() for name in text.split(",")):
+            raise LabError(f"--rack {text!r} has an empty name.", "Write the racks as in --rack a,b,c.", USAGE)
+    return tuple(name.strip() for text in texts for name in text.split(","))
 
 
 def _explicit(context: Any) -> dict[str, Any]:
@@ -108,8 +158,8 @@ def _numbered_cluster(stored: ClusterSpec | None, given: Mapping[str, Any]) -> C
     return replace(cluster, properties={"default.replication.factor": str(min(_REPLICATION_FACTOR, max(1, brokers)))})
 
 
-def _scenario_cluster(file: Path, given: Mapping[str, Any]) -> ClusterSpec:
-    """Return a scenario's cluster, without running its clients or steps."""
+def _scenario_plan(file: Path, given: Mapping[str, Any]) -> Plan:
+    """Return a scenario's plan, and print which parts of it a running cluster does not use."""
     from fencepost.cli.runs.scenario_files import load
     from fencepost.scenario import ScenarioError, make_plan
 
@@ -123,7 +173,15 @@ def _scenario_cluster(file: Path, given: Mapping[str, Any]) -> ClusterSpec:
     if plan.scenario.cluster.capacity.rule is not None:
         remedy = "Remove it, and limit the running cluster: fencepost break limit brokers --request-time 5ms."
         raise LabError(f"{file}: cluster/capacity applies only to a run of the scenario.", remedy, USAGE)
-    return plan.cluster
+    scenario, section = plan.scenario, plan.scenario.cluster
+    simulated = [f"cluster/network/{key}" for key in ("latency", "jitter") if key in section.network.model_fields_set]
+    simulated += ["cluster/storage/writeback"] if "writeback" in section.storage.model_fields_set else []
+    if simulated:
+        say(f"Ignored, because only the simulator has it: {', '.join(simulated)}.")
+    parts = {"clients": scenario.all_clients, "steps": plan.steps, "checks": scenario.expect}
+    if unused := [part for part, entries in parts.items() if entries]:
+        say(f"The scenario's {listed(unused)} are not run. `fencepost run` runs them.")
+    return plan
 
 
 def _with_scenario(overrides: Mapping[str, Any], cluster: ClusterSpec) -> dict[str, Any]:
@@ -145,6 +203,7 @@ def _with_settings(cluster: ClusterSpec, settings: ClusterSettings, given: Mappi
     return replace(
         cluster,
         brokers=tuple(replace(one, rack=racks[index % len(racks)]) for index, one in enumerate(cluster.brokers)),
+        rack_cycle=settings.rack,
         profile=settings.profile,
         properties={SAFEGUARDS: "true", **cluster.properties, **configs, **version},
         topics=tuple({topic.name: topic for topic in topics}.values()) if cluster.topics else topics,

@@ -4,43 +4,77 @@ from __future__ import annotations
 
 import inspect
 import re
+import shlex
 from collections.abc import Callable
 from typing import Annotated, Any
 
 import typer
 from typer.core import TyperCommand
 
-from fencepost.base.fault_catalogue import CATALOGUE, OPTIONS, FaultKind, Option
+from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE, OPTIONS, FaultKind, Option
 from fencepost.cli.command_list import FullHelpGroup
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption
+from fencepost.cli.experiments.break_examples import example_command, flag_of, is_list, needed_flags
+from fencepost.cli.min_isr_note import MIN_ISR, note_capped_min_isr
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag
 from fencepost.cli.show import say, show_json
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.parsing import fault_request
 from fencepost.lab.supervisor.client import send_command
 
 _HELP = {
-    "nodes": "b1, leader(orders-0), followers(orders-0), brokers, ...",
-    "link": "One direction of a link: 'followers(orders-0) -> leader(orders-0)'.",
+    "nodes": "One or more of b1, leader(orders-0), followers(orders-0), brokers, ...",
+    "link": "One direction of a link between nodes, or with a client's ID: 'b1 -> b2', 'shop -> brokers'.",
     "sides": "Two or more sides, each a selector or several with commas.",
     "operation": "The step's keys as in a scenario: a YAML mapping, or KEY=VALUE words.",
 }
 _DEFAULT_RATE = {"drop": "100%"}
+_COMMON = ("kill", "stop", "pause", "start", "isolate", "partition", "slow", "add-broker", "reassign")
+_TITLES = {
+    "process": "Processes",
+    "network": "Network",
+    "disk": "Disks",
+    "requests": "Client requests",
+    "clock": "Clocks",
+    "operation": "Operator steps",
+}
+"""The section of `--help` for each group of the catalogue."""
 
 
-class _LinkCommand(TyperCommand):
+class _Verbs(FullHelpGroup):
+    def format_commands(self, ctx: Any, formatter: Any) -> None:
+        """Write the common faults, and then the others by group."""
+        others = [kind for kind in CATALOGUE if kind.verb not in _COMMON]
+        groups = {title: [kind.verb for kind in others if kind.group == group] for group, title in _TITLES.items()}
+        for title, verbs in {"Common": _COMMON, **groups}.items():
+            self.write_commands(title, verbs, formatter)
+
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        """Find the fault, or suggest a command that is not one."""
+        if args[0] in ("heal", "faults"):
+            ctx.fail(f"No such command '{args[0]}'. Did you mean 'fencepost {args[0]}'?")
+        return super().resolve_command(ctx, args)
+
+
+class _FaultCommand(TyperCommand):
+    def format_epilog(self, ctx: Any, formatter: Any) -> None:
+        """Write the example on one line, so that it can be copied."""
+        formatter.write(f"\nExample:\n  {example_command(BY_VERB[ctx.command.name])}\n")
+
+
+class _LinkCommand(_FaultCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Explain an unquoted arrow, of which the shell passes on only the minus sign."""
         if any(word.endswith("-") and word != "--" for word in args) and not any("->" in word for word in args):
             raise LabError(
                 "The link has no destination. Without quotes, the shell takes the > of an arrow as a redirection, "
                 "and creates an empty file.",
-                f"Quote the link: fencepost break {self.name} 'b1 -> b2'",
+                f"Quote the link: {_completed(BY_VERB[str(self.name)], ['b1 -> b2'])}",
                 USAGE,
             )
-        return super().parse_args(ctx, args)
+        return super().parse_args(ctx, [" ->" if word == "->" else word for word in args])  # it is not an option
 
 
-class _SidesCommand(TyperCommand):
+class _SidesCommand(_FaultCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Explain an unquoted arrow between the sides."""
         if "-" in args:
@@ -57,12 +91,12 @@ _COMMAND_CLASSES: dict[str, type[TyperCommand]] = {"link": _LinkCommand, "sides"
 
 def register(app: typer.Typer) -> None:
     group = typer.Typer(
-        cls=FullHelpGroup,
+        cls=_Verbs,
         no_args_is_help=True,
-        help="Inject a fault into a running cluster, or perform an operator step.",
+        help="Inject a fault into a running cluster, or perform an operator step. `fencepost heal` undoes faults.",
     )
     for kind in CATALOGUE:
-        group.command(kind.verb, help=_help(kind), cls=_COMMAND_CLASSES.get(kind.takes))(_command(kind))
+        group.command(kind.verb, help=_help(kind), cls=_COMMAND_CLASSES.get(kind.takes, _FaultCommand))(_command(kind))
     app.add_typer(group, name="break")
 
 
@@ -71,8 +105,6 @@ def _help(kind: FaultKind) -> str:
     text = f"{kind.text[0].upper()}{kind.text[1:]}."
     if kind.limits:
         text += f" {kind.limits[0].upper()}{kind.limits[1:]}."
-    if kind.takes == "operation":
-        text += f"\n\nExample: fencepost break {kind.verb} '{kind.example.partition(': ')[2]}'"
     return text
 
 
@@ -85,7 +117,7 @@ def _command(kind: FaultKind) -> Callable[..., None]:
     parameters = {"targets": _targets(kind)}
     parameters |= {name.replace("-", "_"): _option(kind, OPTIONS[name]) for name in kind.options}
     if kind.group == "network":
-        text = "A Kafka client.id that selectors may name; repeatable."
+        text = "A Kafka client.id that selectors may name although it is not connected yet; repeatable."
         parameters["client"] = (Annotated[list[str] | None, typer.Option("--client", help=text)], None)
     if kind.is_lasting:
         text = "Heal automatically after this time, such as 10s."
@@ -111,14 +143,13 @@ def _targets(kind: FaultKind) -> tuple[Any, Any]:
     if kind.takes == "operation":
         return Annotated[list[str], typer.Argument(metavar="KEYS", help=_HELP["operation"])], inspect.Parameter.empty
     metavar = "LINK" if kind.takes == "link" else "SELECTOR"
-    return Annotated[str, typer.Argument(metavar=metavar, help=_HELP[kind.takes])], inspect.Parameter.empty
+    return Annotated[list[str], typer.Argument(metavar=metavar, help=_HELP[kind.takes])], inspect.Parameter.empty
 
 
 def _option(kind: FaultKind, option: Option) -> tuple[Any, Any]:
     text = f"{option.text[0].upper()}{option.text[1:]}."
-    if option.kind == "words":
-        flag = f"--{option.name.removesuffix('s')}"
-        return Annotated[list[str] | None, typer.Option(flag, help=f"{text} Repeatable.")], None
+    if is_list(option):
+        return Annotated[list[str] | None, typer.Option(flag_of(option), help=f"{text} Repeatable.")], None
     if option.kind == "count":
         return Annotated[int | None, typer.Option(f"--{option.name}", min=1, help=text)], None
     default = _DEFAULT_RATE.get(kind.verb) if option.name == "rate" else None
@@ -142,10 +173,57 @@ def _mapping(words: list[str]) -> object:
         raise LabError(f"Cannot read {' '.join(words)!r}.", remedy, USAGE) from None
 
 
+def _argument(kind: FaultKind, words: list[str]) -> Any:
+    """Return what follows the verb in a scenario step."""
+    if kind.takes == "operation":
+        return _mapping(words)
+    if kind.takes == "sides":
+        return words
+    text = " ".join(words)
+    if kind.takes == "link" or "-" in words:  # an arrow or a minus sign may be a word of its own
+        return text
+    return ",".join(word.strip(",") for word in words) if len(words) > 1 else text
+
+
+def _completed(kind: FaultKind, words: list[str]) -> str:
+    """Return the command line for these targets, with example values for the options that the fault needs."""
+    return shlex.join(["fencepost", "break", kind.verb, *words, *needed_flags(kind)])
+
+
+def _require_complete(kind: FaultKind, given: dict[str, Any]) -> None:
+    """Raise LabError with a command line that works, if the arrow of a link or a needed option is missing."""
+    words, named = given["targets"], name_flag(given["name"])
+    if kind.takes == "link" and "->" not in " ".join(words) and len(words) <= 2:
+        link = " -> ".join([*words, "brokers"][:2])
+        cause = f"{' '.join(words)!r} is not a link: {kind.verb} needs an arrow, such as b1 -> b2."
+        raise LabError(cause, f"For example: {_completed(kind, [link])}{named}", USAGE)
+    if kind.needs and all(given[name.replace("-", "_")] is None for name in kind.needs):
+        cause = f"{kind.verb} needs {' or '.join(flag_of(OPTIONS[name]) for name in kind.needs)}."
+        raise LabError(cause, f"For example: {_completed(kind, words)}{named}", USAGE)
+
+
+def _perform(kind: FaultKind, cluster: str, fault: dict[str, Any]) -> Any:
+    try:
+        return send_command(cluster, "break", fault=fault)
+    except LabError as error:
+        if kind.takes == "operation" and error.exit_code == USAGE:  # the supervisor's example is a scenario step
+            raise LabError(error.cause, f"Example: {example_command(kind)}{name_flag(cluster)}", USAGE) from None
+        raise
+
+
+def _note_min_isr(cluster: str, keys: dict[str, Any]) -> None:
+    configs = keys.get("set") or keys.get("config")
+    if isinstance(configs, dict) and MIN_ISR in configs and "topic" in keys:
+        rows = [row for row in send_command(cluster, "topic-describe") if row["topic"] == keys["topic"]]
+        note_capped_min_isr(keys["topic"], configs, max((len(row["replicas"]) for row in rows), default=0))
+
+
 def _break(kind: FaultKind, given: dict[str, Any]) -> None:
+    _require_complete(kind, given)
+    argument = _argument(kind, given["targets"])
     fault = fault_request(
         kind.verb,
-        _mapping(given["targets"]) if kind.takes == "operation" else given["targets"],
+        argument,
         {name: given[name.replace("-", "_")] for name in kind.options},
         clients=given.get("client") or [],
         lasts=given.get("for_"),
@@ -153,7 +231,9 @@ def _break(kind: FaultKind, given: dict[str, Any]) -> None:
         as_=given.get("as_"),
         named=lambda name: f"--{name.removesuffix('s')}",
     )
-    row = send_command(given["name"], "break", fault=fault)
+    row = _perform(kind, given["name"], fault)
+    if isinstance(argument, dict):
+        _note_min_isr(given["name"], argument)
     if given["as_json"]:
         show_json(row)
         return
@@ -162,4 +242,4 @@ def _break(kind: FaultKind, given: dict[str, Any]) -> None:
         typer.echo(f"{row['verb']} {targets or 'done'}")
         return
     typer.echo(f"{row['id']} {row['verb']} {targets}")
-    say(f"Heal it with: fencepost heal {row['id']}")
+    say(f"Heal it with: fencepost heal {row['id']}{name_flag(given['name'])}")

@@ -77,7 +77,7 @@ def _show_catalogue(as_json: bool) -> None:
 
 def _line(row: dict[str, Any]) -> tuple[object, ...]:
     now_ms = time.time_ns() // 1_000_000
-    until = "healed" if row["until_ms"] is None else f"in {max(0, row['until_ms'] - now_ms) / 1000:.0f} s"
+    until = "manual" if row["until_ms"] is None else f"in {max(0, row['until_ms'] - now_ms) / 1000:.0f} s"
     since = f"{(now_ms - row['since_ms']) / 1000:.0f} s ago"
     hits = "-" if row.get("hits") is None else row["hits"]
     joint = " -> " if BY_VERB[row["verb"]].takes == "link" else " | "

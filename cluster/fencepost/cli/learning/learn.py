@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from fencepost.scenario import Document, Lesson, Plan, Run
     from fencepost.scenario.library import KnownScenario
 
+_SUGGESTIONS_MAX = 3
 _CLEAR = "\033[H\033[2J"
 """Moves the cursor home and clears the screen."""
 
@@ -142,8 +143,20 @@ def _chosen(lessons: Sequence[KnownScenario], which: str) -> KnownScenario:
     for mission in known_scenarios():
         if mission.is_mission and mission.name == name:
             return mission
-    hint = did_you_mean(name, [lesson.name for lesson in lessons])
+    about = [lesson.name for lesson in _lessons_about(lessons, name)]
+    hint = f"; did you mean {' or '.join(about)}?" if about else did_you_mean(name, [lesson.name for lesson in lessons])
     raise LabError(f"There is no lesson {which!r}{hint}", "`fencepost learn` lists them.", USAGE)
+
+
+def _lessons_about(lessons: Sequence[KnownScenario], word: str) -> list[KnownScenario]:
+    """Return the first few lessons whose name has a word, or else those whose text mentions it most often."""
+    phrase = re.compile(r"\b" + "[-. ]".join(map(re.escape, re.split(r"[-. ]", word))), re.IGNORECASE)
+    if len(word) < 3:
+        return []
+    if named := [lesson for lesson in lessons if phrase.search(lesson.name)]:
+        return named[:_SUGGESTIONS_MAX]
+    mentions = {lesson: len(phrase.findall(lesson.path.read_text(encoding="utf-8"))) for lesson in lessons}
+    return sorted(filter(mentions.get, lessons), key=lambda lesson: -mentions[lesson])[:_SUGGESTIONS_MAX]
 
 
 def _choice(lessons: Sequence[KnownScenario], question: str, upcoming: KnownScenario | None) -> KnownScenario | None:
@@ -348,11 +361,13 @@ class _LessonSession:
             raise typer.Exit(USAGE)
 
 
-def _timeline(plan: Plan, run: Run) -> list[LocatedMoment]:
-    """Return the guided moments that are true of this run."""
+def _timeline(plan: Plan, run: Run) -> list[tuple[LocatedMoment, list[str]]]:
+    """Return the guided moments that are true of this run, each with a picture of the logs."""
+    from fencepost.cli.learning.lesson_pictures import pictures
     from fencepost.course.moments import locate_moments
 
-    return [moment for moment in locate_moments(plan, run.trace) if not moment.failed]
+    moments = [moment for moment in locate_moments(plan, run.trace) if not moment.failed]
+    return list(zip(moments, pictures(run.trace, moments, lesson_pages.picture_width()), strict=True))
 
 
 def _lesson_of(document: Document, path: Path) -> Lesson:

@@ -18,13 +18,21 @@ if TYPE_CHECKING:
 _WIDTH_MAX = 100
 _COLUMN = 39
 _TERMS_MAX = 2
+_PAGE_LINES_MAX = 22
+"""The prompt needs the rest of the screen."""
+_STEP_INDENT = " " * 9
+_LEGEND = "Each row shows the last offsets of one broker's log. │ is the high watermark."
+
+
+def _width() -> int:
+    return max(min(shutil.get_terminal_size().columns, _WIDTH_MAX), 40)
 
 
 def wrapped(text: str, indent: str = "", hanging: str | None = None, lines_max: int | None = None) -> list[str]:
     """Wrap text to the terminal width, and truncate it with an ellipsis after `lines_max` lines."""
     return textwrap.wrap(
         text,
-        width=max(min(shutil.get_terminal_size().columns, _WIDTH_MAX), 40),
+        width=_width(),
         initial_indent=indent,
         subsequent_indent=indent if hanging is None else hanging,
         break_on_hyphens=False,
@@ -69,22 +77,31 @@ def question(title: str, lesson: Lesson, settings: Sequence[str]) -> list[str]:
     return lines
 
 
+def picture_width() -> int:
+    """Return the width that the pictures of `outcome` may have."""
+    return _width() - 2
+
+
 def outcome(
-    lesson: Lesson, moments: Sequence[LocatedMoment], result: RunResult, report: Path | None
+    lesson: Lesson, steps: Sequence[tuple[LocatedMoment, Sequence[str]]], result: RunResult, report: Path | None
 ) -> list[list[str]]:
-    """Return the timeline of a run, split into pages so that each introduces few terms."""
-    pages, term_count = [["What happened", ""]], 0
-    for moment in moments:
-        if term_count and term_count + len(moment.terms) > _TERMS_MAX:
-            pages[-1].append("")
+    """Return a run's moments, each with its picture, in pages that fit the screen and introduce few terms each."""
+    blocks = []
+    for moment, picture in steps:
+        text = wrapped(moment.text, f"{moment.elapsed_s:5.1f} s  ", _STEP_INDENT)
+        drawn = [*(f"  {line}" for line in picture), ""] if picture else []
+        blocks.append(([*text, *_definitions(moment.terms, f"{_STEP_INDENT}  "), "", *drawn], len(moment.terms)))
+    observed = [line for text in lesson.observe for line in wrapped(text, "  - ", "    ")]
+    summary = [*wrapped(figures(result)), *wrapped(_surprise(result)), *_address(report), ""]
+    blocks.append(([*observed, "", *summary] if observed else summary, 0))
+    pages, term_count = [["What happened", *wrapped(_LEGEND if steps else ""), ""]], 0
+    for number, (lines, terms) in enumerate(blocks):
+        has_too_many_terms = term_count and terms and term_count + terms > _TERMS_MAX
+        if number and (has_too_many_terms or len(pages[-1]) + len(lines) > _PAGE_LINES_MAX):
             pages.append(["What happened next", ""])
             term_count = 0
-        term_count += len(moment.terms)
-        pages[-1] += wrapped(moment.text, f"{moment.elapsed_s:5.1f} s  ", " " * 9)
-        pages[-1] += _definitions(moment.terms, " " * 11)
-    for text in lesson.observe:
-        pages[-1] += wrapped(text, "  - ", "    ")
-    pages[-1] += ["", *wrapped(figures(result)), *wrapped(_surprise(result)), *_address(report), ""]
+        term_count += terms
+        pages[-1] += lines
     return pages
 
 
@@ -131,7 +148,7 @@ def comparison(change: str, before: RunResult, now: RunResult, report: Path | No
 
 def figures(result: RunResult) -> str:
     """Summarize the records and the time without a leader."""
-    parts = [f"{result.acked} records were reported as delivered"]
+    parts = [f"{result.acked} {'record was' if result.acked == 1 else 'records were'} reported as delivered"]
     if result.is_read_back:
         parts[0] += f"; {result.lost or 'none'} of them {'is' if result.lost <= 1 else 'are'} lost"
     if blocked := sum(topic.blocked for topic in result.records):

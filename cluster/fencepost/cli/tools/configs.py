@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from fencepost.cli.min_isr_note import MIN_ISR, note_capped_min_isr
 from fencepost.cli.show import show_lines
 from fencepost.cli.tools import config_entities, kafka_options
 from fencepost.cli.tools.config_entities import QUOTA_TYPES, Chosen, chosen_entities
+from fencepost.lab.client.kafka_client import NoResponse
+from fencepost.lab.errors import LabError
+from fencepost.lab.topic_names import topic_remedy
 from fencepost.tools.errors import usage
 
 if TYPE_CHECKING:
@@ -82,7 +87,8 @@ def configs(
         if is_quota:
             _clients(admin, entities, added, deleted)
         else:
-            _configs(ConfigCalls(admin), entities[0], added, deleted, show_all=show_all)
+            with _checking_topic(admin, entities[0], added):
+                _configs(ConfigCalls(admin), entities[0], added, deleted, show_all=show_all)
     if alter:
         kind, name = entities[0]
         default = f"default config for {kind} in the cluster"
@@ -104,6 +110,22 @@ def _check_changes(action: str, entities: Sequence[Chosen], changes: Sequence[st
         raise usage(
             "SCRAM credentials can only be set for a user.", "For example: --entity-type users --entity-name alice."
         )
+
+
+@contextmanager
+def _checking_topic(client: ProtocolClient, chosen: Chosen, added: Mapping[str, str]) -> Iterator[None]:
+    """Suggest a topic if the block fails for an unknown one, and explain a minimum ISR that it cannot have."""
+    from fencepost.tools.admin.topics import replica_count
+
+    topic = chosen[1] if chosen[0] == "topics" else None
+    try:
+        yield
+    except LabError as error:
+        if topic and not isinstance(error, NoResponse) and topic not in (known := client.topics()):
+            raise LabError(error.cause, topic_remedy(topic, known), error.exit_code) from None
+        raise
+    if topic and MIN_ISR in added:
+        note_capped_min_isr(topic, added, replica_count(client, topic))
 
 
 def _configs(

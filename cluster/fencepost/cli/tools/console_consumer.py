@@ -82,13 +82,12 @@ def console_consumer(
     """Print the records of a topic until Ctrl-C, as kafka-console-consumer does."""
     from fencepost.tools.schemas.serialization import Serialization
 
-    servers = kafka_options.bootstrap(bootstrap_server)
     selection = _selection(topic, include, partition, offset, from_beginning)
     texts = {"--consumer-property": consumer_property, "--command-property": command_property}
     given = kafka_options.client_properties([consumer_config, command_config], texts)
     if isolation_level is not None:
         given["isolation.level"] = isolation_level
-    properties = {**_consumer_properties(given, group, from_beginning), "bootstrap.servers": servers}
+    properties = kafka_options.with_servers(_consumer_properties(given, group, from_beginning), bootstrap_server)
     deserializers = {"key.deserializer": key_deserializer, "value.deserializer": value_deserializer}
     keys = Serialization(key_format, key_schema, key_message, schema_registry)
     values = Serialization(value_format, value_schema, value_message, schema_registry)
@@ -151,6 +150,6 @@ def _print_records(
     from fencepost.tools.interrupts import Interrupts
     from fencepost.tools.records.record_source import MANUAL_OFFSET_STORE, consume, select
 
-    with closing(make_consumer({**properties, **MANUAL_OFFSET_STORE}, say)) as consumer, Interrupts() as interrupts:
+    with Interrupts() as interrupts, closing(make_consumer({**properties, **MANUAL_OFFSET_STORE}, say)) as consumer:
         select(consumer, selection, properties, say)
         print_records(consume(consumer, *until, say, interrupts), prints, skips_errors=skips_errors)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from fencepost.analysis.plurals import noun_for
 from fencepost.cli.show import say
 from fencepost.cli.tools import kafka_options, serialisation_options
 from fencepost.lab.errors import LabError
@@ -60,6 +61,7 @@ ProducerConfigOption = Annotated[
 ]
 
 _PROBE_TIMEOUT_S = 0.3
+_LAST_FLUSH_S = 5.0
 
 
 def register(app: typer.Typer) -> None:
@@ -105,7 +107,6 @@ def console_producer(
     from fencepost.tools.schemas.serialization import Serialization, make_encoder
 
     name = kafka_options.required_topic(topic)
-    servers = kafka_options.bootstrap(bootstrap_server, broker_list)
     flags = {
         "compression.type": compression_codec,
         "acks": request_required_acks,
@@ -127,12 +128,13 @@ def console_producer(
             "The console producer does not support transactions.",
             "Remove transactional.id, or use `fencepost producer-perf-test --transactional-id`.",
         )
+    chosen = kafka_options.with_servers(chosen, bootstrap_server, broker_list)
     reader = _reader(line_reader, reader_config, reader_property)
     keys = Serialization(key_format, key_schema, key_message, schema_registry)
     values = Serialization(value_format, value_schema, value_message, schema_registry)
     encoders = make_encoder(keys, f"{name}-key"), make_encoder(values, f"{name}-value")
     with Interrupts() as interrupts:
-        _send_lines(_sender(name, servers, chosen, interrupts, sync), servers, reader, *encoders)
+        _send_lines(_sender(name, chosen, interrupts, sync), chosen["bootstrap.servers"], reader, *encoders)
 
 
 def _reader(class_name: str | None, file: Path | None, texts: list[str] | None) -> LineReader:
@@ -142,18 +144,18 @@ def _reader(class_name: str | None, file: Path | None, texts: list[str] | None) 
     if class_name is not None and class_name.rpartition(".")[2] != "LineMessageReader":
         raise usage(f"Unknown line reader {class_name}.", "Java classes cannot be loaded. Remove --line-reader.")
     properties = {**load_properties(file), **parse_pairs(texts or [], "--property")}
-    kafka_options.warn_of_unknown(properties, [*KNOWN, "topic"], "--property")
+    kafka_options.warn_of_unknown(properties, [*KNOWN, "topic"], "producer")
     return LineReader(properties)
 
 
-def _sender(
-    topic: str, servers: str, properties: Mapping[str, str], interrupts: Interrupts, sync: bool
-) -> RecordSender:
-    from fencepost.tools.client.clients import make_producer
+def _sender(topic: str, properties: Mapping[str, str], interrupts: Interrupts, sync: bool) -> RecordSender:
+    from fencepost.tools.client.clients import intended_topic, make_producer
     from fencepost.tools.records.record_sender import RecordSender
 
-    complete = {"client.id": "console-producer", **properties, "bootstrap.servers": servers}
-    return RecordSender(make_producer(complete, say), topic, interrupts, sync=sync, say=say)
+    producer = make_producer({"client.id": "console-producer", **properties}, say, reports_retries=True)
+    if similar := interrupts.call(intended_topic, producer, topic):
+        say(f"There is no topic {topic} yet; did you mean {similar}?")
+    return RecordSender(producer, topic, interrupts, sync=sync, say=say)
 
 
 def _send_lines(
@@ -161,8 +163,8 @@ def _send_lines(
 ) -> None:
     """Send lines until the input ends.
 
-    Buffered records are flushed even after an invalid line or Ctrl-C, except that Ctrl-C discards them if no broker is
-    reachable.
+    Buffered records are flushed even after an invalid line. After Ctrl-C they get a few seconds, and none if no broker
+    is reachable.
     """
     from fencepost.tools.client.clients import why_unreachable
 
@@ -173,13 +175,15 @@ def _send_lines(
             value = _encoded(line.value, encode_value, number)
             sender.send(key, value, line.headers)
     except KeyboardInterrupt:
-        if why_unreachable(servers, _PROBE_TIMEOUT_S) is not None:
-            sender.give_up()
+        sender.give_up(after_s=_LAST_FLUSH_S if why_unreachable(servers, _PROBE_TIMEOUT_S) is None else 0)
         raise
     finally:
         sender.close()
     if sender.failed:
-        raise failure(f"{sender.failed} records were not delivered.", "See the errors above.")
+        raise failure(
+            f"{sender.failed} {noun_for(sender.failed, 'record was', 'records were')} not delivered.",
+            "See the errors above.",
+        )
 
 
 def _encoded(text: str | None, encode: Encoder, number: int) -> bytes | None:

@@ -70,14 +70,13 @@ def console_share_consumer(
     """Print and acknowledge records as a member of a share group, until Ctrl-C."""
     from fencepost.tools.schemas.serialization import Serialization
 
-    servers = kafka_options.bootstrap(bootstrap_server)
     name = kafka_options.required_topic(topic)
     if release and reject:
         raise usage("At most one of --reject and --release may be specified.", "Remove one of them.")
     texts = {"--consumer-property": consumer_property, "--command-property": command_property}
     given = kafka_options.client_properties([consumer_config, command_config], texts)
     named = named_group(group, given) or DEFAULT_GROUP
-    properties = {"client.id": DEFAULT_GROUP, **given, "group.id": named, "bootstrap.servers": servers}
+    properties = kafka_options.with_servers({"client.id": DEFAULT_GROUP, **given, "group.id": named}, bootstrap_server)
     deserializers = {"key.deserializer": key_deserializer, "value.deserializer": value_deserializer}
     keys = Serialization(key_format, key_schema, key_message, schema_registry)
     values = Serialization(value_format, value_schema, value_message, schema_registry)
@@ -100,7 +99,7 @@ def _print_shared(
     from fencepost.tools.interrupts import Interrupts
     from fencepost.tools.records.share_source import consume_shared
 
-    with closing(make_share_consumer(properties, say)) as consumer, Interrupts() as interrupts:
+    with Interrupts() as interrupts, closing(make_share_consumer(properties, say)) as consumer:
         consumer.subscribe([topic])
         records = consume_shared(consumer, AcknowledgeType[acknowledge_type], until, say, interrupts)
         print_records(records, prints, skips_errors=False)

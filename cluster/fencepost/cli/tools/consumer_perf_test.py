@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 import time
+from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -12,6 +13,7 @@ import typer
 from fencepost.cli.show import say
 from fencepost.cli.tools import kafka_options
 from fencepost.tools.errors import usage
+from fencepost.tools.interrupts import Interrupts
 
 if TYPE_CHECKING:
     from fencepost.tools.records.performance import ConsumerStatistics
@@ -82,11 +84,10 @@ def consumer_perf_test(
     properties = {
         "auto.offset.reset": "latest" if from_latest else "earliest",
         "check.crcs": "false",
-        **given,
+        **kafka_options.with_servers(given, bootstrap_server, broker_list),
         "group.id": group or given.get("group.id") or f"perf-consumer-{random.randrange(100_000)}",
         "max.partition.fetch.bytes": str(fetch_size),
         "receive.buffer.bytes": str(socket_buffer_size),
-        "bootstrap.servers": kafka_options.bootstrap(bootstrap_server, broker_list),
     }
     if not hide_header:
         typer.echo(CONSUMER_DETAILED_HEADER if show_detailed_stats else CONSUMER_HEADER)
@@ -94,21 +95,25 @@ def consumer_perf_test(
     statistics = ConsumerStatistics(_now_ms(), date_formatter(date_format, None))
     interval_ms = reporting_interval if show_detailed_stats else None
     wanted = topic or f"^{include}"
-    try:
-        _consume(consumer, wanted, statistics, count=messages, timeout_ms=timeout, interval_ms=interval_ms)
+    with Interrupts() as interrupts, closing(consumer):
+        _consume(consumer, wanted, statistics, interrupts, count=messages, timeout_ms=timeout, interval_ms=interval_ms)
         end_ms = _now_ms()
-    finally:
-        consumer.close()
     if not show_detailed_stats:
         typer.echo(statistics.total(end_ms))
 
 
 def _consume(
-    consumer: Any, topic: str, statistics: ConsumerStatistics, *, count: int, timeout_ms: int, interval_ms: int | None
+    consumer: Any,
+    topic: str,
+    statistics: ConsumerStatistics,
+    interrupts: Interrupts,
+    *,
+    count: int,
+    timeout_ms: int,
+    interval_ms: int | None,
 ) -> None:
     """Consume `count` records, or until idle for `timeout_ms`. Print statistics every `interval_ms`."""
     from fencepost.tools.errors import kafka_errors
-    from fencepost.tools.interrupts import Interrupts
     from fencepost.tools.records.record_source import report_error
 
     reported: set[str] = set()
@@ -121,7 +126,7 @@ def _consume(
         nonlocal joining_ms
         joining_ms = _now_ms()
 
-    with kafka_errors("Cannot consume"), Interrupts() as interrupts:
+    with kafka_errors("Cannot consume"):
         consumer.subscribe([topic], on_assign=assigned, on_revoke=revoked)
         last_ms = reported_ms = _now_ms()
         while statistics.count < count:

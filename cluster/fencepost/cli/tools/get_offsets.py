@@ -8,6 +8,7 @@ import typer
 
 from fencepost.cli.show import say
 from fencepost.cli.tools import kafka_options
+from fencepost.lab.topic_names import topic_remedy
 from fencepost.tools.errors import failure, usage
 
 if TYPE_CHECKING:
@@ -56,7 +57,7 @@ def get_offsets(
         if not chosen:
             raise failure(
                 "Could not match any topic-partitions with the specified filters",
-                "`fencepost topics --list` lists the topics.",
+                topic_remedy(topic or "", {key.topic for key in leaders} - {topic}),
             )
         found = find_offsets(client, {key: leaders[key] for key in chosen}, wanted)
     for key, reason in found.failed.items():

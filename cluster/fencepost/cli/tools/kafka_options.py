@@ -6,6 +6,8 @@ next option (`--producer-props a=b c=d`, argparse4j). `kafka_command` rewrites b
 
 from __future__ import annotations
 
+import os
+import shlex
 import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -17,6 +19,7 @@ from typer.core import TyperCommand
 from fencepost.base.limits import PORT_MAX
 from fencepost.cli.show import say
 from fencepost.lab.errors import LabError
+from fencepost.lab.home import DEFAULT_NAME
 from fencepost.tools.errors import usage
 from fencepost.tools.property_files import file_properties, parse_pairs
 
@@ -27,7 +30,7 @@ BootstrapOption = Annotated[
     str | None,
     typer.Option(
         "--bootstrap-server",
-        help="The brokers to connect to, host:port,host:port.",
+        help="The brokers to connect to, host:port,host:port. Default: the running cluster.",
         envvar="BOOTSTRAP_SERVERS",
         metavar="SERVER",
     ),
@@ -84,14 +87,26 @@ def expand_arguments(
     return result
 
 
-def bootstrap(server: str | None, broker_list: str | None = None) -> str:
-    """Return the bootstrap servers from either option. Raises LabError (usage) if they are missing or malformed."""
-    servers = broker_list or server  # `server` may come from the environment
-    if not servers:
-        raise usage(
-            'Missing required argument "[bootstrap-server]"',
-            "Pass --bootstrap-server or set BOOTSTRAP_SERVERS. `fencepost ps` shows the addresses.",
-        )
+def with_servers(given: Mapping[str, str], server: str | None, broker_list: str | None = None) -> dict[str, str]:
+    """Return client properties with the `bootstrap.servers` of either option. Raises LabError (usage).
+
+    Without an address, they are those of the running cluster, with its default login unless `given` has its own. An
+    empty option, or an address in the properties, suggests that another cluster was meant, so it is an error.
+    """
+    from fencepost.tools.client.local_cluster import NO_ADDRESS, running_cluster
+
+    if servers := broker_list or server:  # `server` may come from the environment
+        return {**given, "bootstrap.servers": _addresses(servers)}
+    if "" in (server, broker_list, os.environ.get("BOOTSTRAP_SERVERS")) or "bootstrap.servers" in given:
+        raise usage(NO_ADDRESS, "Pass --bootstrap-server or set BOOTSTRAP_SERVERS. `fencepost ps` shows the addresses.")
+    cluster = running_cluster()
+    if cluster.name != DEFAULT_NAME:
+        say(f"Using the running cluster {cluster.name}.")
+    login = {} if "security.protocol" in given else client_properties([cluster.login], {})
+    return {**login, **given, "bootstrap.servers": cluster.bootstrap}
+
+
+def _addresses(servers: str) -> str:
     addresses = [address.strip().rpartition("://")[2] for address in servers.split(",")]  # PLAINTEXT://localhost:9092
     for address in addresses:
         host, colon, port = address.rpartition(":")
@@ -132,14 +147,21 @@ def client_properties(files: Sequence[Path | None], texts: Mapping[str, Sequence
     return merged
 
 
-def warn_of_unknown(properties: Mapping[str, str], known: Sequence[str], option: str) -> None:
-    """Warn about unknown properties. Kafka's tools ignore them silently, which hides misspellings."""
+def warn_of_unknown(properties: Mapping[str, str], known: Sequence[str], client: str) -> None:
+    """Warn about an unknown `--property`, which Kafka's tools ignore silently. `client` is producer or consumer."""
     from difflib import get_close_matches
 
-    for name in properties:
-        if name not in known:
-            close = get_close_matches(name, known, 1)
-            say(f"{option} {name} has no effect{f'; did you mean {close[0]}?' if close else '.'}")
+    for name in (name for name in properties if name not in known):
+        from fencepost.client.consumer.config import ConsumerConfig
+        from fencepost.client.producer.config import ProducerConfig
+
+        if name in (ProducerConfig if client == "producer" else ConsumerConfig).names():
+            flag = f"--{client}-property {shlex.quote(f'{name}={properties[name]}')}"
+            say(f"--property {name} has no effect. It is a config of the {client}: write {flag}")
+        elif close := get_close_matches(name, known, 1):
+            say(f"--property {name} has no effect; did you mean {close[0]}?")
+        else:
+            say(f"--property {name} has no effect. A config of the {client} belongs in --{client}-property.")
 
 
 def only_action(actions: Mapping[str, bool]) -> str:
@@ -166,9 +188,14 @@ def admin_client(
     from fencepost.tools.client.clients import check_admin_properties, check_algorithm_lists
     from fencepost.tools.client.protocol_client import ProtocolClient
 
-    servers, given = bootstrap(server), openssl_config.inherited_properties()
-    if given is None:
-        given = admin_properties(config, properties)
+    given = openssl_config.inherited_properties()
+    if given is not None:
+        servers = with_servers({}, server)["bootstrap.servers"]
+    else:
+        stated = client_properties([config], {"--command-property": properties})
+        complete = with_servers(stated, server)
+        servers = complete.pop("bootstrap.servers")
+        given = _translated(complete | stated)
         try:
             check_admin_properties(given)
         except LabError as error:
@@ -184,9 +211,13 @@ def admin_client(
 
 def admin_properties(config: Path | None, properties: Sequence[str] | None = None) -> dict[str, str]:
     """Return --command-config and --command-property as librdkafka's properties. Raises LabError (usage)."""
+    return _translated(client_properties([config], {"--command-property": properties}))
+
+
+def _translated(properties: Mapping[str, str]) -> dict[str, str]:
     from fencepost.tools.client.client_properties import Role, translate
 
-    translated = translate(client_properties([config], {"--command-property": properties}), Role.ADMIN)
+    translated = translate(properties, Role.ADMIN)
     for note in translated.notes:
         say(note)
     return translated.properties

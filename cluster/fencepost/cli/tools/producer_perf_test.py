@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from fencepost.analysis.plurals import noun_for
 from fencepost.cli.show import say
 from fencepost.cli.tools import kafka_options
 from fencepost.lab.text_files import file_lines
@@ -77,7 +78,7 @@ def producer_perf_test(
         raise usage("Exactly one of --record-size, --payload-file, --payload-monotonic is required.", "Choose one.")
     texts = {"--producer-props": producer_props, "--command-property": command_property}
     given = kafka_options.client_properties([producer_config, command_config], texts)
-    given["bootstrap.servers"] = kafka_options.bootstrap(bootstrap_server or given.get("bootstrap.servers"))
+    given = kafka_options.with_servers(given, bootstrap_server or given.get("bootstrap.servers", bootstrap_server))
     if transactional_id or transaction_duration_ms:
         fallback = given.get("transactional.id", f"performance-producer-{uuid.uuid4()}")
         given["transactional.id"] = transactional_id or fallback
@@ -126,7 +127,10 @@ class _PacedSender:
                 self._commit()
             self._flush()
         if self._failed:
-            raise failure(f"{self._failed} of {count} records were not delivered.", "See the errors above.")
+            raise failure(
+                f"{self._failed} of {count} {noun_for(count, 'record was', 'records were')} not delivered.",
+                "See the errors above.",
+            )
 
     def _commit(self) -> None:
         self._flush()

@@ -80,7 +80,7 @@ def make_printer(
     properties = {**load_properties(config), **chosen, **parse_pairs(given or [], "--property")}
     prefixes = tuple(f"{side}.deserializer." for side in ("key", "value", "headers"))
     named = {name: value for name, value in properties.items() if not name.startswith(prefixes)}
-    kafka_options.warn_of_unknown(named, KNOWN, "--property")
+    kafka_options.warn_of_unknown(named, KNOWN, "consumer")
     keys, values = serialisations
     return kind(properties, make_decoder(keys), make_decoder(values))
 

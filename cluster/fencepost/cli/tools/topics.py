@@ -6,8 +6,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from fencepost.cli.min_isr_note import MIN_ISR, note_capped_min_isr
 from fencepost.cli.show import say, show_lines
 from fencepost.cli.tools import kafka_options
+from fencepost.lab.topic_names import topic_remedy
 from fencepost.tools.errors import failure, usage
 
 if TYPE_CHECKING:
@@ -82,7 +84,7 @@ def topics(
 ) -> None:
     """Create, list, describe, alter or delete topics, as kafka-topics does."""
     from fencepost.tools.admin.topic_text import Report, matching, parse_assignment, parse_topic_configs
-    from fencepost.tools.admin.topics import ERROR_PREFIX, add_partitions, create_topic, delete_topics
+    from fencepost.tools.admin.topics import ERROR_PREFIX, add_partitions, create_topic, delete_topics, replica_count
 
     actions = {"--create": create, "--list": list_, "--describe": describe, "--alter": alter, "--delete": delete}
     action = kafka_options.only_action(actions)
@@ -105,7 +107,7 @@ def topics(
     def chosen(known: list[str]) -> list[str]:
         names = matching(known, topic, exclude_internal=exclude_internal)
         if topic is not None and not names and not if_exists and not list_:
-            raise failure(f"{ERROR_PREFIX}: Topic '{topic}' does not exist as expected", _LIST)
+            raise failure(f"{ERROR_PREFIX}: Topic '{topic}' does not exist as expected", topic_remedy(topic, known))
         return names
 
     with kafka_options.admin_client(
@@ -118,6 +120,8 @@ def topics(
             shape = (partitions, replication_factor, assignment)
             if create_topic(client, topic, *shape, configs=configs, if_not_exists=if_not_exists):
                 typer.echo(f"Created topic {topic}.")
+                if MIN_ISR in configs:
+                    note_capped_min_isr(topic, configs, replication_factor or replica_count(client, topic))
             return
         names = chosen(client.topics())
         if list_:
@@ -131,9 +135,6 @@ def topics(
             add_partitions(client, names, _required_partitions(partitions), assignment)
         elif names:
             delete_topics(client, names)
-
-
-_LIST = "`fencepost topics --list` lists the topics."
 
 
 def _check(action: str, options: dict[str, tuple[bool, tuple[str, ...]]]) -> None:

@@ -36,6 +36,12 @@ def sample_topic(name: str, brokers: int) -> TopicSpec:
     return TopicSpec(name, 1, replicas, {"min.insync.replicas": str(min(_MIN_ISR, replicas))})
 
 
+def describe(topic: str, acks: str, rate: float, *, has_group: bool) -> str:
+    """Return what the sample clients do, in two lines."""
+    writes = f"The producer {PRODUCER} writes {rate:g} {'order' if rate == 1 else 'orders'} per second to {topic}"
+    return f"{writes}, with acks={acks}." + (f"\nThe group {GROUP} reads them." if has_group else "")
+
+
 def start_samples(
     cluster: str,
     *,

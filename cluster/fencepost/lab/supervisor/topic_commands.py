@@ -14,6 +14,7 @@ from fencepost.lab.supervisor.manual_faults import ManualFaults
 from fencepost.lab.targets.local.node_status import Observation
 from fencepost.lab.targets.local.rpc import TooFewBrokers
 from fencepost.lab.targets.local.target import LocalTarget
+from fencepost.lab.topic_names import topic_remedy
 
 _UNFENCE_TIMEOUT_S = 15.0
 _POLL_S = 0.1
@@ -55,7 +56,14 @@ class TopicCommands:
             await asyncio.sleep(_POLL_S)
 
     async def _topic_rm(self, request: dict[str, Any]) -> dict[str, Any]:
-        await self._target.delete_topics([request["topic"]])
+        name = request["topic"]
+        try:
+            await self._target.delete_topics([name])
+        except LabError as error:
+            known = (await self._target.observe()).topics()
+            if known and name not in known:
+                raise LabError(error.cause, topic_remedy(name, known, "fencepost topic ls"), error.exit_code) from None
+            raise
         return {"topic": request["topic"]}
 
     async def _topic_describe(self, _request: dict[str, Any]) -> list[dict[str, Any]]:

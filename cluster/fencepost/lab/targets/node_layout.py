@@ -67,7 +67,7 @@ def new_broker_config(first: NodeConfig, spec: ClusterSpec, address: NodeAddress
         node_id=spec.node_ids[name],
         name=name,
         is_controller=False,
-        rack="",
+        rack=spec.brokers[-1].rack,
         host=address.host,
         rpc_port=address.rpc_port,
         kafka_port=address.kafka_port,

@@ -128,3 +128,9 @@ def _facts(client: ProtocolClient, topic: Any) -> TopicFacts:
     changed = {name: str(entry.value) for name, entry in sorted(entries.items()) if entry.source != DEFAULT_SOURCE}
     topic_id = id_text(getattr(topic, "topic_id", None) or UUID(int=0))  # older versions of Metadata have no ID
     return TopicFacts(topic.name, topic_id, partitions, changed, int(str(entries["min.insync.replicas"].value)))
+
+
+def replica_count(client: ProtocolClient, name: str) -> int:
+    """Return the most replicas that a partition of a topic has, or 0 if the broker does not know the topic yet."""
+    metadata = client.send(ApiKey.METADATA, {"topics": [{"name": name}], "allow_auto_topic_creation": False})
+    return max((len(partition.replica_nodes) for topic in metadata.topics for partition in topic.partitions), default=0)

@@ -7,8 +7,10 @@ import socket
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
+from fencepost.lab.topic_names import similar_topic
 from fencepost.tools.client.client_properties import Role, kafka_name, nearest, not_accepted, translate
 from fencepost.tools.client.openssl_config import LISTS
+from fencepost.tools.client.rejections import RetriedErrors
 
 if TYPE_CHECKING:
     from confluent_kafka import Consumer, Producer, ShareConsumer
@@ -24,17 +26,23 @@ _CAUSING_IO = (
 )
 """The properties with which librdkafka would connect, load keys or fetch a token."""
 
+_NUMBERS = re.compile(r"\d+")
 _AFTER = re.compile(r" \(after \d+ms in state \w+\)")
 
 Say = Callable[[str], None]
 """Prints a message on standard error."""
 
 
-def make_producer(properties: Mapping[str, str], say: Say) -> Producer:
-    """Make a producer. Raises LabError (usage) when a property is not accepted."""
+def make_producer(properties: Mapping[str, str], say: Say, *, reports_retries: bool = False) -> Producer:
+    """Make a producer. Raises LabError (usage) when a property is not accepted.
+
+    One that `reports_retries` prints a broker's error at its first attempt, unless the user has chosen `debug` output.
+    """
     from confluent_kafka import Producer
 
-    producer: Producer = _make(Producer, properties, Role.PRODUCER, say)
+    has_retries = "0" not in (properties.get("retries"), properties.get("message.send.max.retries"))
+    logging = RetriedErrors(say).config if reports_retries and has_retries and "debug" not in properties else {}
+    producer: Producer = _make(lambda config: Producer({**config, **logging}), properties, Role.PRODUCER, say)
     return producer
 
 
@@ -72,6 +80,18 @@ def check_algorithm_lists(properties: Mapping[str, str]) -> None:
 
     lists = {name: properties[name] for name in LISTS if properties.get(name)}
     _create(AdminClient, lists, {**lists, "security.protocol": "ssl", "log_level": "0"}, on_clamped=lambda *_: None)
+
+
+def intended_topic(client: Producer | Consumer, topic: str) -> str | None:
+    """Return the topic that a missing one is probably a misspelling of. One with another number is no such topic."""
+    from confluent_kafka import KafkaException
+
+    try:
+        known = client.list_topics(timeout=_PROBE_TIMEOUT_S).topics
+    except KafkaException:  # the client's error callback reports unreachable brokers
+        return None
+    stem = _NUMBERS.sub("", topic)
+    return None if topic in known else similar_topic(topic, (name for name in known if _NUMBERS.sub("", name) != stem))
 
 
 def why_unreachable(servers: str, timeout_s: float) -> str | None:

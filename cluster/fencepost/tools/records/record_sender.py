@@ -11,6 +11,7 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
+from fencepost.analysis.cluster.wording import count
 from fencepost.tools.client.clients import Say
 from fencepost.tools.errors import kafka_errors
 from fencepost.tools.interrupts import Interrupts
@@ -29,6 +30,7 @@ class RecordSender:
     def __init__(self, producer: Producer, topic: str, interrupts: Interrupts, *, sync: bool, say: Say) -> None:
         self.failed = 0
         """How many records were not delivered."""
+        self._sent = self._reported = 0
         self._producer = producer
         self._topic = topic
         self._interrupts = interrupts
@@ -49,6 +51,7 @@ class RecordSender:
                     self._producer.produce(
                         self._topic, value=value, key=key, headers=list(headers), on_delivery=self._on_delivery
                     )
+                    self._sent += 1
                     break
                 except BufferError:
                     self._interrupts.call(self._producer.poll, POLL_S)
@@ -60,30 +63,43 @@ class RecordSender:
         if self._sync:
             self._flush()
 
-    def give_up(self) -> None:
-        """Fail all records in flight, so that `close` does not block."""
-        self._producer.purge()
+    def give_up(self, after_s: float = 0) -> None:
+        """Fail the records that are still in flight after a time, so that `close` does not block."""
+        deadline_s = time.monotonic() + after_s
+        try:
+            while time.monotonic() < deadline_s and self._interrupts.call(self._producer.flush, POLL_S):
+                pass
+        finally:
+            self._producer.purge()
 
     def close(self) -> None:
         """Wait until every record is delivered or has failed."""
-        self._flush()
-        self._closing.set()
-        if not self._sync:
-            self._reports.join()
+        try:
+            self._flush()
+        except KeyboardInterrupt:
+            self.give_up()
+            self._flush()  # reports the records that were given up
+            raise
+        finally:
+            self._closing.set()
+            if not self._sync:
+                self._reports.join()
 
     def _flush(self) -> None:
         began_s = time.monotonic()
         is_reported = False
-        while remaining := self._interrupts.call(self._producer.flush, POLL_S):
-            if not is_reported and time.monotonic() - began_s > TIMEOUT_S:
+        while self._interrupts.call(self._producer.flush, POLL_S):
+            remaining = self._sent - self._reported  # the client's own count includes its log lines
+            if remaining and not is_reported and time.monotonic() - began_s > TIMEOUT_S:
                 is_reported = True
-                self._say(f"Waiting for {remaining} records to be acknowledged. Press Ctrl-C to give up.")
+                self._say(f"Waiting for {count(remaining)} to be acknowledged. Press Ctrl-C to give up.")
 
     def _poll_delivery_reports(self) -> None:
         while not self._closing.is_set():
             self._producer.poll(POLL_S)
 
     def _on_delivery(self, error: Any, message: Any) -> None:
+        self._reported += 1
         if error is not None:
             self._report_delivery_error(message.key(), message.value(), error)
 

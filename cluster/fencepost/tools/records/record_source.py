@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from fencepost.tools.client.clients import Say
+from fencepost.tools.client.clients import Say, intended_topic
 from fencepost.tools.errors import failure, kafka_errors, remedy_for
 from fencepost.tools.interrupts import Interrupts
 from fencepost.tools.records.message_formatter import ConsumedRecord
@@ -53,6 +53,8 @@ def select(consumer: Consumer, selection: Selection, properties: Mapping[str, st
             _commit_start_offsets(consumer, partitions, reset, say)
 
     with kafka_errors("Cannot consume"):
+        if selection.topic is not None and (similar := intended_topic(consumer, selection.topic)):
+            say(f"There is no topic {selection.topic} yet; did you mean {similar}?")
         if selection.partition is not None:
             assert selection.topic is not None, "selecting a partition requires a topic"
             partitions = _known_partitions(consumer, selection.topic)

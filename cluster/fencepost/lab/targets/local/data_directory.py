@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.lab.errors import LabError
-from fencepost.lab.home import SETTINGS_FILE, remove_if_empty
+from fencepost.lab.home import SCHEMAS_FILE, SETTINGS_FILE, remove_if_empty
 from fencepost.lab.private_files import lock_file
 from fencepost.lab.spec import BrokerSpec, ClusterSpec
 from fencepost.runtime.desktop_files import is_desktop_file
@@ -89,6 +89,8 @@ class DataDirectory:
             raise LabError(cause, remedy)
         if found != shape:
             remedy = f"Start it the same way, choose another --data-dir, or remove it: {_purge(owner)}."
+            if len(found["brokers"]) < len(spec.brokers):
+                remedy += f" Once it runs, it can grow: `fencepost break add-broker b{len(found['brokers']) + 1}`."
             raise LabError(f"{self.path} holds a cluster with a different topology: {_describe_shape(found)}.", remedy)
         return cluster_id
 
@@ -187,7 +189,7 @@ def _remove_own_files(path: Path) -> None:
     for entry in list(path.iterdir()):
         if entry.name in folders:
             shutil.rmtree(entry)
-    for name in (SETTINGS_FILE, _FILE, _LOCK):
+    for name in (SETTINGS_FILE, SCHEMAS_FILE, f"{SCHEMAS_FILE}.new", _FILE, _LOCK):
         (path / name).unlink(missing_ok=True)
     remove_if_empty(path)
 

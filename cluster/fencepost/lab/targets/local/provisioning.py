@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 
+from fencepost.analysis.cluster.wording import count
 from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.lab.errors import LabError
 from fencepost.lab.spec import ClusterSpec, TopicSpec
@@ -53,12 +54,12 @@ class Provisioner:
         """Delete topics."""
         await self._calls.delete_topics(self._spec.node_names, topics, _CONTROLLER_S)
 
-    async def create_initial_topics(self, retry_for_s: float) -> None:
-        """Create the spec's missing topics. Those of an earlier start must have the same number of partitions."""
+    async def create_initial_topics(self, retry_for_s: float) -> list[TopicSpec]:
+        """Create and return the spec's missing topics. Those of an earlier start must have as many partitions."""
         existing = await self._partition_counts()
         for topic in self._spec.topics:
             if existing.get(topic.name, topic.partitions) != topic.partitions:
-                cause = f"{topic.name} exists with {existing[topic.name]} partitions, not {topic.partitions}."
+                cause = f"{topic.name} exists with {count(existing[topic.name], 'partition')}, not {topic.partitions}."
                 raise LabError(
                     cause, "Leave its --topic out, choose another --data-dir, or `fencepost down --purge --name NAME`."
                 )
@@ -67,6 +68,7 @@ class Provisioner:
         await self._wait_for_full_isr(missing)
         if existing:
             await self._wait_until_empty(leaderless_partitions)
+        return missing
 
     async def _create_with_retries(self, topics: Sequence[TopicSpec], retry_for_s: float) -> None:
         """Retry, because a busy machine fences brokers, deposes controllers and times out requests that succeeded."""

@@ -161,6 +161,8 @@ class LocalTarget:
             directory=self.directory,
             shares_files=self.kind == "local",
         )
+        self.created_topics: Sequence[TopicSpec] = ()
+        """The topics of the spec that `start` did not find in the data."""
         self._clients: list[ClientTask] = []
         self._closed = False
         self.on_crash: Callable[[NodeExit], None] = lambda _end: None
@@ -183,7 +185,8 @@ class LocalTarget:
                 await provisioner.wait_for_brokers()
                 if self.access.users:
                     await provisioner.set_users(self.access.users, keep_existing=not self._has_given_users)
-                await provisioner.create_initial_topics(self.start_s * 0.75)  # in time to report the actual error
+                retry_for_s = self.start_s * 0.75  # in time to report the actual error
+                self.created_topics = await provisioner.create_initial_topics(retry_for_s)
                 await apply_topology(self)
         except TimeoutError:
             unready, is_kept = unready_brokers(await self.observe()), self._scratch is None

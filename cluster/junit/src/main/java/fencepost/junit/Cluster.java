@@ -20,6 +20,7 @@ public final class Cluster extends FaultMethods {
     private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(60);
 
     private final String bootstrapServers;
+    private final String schemaRegistryUrl;
     private final Api api;
     private final Histories histories;
     private volatile boolean needsRecovery;
@@ -27,8 +28,9 @@ public final class Cluster extends FaultMethods {
     /** Stops the consumers that do not belong to a test. Only Spring's contexts set it, because Spring may be absent. */
     volatile java.util.function.Consumer<ExtensionContext> isolation = test -> {};
 
-    Cluster(String bootstrapServers, Api api) {
+    Cluster(String bootstrapServers, String schemaRegistryUrl, Api api) {
         this.bootstrapServers = bootstrapServers;
+        this.schemaRegistryUrl = schemaRegistryUrl;
         this.api = api;
         this.histories = new Histories(api);
     }
@@ -36,6 +38,14 @@ public final class Cluster extends FaultMethods {
     /** Returns Kafka's {@code bootstrap.servers}. */
     public String bootstrapServers() {
         return bootstrapServers;
+    }
+
+    /** Returns the {@code schema.registry.url} of a cluster with {@code schemaRegistry = true}. */
+    public String schemaRegistryUrl() {
+        if (schemaRegistryUrl == null) {
+            throw new FencepostException("This cluster has no schema registry. Use @FencepostTest(schemaRegistry = true).", null);
+        }
+        return schemaRegistryUrl;
     }
 
     /** Waits up to 30 seconds until a condition is true, such as {@code leader(orders-0) != $victim}. */

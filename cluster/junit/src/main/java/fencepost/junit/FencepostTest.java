@@ -31,11 +31,17 @@ public @interface FencepostTest {
     /** {@code fast} has a tenth of Kafka's timeouts, and {@code kafka} has the real ones. */
     String profile() default "fast";
 
+    /** Whether to start a schema registry. Spring's {@code schemaRegistryProperties} are then set to its URL. */
+    boolean schemaRegistry() default false;
+
     /** Further arguments of {@code fencepost up}, such as {@code {"--rack", "r1"}}. */
     String[] arguments() default {};
 
     /** The Spring properties that are set to the cluster's bootstrap servers. */
     String[] bootstrapProperties() default "spring.kafka.bootstrap-servers";
+
+    /** The Spring properties that are set to the URL of the schema registry, if there is one. */
+    String[] schemaRegistryProperties() default "spring.kafka.properties.schema.registry.url";
 
     /** Whether to apply {@code Cluster.watch} to the clients of Spring's producer and consumer factory beans. */
     boolean watch() default false;

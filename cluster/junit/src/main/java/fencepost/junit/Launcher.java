@@ -32,6 +32,9 @@ final class Launcher {
         for (String config : settings.config()) {
             words.addAll(List.of("--config", config));
         }
+        if (settings.schemaRegistry()) {
+            words.add("--schema-registry");
+        }
         words.addAll(List.of(settings.arguments()));
         return words;
     }
@@ -46,7 +49,8 @@ final class Launcher {
         try {
             JsonObject ready = JsonParser.object().from(run(command));
             JsonObject http = ready.getObject("http");
-            return new Cluster(ready.getString("bootstrap"), new Api(http.getString("url"), http.getString("token")));
+            Api api = new Api(http.getString("url"), http.getString("token"));
+            return new Cluster(ready.getString("bootstrap"), ready.getString("schema_registry"), api);
         } catch (IOException | JsonParserException error) {
             throw new FencepostException("Cannot read the output of `fencepost up`.", error);
         } catch (InterruptedException error) {

@@ -38,6 +38,11 @@ final class SpringSupport implements ContextCustomizerFactory {
             for (String name : settings.bootstrapProperties()) {
                 properties.put(name, cluster.bootstrapServers());
             }
+            if (settings.schemaRegistry()) {
+                for (String name : settings.schemaRegistryProperties()) {
+                    properties.put(name, cluster.schemaRegistryUrl());
+                }
+            }
             context.getEnvironment().getPropertySources().addFirst(new MapPropertySource("fencepost", properties));
             context.getBeanFactory().registerSingleton("fencepostCluster", cluster);
             if (ClassUtils.isPresent("org.springframework.kafka.core.ConsumerFactory", context.getClassLoader())) {

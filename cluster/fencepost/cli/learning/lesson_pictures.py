@@ -1,0 +1,43 @@
+"""Draws the replicas' logs at each step of a lesson, as `fencepost top` draws them."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Sequence
+from operator import attrgetter
+
+from fencepost.analysis.views.frames import Frames
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.events import Traced
+from fencepost.cli.top.lines import plain
+from fencepost.cli.top.replica_logs import State, partition_lines, partitions_in_order, topic_of
+from fencepost.course.moments import LocatedMoment
+
+_LINES_MAX = 8
+"""Further partitions of a topic are drawn only while a picture stays this short."""
+
+
+def pictures(trace: Sequence[Traced], moments: Sequence[LocatedMoment], width: int) -> list[list[str]]:
+    """Return the lines of each moment's picture. The moments are in order of time."""
+    frames, drawn, position = Frames(), [], 0
+    for moment in moments:
+        end = bisect_right(trace, moment.time_us, lo=position, key=attrgetter("time_us"))
+        frames.take(trace[position:end])
+        drawn.append(_picture(frames.state, moment.focus, width))
+        position = end
+    return drawn
+
+
+def _picture(state: State, focus: str, width: int) -> list[str]:
+    """Draw the partition or topic that a moment is about, those that its group reads, or else the first ones."""
+    everything = partitions_in_order(state, "")
+    of_group = state.get(f"group/{focus}/partitions") or ()
+    about = [name for name in everything if focus in (name, topic_of(name)) or name in of_group] or everything
+    lines: list[str] = []
+    for number, partition in enumerate(about):
+        more = [shown(plain(line), 2 * width) for line in partition_lines(state, partition, width)]
+        if lines and len(lines) + len(more) > _LINES_MAX:
+            lines.append(f"and {len(about) - number} more")
+            break
+        lines += more
+    return [line if len(line) <= width else f"{line[: width - 1]}…" for line in lines]

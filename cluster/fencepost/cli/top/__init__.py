@@ -1,0 +1,1 @@
+"""The parts of `fencepost top`. Only `terminal` imports Rich, so that lessons can draw logs without it."""

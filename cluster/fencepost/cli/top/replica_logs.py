@@ -1,0 +1,158 @@
+"""Draws the ends of a partition's logs, one replica per line, from the state keys of the web UI.
+
+    orders-0  epoch 1  high watermark 141  2 in sync, minimum 2
+      b3  leader    … 138 139 140│141 142   only copy of 141–142
+      b1  killed    … 138 139 140│
+      b2  paused    … 112 113    │          out of sync, 29 behind
+
+Equal offsets are in one column, and the bar is the high watermark. A replica that is too far behind for these columns
+shows its own last offsets.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from fencepost.analysis.cluster.wording import count, span
+from fencepost.cli.top.lines import Line, Span, Tone, name_spans
+
+State = Mapping[str, Any]
+
+_UP = ("running", "started", "resumed")
+_ROLE_WIDTH = len("follower") + 2
+_NOTES_WIDTH = 30
+_CELLS_MIN, _CELLS_MAX = 10, 24
+_OWN_CELLS = 2
+
+
+def topic_of(partition: str) -> str:
+    """Return the topic of a partition such as orders-0."""
+    return partition.rpartition("-")[0]
+
+
+def partitions_in_order(state: State, topic: str) -> list[str]:
+    """Return the partitions of one topic, or of all but the internal ones, by topic and number."""
+    names = [
+        name
+        for name in state.get("partitions") or ()
+        if (topic_of(name) == topic if topic else not name.startswith("__")) and state.get(f"partition/{name}/headline")
+    ]
+    return sorted(names, key=lambda name: (topic_of(name), len(name), name))
+
+
+def node_trouble(state: State, node: str) -> str:
+    """Return why a node does not work, such as `killed`, or an empty string."""
+    process = state.get(f"node/{node}/state") or "running"
+    return "" if process in _UP else str(process).replace("powered-off", "no power")
+
+
+def high_watermark(state: State, partition: str) -> int | None:
+    """Return the leader's high watermark, or else the highest that a replica has reported."""
+    leader = state.get(f"partition/{partition}/leader")
+    replicas = [leader] if leader else state.get(f"partition/{partition}/replicas") or ()
+    reported = [state.get(f"replica/{partition}/{node}/hw") for node in replicas]
+    return max((offset for offset in reported if offset is not None), default=None)
+
+
+def partition_lines(state: State, partition: str, width: int, selected: str = "") -> list[Line]:
+    """Return a title, a line for each replica, and one for acknowledged records that are lost."""
+    return _Picture(state, partition, width).lines(selected)
+
+
+class _Picture:
+    def __init__(self, state: State, partition: str, width: int) -> None:
+        self._state = state
+        self._partition = partition
+        self._replicas: list[str] = self._get("replicas") or []
+        self._watermark = high_watermark(state, partition)
+        self._name_width = max(map(len, self._replicas), default=0)
+        end = max((self._of(node, "end") or 0 for node in self._replicas), default=0)
+        self._digits = len(str(max(end - 1, 0)))
+        room = width - (self._name_width + 4 + _ROLE_WIDTH + 2) - min(_NOTES_WIDTH, width // 3 + 4)
+        cells = max(_OWN_CELLS, min(_CELLS_MAX, room // (self._digits + 1)))
+        first = max(0, end - cells)
+        self._offsets = range(first, min(first + cells, max(end, _CELLS_MIN)))
+
+    def _get(self, key: str) -> Any:
+        return self._state.get(f"partition/{self._partition}/{key}")
+
+    def _of(self, node: str, key: str) -> Any:
+        return self._state.get(f"replica/{self._partition}/{node}/{key}")
+
+    def lines(self, selected: str) -> list[Line]:
+        replicas = [
+            [*name_spans(node, selected, self._name_width), Span("  "), self._role(node), *self._log(node)]
+            for node in self._replicas
+        ]
+        return [self._title(), *replicas, *self._losses()]
+
+    def _title(self) -> Line:
+        watermark = "unknown" if self._watermark is None else self._watermark
+        isr = f"{len(self._get('isr'))} in sync, minimum {self._get('min-isr')}"
+        is_rejecting = self._get("health") == "under-min-isr"
+        return [
+            Span(self._partition, "bold"),
+            Span(f"  epoch {self._get('epoch')}  high watermark {watermark}  "),
+            Span(f"{isr}: acks=all fails", "bad") if is_rejecting else Span(isr),
+        ]
+
+    def _role(self, node: str) -> Span:
+        if trouble := node_trouble(self._state, node):
+            return Span(trouble.ljust(_ROLE_WIDTH), "bad")
+        if node == self._get("elected"):
+            return Span("leader".ljust(_ROLE_WIDTH), "bold")
+        if self._of(node, "role") == "leader":
+            return Span("deposed".ljust(_ROLE_WIDTH), "bad")
+        return Span(("follower" if self._of(node, "role") == "follower" else "offline").ljust(_ROLE_WIDTH))
+
+    def _log(self, node: str) -> Line:
+        end = self._of(node, "end")
+        if end is None:
+            in_isr = "" if node in self._get("isr") else ", out of sync"
+            return [Span(f"has not reported its log{in_isr}", "dim")]
+        start, columns = self._of(node, "start") or 0, self._offsets
+        is_far_behind = start < end <= columns.start
+        first = max(start, end - _OWN_CELLS) if is_far_behind else columns.start
+        line = [Span("│" if self._watermark is not None and self._watermark < columns.start else " ")]
+        line.append(Span("…" if start < min(first, end) else " ", "dim"))
+        for column, offset in zip(columns, range(first, first + len(columns)), strict=True):
+            line.append(Span("│" if column == self._watermark else " "))
+            line.append(self._cell(node, offset) if start <= offset < end else Span(" " * self._digits))
+        line.append(Span("│" if columns.stop == self._watermark else " "))
+        return [*line, Span(" "), *self._notes(node, end)]
+
+    def _cell(self, node: str, offset: int) -> Span:
+        compacted, doomed = self._of(node, "compacted"), self._of(node, "doomed")
+        if compacted and compacted["from"] <= offset < compacted["end"]:
+            is_kept = any(first <= offset < end for first, end in compacted["kept"])
+            if not is_kept:
+                return Span("·".rjust(self._digits), "dim")
+        tone: Tone = "pending" if self._watermark is not None and offset >= self._watermark else ""
+        return Span(str(offset).rjust(self._digits), "doomed" if doomed and doomed[0] <= offset < doomed[1] else tone)
+
+    def _notes(self, node: str, end: int) -> Line:
+        notes, leader = [], self._get("leader")
+        doomed, only, removed = (self._of(node, key) for key in ("doomed", "only", "cut"))
+        if doomed:
+            notes.append(Span(f"the leader lacks its {span(*doomed)}", "bad"))
+        elif only and len(self._replicas) > 1:
+            notes.append(Span(f"only copy of {span(only[0], only[1])}", "warning"))
+        elif node not in self._get("isr"):
+            notes.append(Span("out of sync", "warning"))
+        behind = (self._of(leader, "end") or 0) - end if leader else 0
+        is_held_up = node not in self._get("isr") or self._get("stalled") or node_trouble(self._state, node)
+        if behind > 0 and is_held_up and not doomed:
+            notes.append(Span(f"{behind:,} behind", "warning"))
+        if removed and (removed[1] > self._offsets.start or self._get("lost")):
+            verb = "restarted without" if removed[3] == "disk" else "truncated"
+            notes.append(Span(f"{verb} {span(removed[0], removed[1])}", "bad"))
+        return [part for note in notes for part in (Span(", "), note)][1:]
+
+    def _losses(self) -> list[Line]:
+        lost = self._get("lost")
+        if not lost:
+            return []
+        total = count(sum(records for *_, records in lost), "acknowledged record")
+        places = ", ".join(f"{span(first, end)} of epoch {epoch}" for first, end, epoch, _ in lost)
+        return [[Span(f"  lost: {total}, at {places}", "bad")]]

@@ -1,0 +1,45 @@
+"""Serves a schema registry whose schemas are stored in a file."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from functools import partial
+from pathlib import Path
+
+from fencepost.tools.errors import usage
+from fencepost.tools.schemas.registry_server import serve_registry
+from fencepost.tools.schemas.registry_store import SchemaStore
+from fencepost.tools.schemas.running_registries import announced
+
+
+@contextmanager
+def running_registry(host: str, port: int, file: Path | None, warn: Callable[[str], None]) -> Iterator[str]:
+    """Serve a registry that the web UI can find, and yield its URL. Without a file, schemas are kept in memory.
+
+    Raises OSError if the port cannot be bound, and LabError (usage) if the file is not a registry's.
+    """
+    store = SchemaStore() if file is None or not file.exists() else _load(file)
+    with ExitStack() as stack:
+        url = stack.enter_context(serve_registry(store, host, port, partial(_save, file) if file else None))
+        try:
+            stack.enter_context(announced(url))
+        except OSError as error:
+            warn(f"The web UI will not find this registry by itself: {error.filename}: {error.strerror}.")
+        yield url
+
+
+def _load(file: Path) -> SchemaStore:
+    try:
+        return SchemaStore.from_json(json.loads(file.read_text()))
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        remedy = "Use a file that a Fencepost registry wrote, or move this one away to start without schemas."
+        raise usage(f"{file} is not a registry file: {error}", remedy) from error
+
+
+def _save(file: Path, store: SchemaStore) -> None:
+    """Replace the file atomically, so that a crash leaves either the old or the new state."""
+    pending = file.with_name(file.name + ".new")
+    pending.write_text(json.dumps(store.to_json()))
+    pending.replace(file)

@@ -1,0 +1,147 @@
+"""The frames of `fencepost top`, drawn from trace events through the folds of the web UI."""
+
+from __future__ import annotations
+
+import io
+
+import pytest
+from rich.cells import cell_len
+from rich.console import Console
+
+from fencepost.analysis.views.frames import Frames
+from fencepost.base.trace import events
+from fencepost.base.trace.events import Traced
+from fencepost.cli.top.keys import DOWN, UP, Keys
+from fencepost.cli.top.lines import plain
+from fencepost.cli.top.replica_logs import partition_lines
+from fencepost.cli.top.screen import Choices, frame
+from fencepost.cli.top.terminal import keys_in, render
+from fencepost.cli.top.watch import ClusterWatch
+
+HOSTILE = "\x1b[2J\x1b]0;title\x07\x9b31m\u202e\r\n[bold]日本語"
+
+
+class Story:
+    """A cluster of three brokers and a controller, whose events a watch follows."""
+
+    def __init__(self) -> None:
+        self.frames, self.watch = Frames(), ClusterWatch("default")
+        self.watch.state = self.frames.state
+        self.watch.add({"head": {"bootstrap": "localhost:9092", "opened_ms": 0}, "state": {}})
+        self._offset = 0
+        self.emit("c1", events.NodeStarted(101, ("controller",), ""), events.ControllerActivated(1))
+        for number in (1, 2, 3):
+            self.emit(f"b{number}", events.NodeStarted(number, ("broker",), ""), events.NodeReady(1))
+
+    def emit(self, node, *happened):
+        frames = self.frames.take(Traced(self.watch.now_us + 1, node, event) for event in happened)
+        self.watch.add({"steps": [step.to_json() for step in frames]})
+
+    def metadata(self, partition, isr, leader=1):
+        self._offset += 1
+        fields = {"topic": "orders", "partition": partition, "leader": leader, "leader_epoch": 0, "elr": ()}
+        fields |= {"partition_epoch": self._offset, "replicas": (1, 2, 3), "isr": isr, "metadata_offset": self._offset}
+        self.emit("c1", events.PartitionMetadataApplied(**fields))
+
+    def screen(self, width=80, height=24, **choices):
+        output = io.StringIO()
+        console = Console(file=output, width=width, height=height, color_system=None)
+        console.print(render(frame(self.watch, Choices(**choices), width, height), console))
+        return output.getvalue()
+
+
+def logs(*, hw, isr=("b1", "b2", "b3"), **replicas):
+    """Draw orders-0, which b1 leads. Each replica has its log end offset, or a mapping of its keys."""
+    partition = {"leader": "b1", "elected": "b1", "epoch": 0, "replicas": list(replicas), "isr": isr, "min-isr": 2}
+    state = {f"partition/orders-0/{key}": value for key, value in partition.items()}
+    for node, given in replicas.items():
+        keys = {} if given is None else {"role": "follower", "start": 0, "hw": hw}
+        keys |= {"end": given} if isinstance(given, int) else given or {}
+        state |= {f"replica/orders-0/{node}/{key}": value for key, value in keys.items()}
+    return [plain(line) for line in partition_lines(state, "orders-0", 80)[1:]]
+
+
+def test_equal_offsets_share_a_column_and_the_bar_is_the_high_watermark():
+    assert logs(hw=141, isr=("b1", "b2"), b1=143, b2=141, b3=114) == [
+        "  b1  leader     … 135 136 137 138 139 140│141 142",
+        "  b2  follower   … 135 136 137 138 139 140│",
+        "  b3  follower   … 112 113                │         out of sync, 29 behind",
+    ]
+
+
+def test_log_that_was_never_reported_is_not_drawn_as_empty():
+    assert logs(hw=0, b1=0, b2=0, b3=None)[1:] == ["  b2  follower    │", "  b3  offline   has not reported its log"]
+
+
+def test_deleted_and_compacted_offsets_are_not_drawn():
+    compacted = {"end": 8, "start": 2, "compacted": {"from": 0, "end": 6, "kept": [[3, 4]]}}
+    assert logs(hw=8, isr=("b1",), b1=compacted) == ["  b1  leader           · 3 · · 6 7│"]
+
+
+def test_high_watermark_before_the_visible_offsets_is_at_the_left_edge():
+    assert logs(hw=5, isr=("b1",), b1=500)[0].startswith("  b1  leader    │… 492")
+
+
+@pytest.fixture(scope="module")
+def large():
+    story = Story()
+    for partition in range(1000):
+        story.metadata(partition, (1, 2, 3))
+    story.metadata(700, (1, 2))
+    story.metadata(900, (), leader=-1)
+    story.watch.samples = [
+        {"name": name, "role": "consumer", "state": "running", "topic": "orders", "acks": None, "group": "billing"}
+        for name in ("billing", *(f"billing-{number}" for number in range(2, 30)))
+    ]
+    return story
+
+
+def test_thousand_partitions_are_summarized_by_the_worst(large):
+    screen = large.screen()
+    assert screen.splitlines()[2].startswith("orders-900 has no leader")
+    assert "1,000 partitions: 1 offline, 1 under-replicated, 998 healthy" in screen
+    assert "b1 leads orders-700; b3 is not in sync." in screen
+
+
+@pytest.mark.parametrize(("width", "height"), [(80, 24), (200, 60), (50, 12), (20, 4), (1, 1)])
+def test_frame_fits_the_terminal_and_has_the_headline(large, width, height):
+    footer = Keys(large.watch, Choices(), lambda: None).footer(width)
+    lines = large.screen(width, height, footer=footer).splitlines()
+    assert len(lines) <= height and max(map(cell_len, lines)) <= width
+    assert width < 20 or any(line.startswith("orders-900 has no") for line in lines)
+
+
+def test_selected_client_is_visible_in_a_long_list(large):
+    assert "> billing-27" in large.screen(selected="billing-27")
+
+
+def test_names_and_records_cannot_emit_control_sequences():
+    story = Story()
+    story.metadata(0, (1, 2, 3))
+    story.emit("b1", events.BatchAppended("orders", 0, "leader", 0, 0, 0))
+    story.watch.add({"records": [("orders-0", 0, 1, 0, "", "batch", {"value": HOSTILE})]})
+    consumer = {"role": "consumer", "state": "running", "topic": "t", "acks": None}
+    story.watch.samples = [{**consumer, "name": HOSTILE, "group": HOSTILE}]
+    story.emit("lab", events.StepFired("f1", "isolate", (HOSTILE,)))
+    screen = story.screen(200)
+    assert screen.replace("\n", "").isprintable() and screen.count("\\x1b[2J") >= 4
+    assert "[bold]日本語" in screen
+
+
+def test_lost_quorum_is_stated():
+    story = Story()
+    story.metadata(0, (1, 2, 3))
+    assert "No controller is active" not in story.screen()
+    story.emit("lab", events.NodeFaulted("c1", "paused"))
+    assert "No controller is active" in story.screen()
+
+
+def test_cluster_without_running_nodes_is_not_said_to_have_no_topics():
+    story = Story()
+    assert "The cluster has no topics." in story.screen()
+    story.emit("lab", *(events.NodeFaulted(node, "killed") for node in ("c1", "b1", "b2", "b3")))
+    assert "topics cannot be seen" in story.screen() and "has no topics" not in story.screen()
+
+
+def test_letters_of_an_escape_sequence_are_not_commands():
+    assert list(keys_in("\x1b[Ak\x1bOB\x1b[1;5s\x1bk\x1b[200~\x1b")) == [UP, "k", DOWN]
