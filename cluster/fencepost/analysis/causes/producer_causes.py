@@ -12,8 +12,8 @@ from functools import cached_property
 from fencepost.analysis.causes import contract, facts
 from fencepost.analysis.causes.contract import PermittedAnomaly
 from fencepost.analysis.causes.loss_causes import LossCauses, first_permission
-from fencepost.analysis.clients.histories import Send
 from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.clients.model import Send
 from fencepost.analysis.cluster.retries import Match, compare
 from fencepost.analysis.logs.attempts import Repetition, is_final_error, may_be_retry
 from fencepost.analysis.logs.batch import Attempt, Rejection
@@ -233,9 +233,9 @@ class ProducerCauses:
     def _late_send(self, send: Send, overtaker: LedgerBatch, late: LedgerBatch, offset: int) -> PermittedAnomaly | None:
         """Explain a late record by its producer's history."""
         senders, appended, failed = self._evidence.sent.senders(late, offset), self.appended("it", late, offset), None
-        if send.end is not None and send.has_failed:
-            when = self._losses.at(send.ended_us, SendEnded, node=send.producer.name, serial=send.call.serial)
-            failed = facts.SendFailed(when, late.event.client, send.end.error)
+        if send.has_failed:
+            when = self._losses.at(send.ended_us, SendEnded, node=send.producer.name, serial=send.serial)
+            failed = facts.SendFailed(when, late.event.client, send.error)
         if senders != [send]:
             return (contract.SENT_AGAIN if send in senders else contract.SENT_LATE).because(failed, appended)
         first = next((self.attempted("the first attempt", one) for one in late.attempts[:1] if one is not late), None)

@@ -13,7 +13,7 @@ from fencepost.analysis.causes.consumer_causes import ConsumerCauses
 from fencepost.analysis.causes.contract import PermittedAnomaly
 from fencepost.analysis.clients.cursor import LedgerCommit, Move, ReadCursor
 from fencepost.analysis.clients.recorded.cursors import RecordedCursor, repeating_move
-from fencepost.analysis.clients.recorded.polls import Delivery, Step, Steps, Work
+from fencepost.analysis.clients.recorded.polls import PolledOffset, Step, Steps, Work
 from fencepost.analysis.cluster.ranges import END_OF_LOG
 from fencepost.analysis.outcomes.history import Finding
 from fencepost.base.ids import TopicPartition
@@ -48,7 +48,7 @@ class RecordedCauses(ConsumerCauses):
         found = self._skipped(finding, cursor, moves)
         if record in cursor.undone and found is not None and found.code == "committed-offset":
             work, transaction = cursor.undone[record]
-            aborted = facts.BeganAborted(self._refer(transaction.began), transaction.producer.client)
+            aborted = facts.BeganAborted(self._refer(transaction.began), transaction.producer.client_id)
             return contract.ABORTED_WORK.because(aborted, self._processed(cursor, work), *found.proof)
         return found
 
@@ -74,7 +74,7 @@ class RecordedCauses(ConsumerCauses):
             return replace(contract.COMMIT_FAILED, code=move.cause).because(*proof)
         return self._returned(finding, cursor, move)
 
-    def _failed_commit(self, cursor: RecordedCursor, work: Work, again: Delivery) -> facts.Fact | None:
+    def _failed_commit(self, cursor: RecordedCursor, work: Work, again: PolledOffset) -> facts.Fact | None:
         """Return the error of a member's first commit after some work. Only brokers see an automatic commit."""
         consumer, client = work.delivery.consumer, work.delivery.client
         # Once a consumer has received the record again, its commits are for the repeat.
@@ -151,7 +151,7 @@ def _other_polls(cursor: RecordedCursor, work: Work) -> Iterator[Work]:
     reported_later = {one.delivery for one in cursor.work[own.origin, own.offset] if one.report.number > report.number}
     for one in cursor.polls[own.offset]:
         is_waiting = not one.is_reported or (one in reported_later and one.consumer is not own.consumer)
-        is_nearby = one.consumer.opened.host == own.consumer.opened.host and not one.consumer.has_ended(report.time_us)
+        is_nearby = one.consumer.host == own.consumer.host and not one.consumer.has_ended(report.time_us)
         if one.origin is own.origin and one.poll.number < report.number and is_waiting and is_nearby:
             yield work._replace(delivery=one)
 

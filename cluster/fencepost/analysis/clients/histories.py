@@ -1,181 +1,211 @@
-"""The clients that report their own calls, and the batch in which each of their sends was acknowledged.
-
-A broker knows only that it sent a response. A record is acknowledged once the caller of `send` has seen that.
-In the simulator, a recorded client's batch therefore waits for its confirmation. On real brokers, a batch does not show
-whether its producer is recorded, so the broker's response counts until a history contradicts it.
-"""
+"""The adapter for the clients of an application that report their own calls. Each object has a history of its own."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from collections import deque
 from itertools import count
-from typing import Any
 
-from msgspec import Struct, field
-
-from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.logs.batch import LedgerBatch
-from fencepost.analysis.logs.connections import ObservedConnection
-from fencepost.analysis.logs.transactions import LedgerTransactions
-from fencepost.analysis.logs.writes import Writes
+from fencepost.analysis.clients.model import NO_TOPIC, Client, Delivery, Send
+from fencepost.analysis.clients.subscribers import Subscribers
+from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.base.ids import partition_key
-from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.base.trace.clients import RecordProcessed
+from fencepost.base.trace.events import CLIENT_EXITS, PhaseBegan, Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.histories import (
+    CallFailed,
     ClientClosed,
     ClientOpened,
+    ProducerStarting,
+    RecordsPolled,
     SendCalled,
     SendEnded,
     SendQueued,
-    TransactionFinished,
+    SendRepeated,
+    ReportsServed,
+    TransactionBegan,
 )
-from fencepost.base.trace.recorder import crc_of
 
+_START = "start"
+"""The key of a producer's pending start."""
 
-class Instance(Struct, eq=False):
-    """One producer or consumer object. `client` is its client ID, or empty until that is known."""
-
-    name: str
-    opened: ClientOpened
-    opened_us: int
-    client: str
-    closed_us: int | None = None
-    exited_us: int | None = None
-    """When a fault ended its process."""
-    transaction: dict[LedgerBatch, None] = field(default_factory=dict)
-    """The acknowledged batches of its current transaction."""
-
-    @property
-    def is_simulated(self) -> bool:
-        """Whether its history is complete, and on the brokers' clock. Otherwise its events may be traced late."""
-        return bool(self.opened.host)
-
-    def has_ended(self, time_us: int) -> bool:
-        """Whether it was closed, or its process had ended, before a time."""
-        return any(end_us is not None and end_us < time_us for end_us in (self.closed_us, self.exited_us))
-
-    def may_own(self, connection: ObservedConnection) -> bool:
-        """Whether a connection has its client ID and its host, as far as those are known."""
-        is_elsewhere = bool(self.opened.host and connection.host) and self.opened.host != connection.host
-        return self.opened.client in ("", connection.client) and not is_elsewhere
-
-
-class Send(Struct, eq=False):
-    """One call of `send`. `rank` orders the sends as their producers accepted them."""
-
-    producer: Instance
-    call: SendCalled
-    called_us: int
-    rank: int
-    checksum: int
-    end: SendEnded | None = None
-    ended_us: int = 0
-    batch: LedgerBatch | None = None
-    """The batch whose acknowledgement the caller saw."""
-
-    @property
-    def has_failed(self) -> bool:
-        """Whether the caller got an error. The record may be stored nevertheless."""
-        return self.end is not None and self.end.outcome != "acknowledged"
+_REPEATABLE_SENDS_MAX = 1000
 
 
 class Histories:
     """The instances and sends since the last mark. Without `keeps_history`, only the unfinished ones are kept."""
 
-    def __init__(
-        self, model: ClusterState, writes: Writes, transactions: LedgerTransactions, *, keeps_history: bool
-    ) -> None:
-        self._model = model
-        self._writes = writes
-        self._transactions = transactions
+    def __init__(self, subscribers: Subscribers, *, keeps_history: bool) -> None:
+        self._subscribers = subscribers
         self._keeps_history = keeps_history
-        self.instances: dict[str, Instance] = {}
+        self.instances: dict[str, Client] = {}
         self.sends: dict[tuple[str, int], Send] = {}
         """By instance name and serial number, in the order of the calls."""
+        self.match_batch: Callable[[Send], None] = lambda send: None
+        """Called with each send that has ended, before the subscribers."""
         self._ranks = count()
-        self._unfinished: dict[LedgerBatch, None] = {}
-        """The batches of the transactions whose caller has not learned their outcome."""
-        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
+        self._rejected: deque[Send] = deque(maxlen=_REPEATABLE_SENDS_MAX)
+        """The latest sends that never left their client."""
+        self._repeated_us: dict[str, int] = {}
+        """By instance: when the send was first called that its next one repeats."""
+        self._reporters: dict[tuple[str, str], Client] = {}
+        """By group and machine. A report of processing does not say which instance polled the record."""
+        self.handlers: Handlers = {
+            PhaseBegan.kind: self._on_phase,
             ClientOpened.kind: self._on_opened,
             ClientClosed.kind: self._on_closed,
             ClientFaulted.kind: self._on_faulted,
+            ProducerStarting.kind: self._on_starting,
+            CallFailed.kind: self._on_call_failed,
             SendCalled.kind: self._on_called,
             SendQueued.kind: self._on_queued,
             SendEnded.kind: self._on_ended,
-            TransactionFinished.kind: self._on_finished,
-            PhaseBegan.kind: self._on_phase,
+            SendRepeated.kind: self._on_repeated,
+            ReportsServed.kind: self._on_reports_served,
+            TransactionBegan.kind: self._on_transaction_began,
+            RecordsPolled.kind: self._on_polled,
+            RecordProcessed.kind: self._on_processed,
         }
 
-    def _on_opened(self, traced: Traced, event: ClientOpened) -> None:
-        self.instances.setdefault(traced.node, Instance(traced.node, event, traced.time_us, event.client))
-        if event.host and event.role == "producer":
-            self._writes.recorded.setdefault(event.host, set()).add(event.client)
+    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        if event.phase == "test":
+            self.instances, self.sends, self._reporters = {}, {}, {}
 
-    def _on_closed(self, traced: Traced, _: ClientClosed) -> None:
-        if not self._keeps_history:
-            self.instances.pop(traced.node, None)
-        elif (instance := self.instances.get(traced.node)) and instance.closed_us is None:
-            instance.closed_us = traced.time_us
+    def _on_opened(self, traced: Traced, event: ClientOpened) -> None:
+        if traced.node in self.instances:
+            return
+        client = self.instances[traced.node] = Client(
+            traced.node,
+            "history",
+            traced.time_us,
+            role=event.role,
+            stated_id=event.client,
+            client_id=event.client,
+            host=event.host,
+            group=event.group,
+            transactional_id=event.transactional_id,
+            reset_policy=event.reset_policy,
+            hides_transaction_waits=bool(event.transactional_id),
+            defers_reports=event.defers_reports,
+        )
+        for notify in self._subscribers.opened:
+            notify(client)
+
+    def _on_closed(self, traced: Traced, event: ClientClosed) -> None:
+        client = self.instances.get(traced.node)
+        if client is not None and client.closed_us is None:
+            client.closed_us = traced.time_us
+            self._subscribers.interrupt(client, traced.time_us, "closed")
+            if not self._keeps_history:
+                del self.instances[traced.node]
 
     def _on_faulted(self, traced: Traced, event: ClientFaulted) -> None:
-        for instance in self.instances.values():
-            if event.state in ("killed", "stopped") and instance.opened.host == event.client:
-                instance.exited_us = instance.exited_us or traced.time_us
+        if event.state not in ("paused", *CLIENT_EXITS):
+            return
+        for client in self.instances.values():
+            if event.client == (client.host or client.stated_id):
+                if client.host and event.state != "paused":
+                    client.exited_us = client.exited_us or traced.time_us
+                self._subscribers.interrupt(client, traced.time_us, "paused" if event.state == "paused" else "exited")
 
-    def _on_phase(self, _: Traced, event: PhaseBegan) -> None:
-        if event.phase == "test":
-            self.instances, self.sends, self._unfinished = {}, {}, {}
-        elif event.phase == "read-back":  # a commit that never returned has promised nothing
-            for batch in self._unfinished:
-                if self._transactions.decision(batch) and not self._transactions.is_visible(batch):
-                    self._writes.withdraw(batch)
+    def _on_starting(self, traced: Traced, event: ProducerStarting) -> None:
+        if producer := self.instances.get(traced.node):
+            if event.is_ready:
+                self._end_other_call(producer, traced.time_us, "acknowledged")
+            else:
+                start = producer.pending[_START] = Send(producer, NO_TOPIC, traced.time_us, traced.time_us, count=0)
+                for notify in self._subscribers.called:
+                    notify(start)
 
-    def _on_finished(self, traced: Traced, event: TransactionFinished) -> None:
-        if event.outcome != "unknown" and (producer := self.instances.get(traced.node)):
-            while producer.transaction:
-                self._unfinished.pop(producer.transaction.popitem()[0], None)
+    def _on_call_failed(self, traced: Traced, event: CallFailed) -> None:
+        if (client := self.instances.get(traced.node)) and client.role == "producer":
+            self._end_other_call(client, traced.time_us, "failed", event.error)
+
+    def _end_other_call(self, producer: Client, now_us: int, outcome: str, error: str = "") -> None:
+        """End a call that has no record. Only for the start of a producer is it known when the call began."""
+        call = producer.pending.pop(_START, None) or Send(producer, NO_TOPIC, now_us, now_us, count=0)
+        call.outcome, call.ended_us, call.error = outcome, now_us, error
+        for notify in self._subscribers.ended:
+            notify(call)
 
     def _on_called(self, traced: Traced, event: SendCalled) -> None:
         if producer := self.instances.get(traced.node):
-            send = Send(producer, event, traced.time_us, next(self._ranks), event.checksum)
-            self.sends[traced.node, event.serial] = send
+            called_us = self._repeated_us.pop(traced.node, traced.time_us)
+            send = producer.pending[event.serial] = self.sends[traced.node, event.serial] = Send(
+                producer,
+                partition_key(event.topic, event.partition),
+                called_us=called_us,
+                waiting_us=called_us,
+                serial=event.serial,
+                rank=next(self._ranks),
+                requested_partition=event.partition,
+                checksum=event.checksum,
+                timestamp=event.timestamp,
+            )
+            for notify in self._subscribers.called:
+                notify(send)
 
     def _on_queued(self, traced: Traced, event: SendQueued) -> None:
         if send := self.sends.get((traced.node, event.serial)):
             send.checksum = max(send.checksum, event.checksum)
-            if send.end is None:
+            if not send.outcome:
                 send.rank = next(self._ranks)
 
     def _on_ended(self, traced: Traced, event: SendEnded) -> None:
         send = self.sends.get((traced.node, event.serial))
-        if send is None or send.end is not None:
+        if send is None or send.outcome:
             return
-        send.end, send.ended_us = event, traced.time_us
         if not self._keeps_history:
             del self.sends[traced.node, event.serial]
-        if send.has_failed:
-            self._on_failure(send, event)
-        elif batch := self._acknowledged_batch(send, event):
-            send.batch, send.producer.client = batch, batch.event.client
-            self._writes.confirm(batch, traced.time_us)
-            if batch.event.transactional_id:
-                send.producer.transaction[batch] = self._unfinished[batch] = None
+        send.producer.pending.pop(event.serial, None)
+        send.outcome, send.ended_us, send.error, send.offset = event.outcome, traced.time_us, event.error, event.offset
+        if event.partition >= 0:
+            send.reported_partition = event.partition
+            send.partition = partition_key(send.partition.topic, event.partition)
+        self.match_batch(send)
+        if send.outcome == "failed":
+            self._rejected.append(send)
+        elif send.producer.defers_reports:
+            waited_until_us = send.producer.polled_us if send.batch is None else send.batch.responded_us
+            send.late_us = max(0, send.ended_us - max(send.called_us, waited_until_us))
+        if send.is_acknowledged and send.offset >= 0 and send.partition.partition >= 0:
+            for notify in self._subscribers.located:
+                notify(send)
+        for notify in self._subscribers.ended:
+            notify(send)
 
-    def _acknowledged_batch(self, send: Send, end: SendEnded) -> LedgerBatch | None:
-        """Return the batch at a send's offset for which a broker responded last. Offsets are reused."""
-        key = partition_key(send.call.topic, end.partition)
-        discarded = (one for one in self._writes.discarded if one.log.key == key and end.offset in one.offsets)
-        held = (*self._writes.at(key, end.offset), *discarded)
-        own = [one for one in held if one.responded_us >= 0 and send.producer.may_own(one.connection)]
-        equal = [one for one in own if 0 <= one.event.first_record == crc_of(send.checksum)]
-        return max(equal or own, key=lambda one: one.responded_us, default=None)
+    def _on_repeated(self, traced: Traced, event: SendRepeated) -> None:
+        for send in reversed(self._rejected):
+            if (send.producer.name, send.serial) == (traced.node, event.serial):
+                self._rejected.remove(send)
+                self.sends.pop((traced.node, event.serial), None)
+                self._repeated_us[traced.node] = send.called_us
+                for notify in self._subscribers.withdrawn:
+                    notify(send)
+                return
 
-    def _on_failure(self, send: Send, end: SendEnded) -> None:
-        producer = send.producer
-        if producer.client:
-            self._model.observed_client(producer.client).send_errors[end.outcome] += 1
-        if not producer.is_simulated and end.outcome == "unknown" and send.checksum >= 0:
-            for batch in self._writes.unconfirmed(send.call.topic):
-                if batch.event.first_record == crc_of(send.checksum) and producer.client in ("", batch.event.client):
-                    self._writes.withdraw(batch)
-                    return
+    def _on_reports_served(self, traced: Traced, event: ReportsServed) -> None:
+        if producer := self.instances.get(traced.node):
+            producer.polled_us = traced.time_us
+
+    def _on_transaction_began(self, traced: Traced, event: TransactionBegan) -> None:
+        if producer := self.instances.get(traced.node):
+            producer.hides_transaction_waits = True
+
+    def _on_polled(self, traced: Traced, event: RecordsPolled) -> None:
+        if event.offsets and (consumer := self.instances.get(traced.node)):
+            partition = partition_key(event.topic, event.partition)
+            self._deliver(Delivery(consumer, partition, event.offsets, traced.time_us, "polled"))
+
+    def _on_processed(self, traced: Traced, event: RecordProcessed) -> None:
+        reporter = self._reporters.get((event.group, event.host))
+        if reporter is None:
+            reporter = Client(event.host, "history", traced.time_us, "consumer", host=event.host, group=event.group)
+            self._reporters[event.group, event.host] = reporter
+        partition = partition_key(event.topic, event.partition)
+        self._deliver(Delivery(reporter, partition, (event.offset,), traced.time_us, "processed"))
+
+    def _deliver(self, delivery: Delivery) -> None:
+        for notify in self._subscribers.delivered:
+            notify(delivery)

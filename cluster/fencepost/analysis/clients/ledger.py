@@ -21,7 +21,8 @@ Sets of records are ranges of offsets per leader. An example, in one partition:
 
 from __future__ import annotations
 
-from fencepost.analysis.clients.histories import Histories
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.confirmations import Confirmations
 from fencepost.analysis.clients.inference.reads import LedgerReads
 from fencepost.analysis.clients.inference.repetitions import Repetitions
 from fencepost.analysis.clients.shares import LedgerShares
@@ -49,12 +50,14 @@ class Ledger:
         self.transactions = LedgerTransactions(timeline)
         self.writes = Writes(timeline, self.connections, self.transactions, keeps_history=keeps_history)
         self.acknowledgements = Acknowledgements(timeline, self.writes, self.transactions)
-        self.histories = Histories(timeline.model, self.writes, self.transactions, keeps_history=keeps_history)
+        self.clients = Clients(timeline.model, keeps_history=keeps_history)
+        self.histories = self.clients.histories
+        confirmations = Confirmations(self.clients, self.writes, self.transactions)
         self.shares = LedgerShares(timeline, keeps_history=keeps_history)
         self.reads = LedgerReads(timeline, self.connections, self.shares, keeps_history=keeps_history)
         self.repetitions = Repetitions(self.connections)
-        writers = timeline, self.connections, self.transactions, self.writes, self.acknowledgements, self.histories
-        self.write_handlers: list[Handlers] = [part.handlers for part in writers]
+        writers = timeline, self.connections, self.transactions, self.writes, self.acknowledgements, confirmations
+        self.write_handlers: list[Handlers] = [*(part.handlers for part in writers), *self.clients.handlers]
         self.read_handlers: list[Handlers] = [self.shares.handlers, self.reads.handlers]
         if keeps_history:
             self.read_handlers.append(self.repetitions.handlers)

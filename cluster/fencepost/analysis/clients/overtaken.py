@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from fencepost.analysis.clients.histories import Send
 from fencepost.analysis.clients.ledger import LedgerBatch
+from fencepost.analysis.clients.model import Send
 from fencepost.analysis.logs.attempts import Repetition
 
 

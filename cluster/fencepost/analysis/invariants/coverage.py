@@ -113,9 +113,9 @@ def unordered_processing(evidence: Evidence) -> str:
 def _unmatched_failure(evidence: Evidence) -> str:
     """Return a caveat if a failed send has no resend. One with another value looks like a new record."""
     for send in evidence.sent.abandoned:
-        if evidence.scope.includes(send.call.topic, (send.producer.client, send.producer.opened.host)):
+        if evidence.scope.includes(send.partition.topic, (send.producer.client_id, send.producer.host)):
             return (
-                f"A send to {shown(send.call.topic)} failed, and none with the same key and value followed. "
+                f"A send to {shown(send.partition.topic)} failed, and none with the same key and value followed. "
                 "If the application changes a record before it resends it, the order of that record was not checked"
             )
     return ""

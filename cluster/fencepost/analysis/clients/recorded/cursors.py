@@ -12,10 +12,10 @@ from msgspec import field
 from fencepost.analysis.clients import remedies
 from fencepost.analysis.clients.cursor import Move, ReadCursor, Report, TimedOffset
 from fencepost.analysis.clients.doubt import Doubt
-from fencepost.analysis.clients.histories import Instance
+from fencepost.analysis.clients.model import Client
 from fencepost.analysis.clients.recorded.completeness import has_every_poll
 from fencepost.analysis.clients.recorded.polls import (
-    Delivery,
+    PolledOffset,
     PolledRecords,
     Step,
     Steps,
@@ -47,7 +47,7 @@ RecordId = tuple[Leadership, int]
 class RecordedCursor(ReadCursor, eq=False):
     """A cursor whose deliveries are polls instead of fetches."""
 
-    polls: Mapping[int, Sequence[Delivery]] = field(default_factory=dict)
+    polls: Mapping[int, Sequence[PolledOffset]] = field(default_factory=dict)
     """By offset."""
     work: dict[RecordId, list[Work]] = field(default_factory=dict)
     """The reports that count."""
@@ -82,8 +82,8 @@ class RecordedCursors:
             PolledRecords(self._run, observed.key, steps),
             Positions(self._ledger, observed, members),
         )
-        deliveries: defaultdict[int, list[Delivery]] = defaultdict(list)
-        latest: dict[Instance, Delivery] = {}
+        deliveries: defaultdict[int, list[PolledOffset]] = defaultdict(list)
+        latest: dict[Client, PolledOffset] = {}
         work: list[Work] = []
         for step in merge(steps, self._steps.errors["OffsetFetch"], key=lambda one: one.number):
             if isinstance(step.event, RecordsPolled) and step.node in members:
@@ -109,7 +109,7 @@ class RecordedCursors:
         cursor.polls, cursor.abandoned = deliveries, self._abandoned(deliveries)
         return cursor
 
-    def _abandoned(self, deliveries: Mapping[int, Sequence[Delivery]]) -> Ranges:
+    def _abandoned(self, deliveries: Mapping[int, Sequence[PolledOffset]]) -> Ranges:
         """Return the offsets below the seek from which the group read last, if their consumers had ended by then."""
         last = max((same[-1] for same in deliveries.values()), key=lambda one: one.poll.number, default=None)
         seek = None if last is None else last.move
@@ -118,19 +118,19 @@ class RecordedCursors:
         passed = (offset for offset in sorted(deliveries) if offset < seek.offset)
         return Ranges.of(at for at in passed if all(one.consumer.has_ended(seek.time_us) for one in deliveries[at]))
 
-    def _members(self, observed: ReadCursor) -> dict[str, Instance]:
+    def _members(self, observed: ReadCursor) -> dict[str, Client]:
         """Return a group's consumers. One that cannot name its group is a member if no other client reads."""
         is_only_reader = self._ledger.reads.readers(observed.key) == [observed]
         return {
             name: one
             for name, one in self._ledger.histories.instances.items()
-            if one.opened.role == "consumer"
-            if one.opened.group == observed.group or (is_only_reader and not (one.opened.group or one.is_simulated))
+            if one.role == "consumer"
+            if one.group == observed.group or (is_only_reader and not (one.group or one.is_simulated))
         }
 
     def _without_monitors(
-        self, observed: ReadCursor, members: Mapping[str, Instance], steps: Sequence[Step]
-    ) -> dict[str, Instance]:
+        self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]
+    ) -> dict[str, Client]:
         """Leave out the consumers that only sought, as one does to measure the lag. They moved no one else.
 
         Such a consumer has received no record, has called no commit, and is not known to have joined the group.
@@ -148,7 +148,7 @@ class RecordedCursors:
                 monitors -= owners
         return {name: one for name, one in members.items() if name not in monitors}
 
-    def _only_peeks(self, consumer: Instance, observed: ReadCursor, steps: Sequence[Step]) -> bool:
+    def _only_peeks(self, consumer: Client, observed: ReadCursor, steps: Sequence[Step]) -> bool:
         """Whether a consumer read ahead of its group without joining it, and without committing or reporting that."""
         assignments = _assignments(observed, steps)
         later = (one for one in assignments if consumer.opened_us <= one.time_us)
@@ -161,7 +161,7 @@ class RecordedCursors:
         committed = [one.offset for one in observed.commits]
         return first is not None and bool(committed) and max(reported + committed) <= first
 
-    def _are_all_recorded(self, observed: ReadCursor, members: Mapping[str, Instance], steps: Sequence[Step]) -> bool:
+    def _are_all_recorded(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> bool:
         owners = (one.connection for one in _assignments(observed, steps))
         is_known = bool(members) and observed.key in self._ledger.timeline.logs
         return is_known and all(any(one.may_own(owner) for one in members.values()) for owner in owners)
@@ -173,9 +173,11 @@ class RecordedCursors:
             cursor.start, cursor.first_move = start, observed.first_move
         return cursor
 
-    def _add_polls(self, cursor: RecordedCursor, moves: Sequence[tuple[int, Move]], polled: Sequence[Delivery]) -> None:
+    def _add_polls(
+        self, cursor: RecordedCursor, moves: Sequence[tuple[int, Move]], polled: Sequence[PolledOffset]
+    ) -> None:
         resets = (one for one in cursor.commits if one.is_by_operator)
-        events: list[tuple[tuple[int, ...], Move | Delivery]] = [
+        events: list[tuple[tuple[int, ...], Move | PolledOffset]] = [
             *(
                 ((one.time_us,), Move("operator-reset", one.time_us, "", -1, one.offset, None, one.time_us))
                 for one in resets
@@ -257,7 +259,7 @@ class RecordedCursors:
 
 def _in_order(reports: Sequence[Work]) -> list[Work]:
     """Pair a consumer's reports of one record with its polls in order. A queue may have held several at once."""
-    by_consumer: defaultdict[Instance, list[Delivery]] = defaultdict(list)
+    by_consumer: defaultdict[Client, list[PolledOffset]] = defaultdict(list)
     for work in sorted(reports, key=lambda one: one.delivery.poll.number, reverse=True):
         by_consumer[work.delivery.consumer].append(work.delivery)
     return [work._replace(delivery=by_consumer[work.delivery.consumer].pop()) for work in reports]

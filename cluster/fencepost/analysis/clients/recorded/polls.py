@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from msgspec import Struct
 
 from fencepost.analysis.clients.cursor import Move
-from fencepost.analysis.clients.histories import Instance
+from fencepost.analysis.clients.model import Client
 from fencepost.analysis.clients.recorded.run import RecordedRun
 from fencepost.analysis.cluster.entities import parse_partitions
 from fencepost.analysis.cluster.ranges import Ranges
@@ -102,10 +102,10 @@ class Steps:
                 self.first_reports[event.group].append(step.number)
 
 
-class Delivery(Struct, eq=False):
+class PolledOffset(Struct, eq=False):
     """A poll returned a record. `move` is the jump from which its consumer had been reading."""
 
-    consumer: Instance
+    consumer: Client
     poll: Step
     offset: int
     timestamp: int
@@ -121,7 +121,7 @@ class Delivery(Struct, eq=False):
 class Work(NamedTuple):
     """A report of processing, and the delivery that it is for."""
 
-    delivery: Delivery
+    delivery: PolledOffset
     report: Step
     has_rival: bool = False
     """Whether another consumer on the same host has taken the partition over, or may have made the report."""
@@ -137,9 +137,9 @@ class PolledRecords:
         self._key = key
         self._logs = [log for log in run.ledger.timeline.logs.get(key, ()) if log.leaders]
         self._fetches = [one for one in steps if isinstance(one.event, clients.RecordsFetched)]
-        self._unfiltered: dict[Instance, Ranges] = {}
+        self._unfiltered: dict[Client, Ranges] = {}
 
-    def deliveries(self, consumer: Instance, poll: Step) -> Iterator[Delivery]:
+    def deliveries(self, consumer: Client, poll: Step) -> Iterator[PolledOffset]:
         """Yield the records of a poll. One that no log of this cluster ever had is left out."""
         event: histories.RecordsPolled = poll.event
         for offset, timestamp, checksum in zip(event.offsets, event.timestamps, event.checksums, strict=True):
@@ -149,11 +149,11 @@ class PolledRecords:
             if len(held) > 1:
                 held.sort(key=lambda one: self._match(one, offset, timestamp, checksum, fetch))
             for log, origin in held[-1:]:
-                client = consumer.client or (fetch.event.client if fetch else consumer.name)
+                client = consumer.client_id or (fetch.event.client if fetch else consumer.name)
                 is_filtered = fetch is not None and offset not in self._unfiltered_offsets(consumer)
-                yield Delivery(consumer, poll, offset, timestamp, checksum, client, log, origin, is_filtered)
+                yield PolledOffset(consumer, poll, offset, timestamp, checksum, client, log, origin, is_filtered)
 
-    def _unfiltered_offsets(self, consumer: Instance) -> Ranges:
+    def _unfiltered_offsets(self, consumer: Client) -> Ranges:
         """Return what a consumer may have fetched with read_uncommitted. Another can have the same client ID."""
         if consumer not in self._unfiltered:
             own = (one.event for one in self._fetches if consumer.may_own(one.connection))
@@ -161,7 +161,7 @@ class PolledRecords:
             self._unfiltered[consumer] = Ranges(*offsets)
         return self._unfiltered[consumer]
 
-    def _fetch(self, consumer: Instance, poll: Step, offset: int) -> Step | None:
+    def _fetch(self, consumer: Client, poll: Step, offset: int) -> Step | None:
         """Return the last response before a poll that gave its client an offset."""
         for index in reversed(range(bisect_right(self._fetches, poll.number, key=lambda one: one.number))):
             fetch = self._fetches[index]
@@ -188,12 +188,14 @@ class PolledRecords:
         return is_retry, not is_other, was_served
 
 
-def work_on(delivery: Delivery, deliveries: Sequence[Delivery], latest: Iterable[Delivery], report: Step) -> Work:
+def work_on(
+    delivery: PolledOffset, deliveries: Sequence[PolledOffset], latest: Iterable[PolledOffset], report: Step
+) -> Work:
     """Return the work of a report, given all `deliveries` of its offset, and each consumer's `latest` of any."""
     own = delivery.consumer
 
-    def is_neighbor(one: Delivery) -> bool:
-        return one.consumer is not own and one.consumer.opened.host == own.opened.host
+    def is_neighbor(one: PolledOffset) -> bool:
+        return one.consumer is not own and one.consumer.host == own.host
 
     others = list(filter(is_neighbor, deliveries))
     is_taken_over = any(is_neighbor(one) and one.poll.number > delivery.poll.number for one in latest)
@@ -202,12 +204,12 @@ def work_on(delivery: Delivery, deliveries: Sequence[Delivery], latest: Iterable
     return Work(delivery, report, has_rival=is_taken_over or is_waiting, is_shared=is_taken_over or had_record)
 
 
-def reported_delivery(deliveries: Sequence[Delivery], report: Step) -> Delivery | None:
+def reported_delivery(deliveries: Sequence[PolledOffset], report: Step) -> PolledOffset | None:
     """Return which of the earlier deliveries of an offset a report is for, or None if the record is not certain."""
     event: clients.RecordProcessed = report.event
     found = [one for one in deliveries if one.checksum == event.checksum] or deliveries
     found = [one for one in found if one.timestamp == event.timestamp] or found
-    found = [one for one in found if one.consumer.opened.host == event.host] or found
+    found = [one for one in found if one.consumer.host == event.host] or found
     found = [one for one in found if report.time_us <= (one.consumer.exited_us or report.time_us)] or found
     found = [one for one in found if not one.is_reported] or found[-1:]
     is_one_record = len({one.origin for one in found}) == 1 or {one.checksum for one in found} == {event.checksum} != {

@@ -18,10 +18,10 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from fencepost.analysis.clients.cursor import Move, MoveCause, ReadCursor
-from fencepost.analysis.clients.histories import Instance
 from fencepost.analysis.clients.ledger import Ledger
+from fencepost.analysis.clients.model import Client
 from fencepost.analysis.clients.moves import diverges_at
-from fencepost.analysis.clients.recorded.polls import Delivery, Step
+from fencepost.analysis.clients.recorded.polls import PolledOffset, Step
 from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.base.trace.clients import OffsetListed, RequestFailed
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, OffsetFetched
@@ -35,7 +35,7 @@ class _Jump(Struct, eq=False):
 
     number: int
     move: Move
-    consumers: Sequence[Instance]
+    consumers: Sequence[Client]
     is_expected: bool
     is_followed: bool = False
     other_end: _Jump | None = None
@@ -55,15 +55,15 @@ class _Need(Struct):
 class Positions:
     """Follows the `members` of a group through the steps of one partition. `observed` has its committed offsets."""
 
-    def __init__(self, ledger: Ledger, observed: ReadCursor, members: Mapping[str, Instance]) -> None:
+    def __init__(self, ledger: Ledger, observed: ReadCursor, members: Mapping[str, Client]) -> None:
         self._ledger = ledger
         self._observed = observed
         self._members = members
         self._jumps: list[_Jump] = []
-        self._latest: dict[Instance, Delivery] = {}
+        self._latest: dict[Client, PolledOffset] = {}
         self._polled_us: dict[int, int] = {}
         """When each offset was last polled."""
-        self._needs: dict[Instance, _Need] = {}
+        self._needs: dict[Client, _Need] = {}
         self._unplaced = set(members.values() if observed.owner is None else ())
         """The consumers that have been given the partition, and have no position yet."""
         self._listed: dict[int, Step] = {}
@@ -108,7 +108,7 @@ class Positions:
             case OffsetListed():
                 self._on_listed(step, event)
 
-    def polled(self, delivery: Delivery) -> None:
+    def polled(self, delivery: PolledOffset) -> None:
         """Set the move that led to a delivery."""
         consumer = delivery.consumer
         self._polled_us[delivery.offset] = delivery.poll.time_us
@@ -136,10 +136,10 @@ class Positions:
             self._is_new_owner = False
         self._latest[consumer], self._position = delivery, delivery.offset + 1
 
-    def _leading_to(self, delivery: Delivery, jumps: Sequence[_Jump]) -> _Jump | None:
+    def _leading_to(self, delivery: PolledOffset, jumps: Sequence[_Jump]) -> _Jump | None:
         return next((one for one in reversed(jumps) if self._reaches(one.move.offset, delivery)), None)
 
-    def _reaches(self, position: int, delivery: Delivery) -> bool:
+    def _reaches(self, position: int, delivery: PolledOffset) -> bool:
         """Whether a delivery is the next from a position: only markers, aborted and compacted records are between."""
         if position >= delivery.offset:
             return position == delivery.offset
@@ -147,7 +147,7 @@ class Positions:
         between = log.origins(delivery.origin.epoch, max(position, log.compacted_below), delivery.offset)
         return not any(writes.consumable(log, origin, offsets) for origin, offsets in between)
 
-    def _without_lookup(self, delivery: Delivery, previous: Delivery | None, recent: Sequence[_Jump]) -> _Jump:
+    def _without_lookup(self, delivery: PolledOffset, previous: PolledOffset | None, recent: Sequence[_Jump]) -> _Jump:
         """Add a jump that needs no lookup: back to where the log was truncated (KIP-320), or else an unknown one."""
         expected = [one.move.offset for one in recent if one.is_expected]
         position = expected[-1] if expected else -1 if previous is None else previous.offset + 1
@@ -160,7 +160,7 @@ class Positions:
         self._jumps.append(_Jump(poll.number, move, (), is_expected=True))
         return self._jumps[-1]
 
-    def _senders(self, step: Step) -> list[Instance]:
+    def _senders(self, step: Step) -> list[Client]:
         """Return the members that a request can have come from."""
         found = (one for one in self._members.values() if one.may_own(step.connection))
         running = [one for one in found if not one.has_ended(step.time_us)]
@@ -169,7 +169,7 @@ class Positions:
 
     def _is_of_a_member(self, connection: ObservedConnection) -> bool:
         """Whether no consumer outside the group can have a connection."""
-        consumers = (one for one in self._ledger.histories.instances.values() if one.opened.role == "consumer")
+        consumers = (one for one in self._ledger.histories.instances.values() if one.role == "consumer")
         return all(one.is_simulated and one.name in self._members for one in consumers if one.may_own(connection))
 
     def _is_outside_log(self, step: Step) -> bool:
@@ -178,7 +178,7 @@ class Positions:
         ends = [one.end_before(step.time_us) for one in log.leaders if one.began_us <= step.time_us]
         return self._position >= 0 and bool(ends) and not start <= self._position <= ends[-1]
 
-    def _add(self, step: Step, move: Move, consumers: Sequence[Instance], *, is_expected: bool) -> _Jump:
+    def _add(self, step: Step, move: Move, consumers: Sequence[Client], *, is_expected: bool) -> _Jump:
         move = replace(move, is_new_owner=self._is_new_owner)
         self._jumps.append(_Jump(step.number, move, consumers, is_expected))
         if is_expected:
@@ -187,10 +187,10 @@ class Positions:
             self._unplaced.difference_update(consumers)
         return self._jumps[-1]
 
-    def _on_seek(self, step: Step, consumer: Instance, offset: int) -> None:
+    def _on_seek(self, step: Step, consumer: Client, offset: int) -> None:
         self._unplaced.discard(consumer)
         self._needs.pop(consumer, None)
-        client = consumer.client or next(iter(self._observed.clients), consumer.name)
+        client = consumer.client_id or next(iter(self._observed.clients), consumer.name)
         move = Move("seek", step.time_us, client, self._position, offset, cause_us=step.time_us)
         if offset >= 0:
             self._add(step, move, [consumer], is_expected=True)
@@ -213,10 +213,10 @@ class Positions:
             if consumer not in self._needs:
                 self._require_reset(consumer, cause, cause_us, is_certain=consumer in unplaced)
 
-    def _require_reset(self, consumer: Instance, cause: MoveCause, cause_us: int, *, is_certain: bool) -> None:
+    def _require_reset(self, consumer: Client, cause: MoveCause, cause_us: int, *, is_certain: bool) -> None:
         need = self._needs.get(consumer)
         if need is None or need.cause != "seek" or need.jump is not None:  # a seek replaces the invalid position
-            ends = _POLICIES.get(consumer.opened.reset_policy, (EARLIEST, LATEST))
+            ends = _POLICIES.get(consumer.reset_policy, (EARLIEST, LATEST))
             self._needs[consumer] = _Need(cause, cause_us, ends, is_certain)
 
     def _on_listed(self, step: Step, event: OffsetListed) -> None:

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Literal, NamedTuple
 
 from fencepost.analysis.clients import remedies
-from fencepost.analysis.clients.histories import Instance, Send
+from fencepost.analysis.clients.model import Client, Send
 from fencepost.analysis.clients.overtaken import Overtaken
 from fencepost.analysis.logs.attempts import StoredRecords
 from fencepost.analysis.logs.batch import LedgerBatch, record_at
@@ -40,24 +40,24 @@ class SentRecords:
         self._acknowledged: dict[tuple[LedgerBatch, int], Send] = {}
         self._by_content: defaultdict[tuple[str, int], list[Send]] = defaultdict(list)
         self._first: dict[Send, Send] = {}
-        self._unidentified: dict[Instance, Send] = {}
+        self._unidentified: dict[Client, Send] = {}
         """Each producer's first failed send without a checksum, whose resend cannot be recognized."""
         self.abandoned: dict[Send, None] = {}
         """The failed sends whose key and value were not sent again."""
         first: dict[tuple[object, ...], Send] = {}
         for send in sends:
-            if send.batch is not None and send.end is not None:
-                self._acknowledged.setdefault((send.batch, send.end.offset), send)
+            if send.batch is not None:
+                self._acknowledged.setdefault((send.batch, send.offset), send)
             if send.checksum >= 0:
-                opened, call = send.producer.opened, send.call
-                self._by_content[call.topic, crc_of(send.checksum)].append(send)
-                message = opened.host, opened.client, call.topic, call.partition, send.checksum
+                producer, topic = send.producer, send.partition.topic
+                self._by_content[topic, crc_of(send.checksum)].append(send)
+                message = producer.host, producer.stated_id, topic, send.requested_partition, send.checksum
                 self._first[send] = first.setdefault(message, send)
             elif send.has_failed:
                 self._unidentified.setdefault(send.producer, send)
             if (earlier := self.first_send(send)) is not send:
                 self.abandoned.pop(earlier, None)
-            elif send.has_failed and not send.producer.opened.transactional_id:
+            elif send.has_failed and not send.producer.transactional_id:
                 self.abandoned[send] = None
 
     def first_send(self, send: Send) -> Send:
@@ -75,7 +75,7 @@ class SentRecords:
         if len(equal) > _EQUAL_SENDS_MAX:
             return []
         found = [one for one in equal if _may_be_in(one, batch) and self._timestamp(one) in (-1, timestamp)]
-        stamped_by_library = [one for one in found if one.call.timestamp < 0 and self._timestamp(one) == timestamp]
+        stamped_by_library = [one for one in found if one.timestamp < 0 and self._timestamp(one) == timestamp]
         return stamped_by_library or found
 
     def _identity(self, batch: LedgerBatch, offset: int) -> tuple[int, int]:
@@ -86,9 +86,9 @@ class SentRecords:
         return (event.first_record, event.first_timestamp) if offset == event.base_offset else (-1, -1)
 
     def _timestamp(self, send: Send) -> int:
-        if send.call.timestamp >= 0 or send.batch is None or send.end is None:
-            return send.call.timestamp
-        return self._identity(send.batch, send.end.offset)[1]
+        if send.timestamp >= 0 or send.batch is None:
+            return send.timestamp
+        return self._identity(send.batch, send.offset)[1]
 
     def repetition(
         self, original: LedgerBatch, offset: int, copy: LedgerBatch, again_at: int
@@ -119,7 +119,7 @@ class SentRecords:
             failed, place = self._unidentified.get(send.producer), (batch, range(offset, offset + 1))
             if failed is None or send.producer.is_simulated or batch.event.transactional_id:
                 continue
-            is_later = failed.call.topic == send.call.topic and failed.rank < send.rank
+            is_later = failed.partition.topic == send.partition.topic and failed.rank < send.rank
             if is_later and (ahead := first.setdefault((send.producer, batch.log), place)) != place:
                 doubt = (
                     f"{batch.log.key}@{offset} may be the resend of an earlier send that failed. To decide it, "
@@ -174,7 +174,7 @@ def _advance(
 
 
 def _may_be_in(send: Send, batch: LedgerBatch) -> bool:
-    never_left = send.end is not None and send.end.outcome == "failed"
+    never_left = send.outcome == "failed"
     is_later = send.producer.is_simulated and send.called_us > batch.appended_us
-    is_for_partition = send.call.partition in (-1, batch.event.partition)
+    is_for_partition = send.requested_partition in (-1, batch.event.partition)
     return is_for_partition and send.producer.may_own(batch.connection) and not (never_left or is_later)

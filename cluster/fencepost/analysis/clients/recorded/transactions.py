@@ -15,7 +15,7 @@ from typing import Literal, NamedTuple
 from msgspec import Struct, field
 
 from fencepost.analysis.clients.cursor import ReadCursor
-from fencepost.analysis.clients.histories import Instance, Send
+from fencepost.analysis.clients.model import Client, Send
 from fencepost.analysis.clients.recorded.polls import Step, Steps, Work
 from fencepost.analysis.clients.recorded.run import RecordedRun
 from fencepost.analysis.cluster.ranges import END_OF_LOG
@@ -27,7 +27,7 @@ from fencepost.base.trace.selection import select
 class Transaction(Struct, eq=False):
     """One transaction of a recorded producer. `outcome` is committed, aborted or unknown."""
 
-    producer: Instance
+    producer: Client
     began: Step
     end: int = END_OF_LOG
     """The number of the step that ended it."""
@@ -39,7 +39,7 @@ class Transaction(Struct, eq=False):
     @property
     def output(self) -> list[tuple[str, int]]:
         """The topic and the checksum of each send."""
-        return [(one.call.topic, one.checksum) for one in self.sends]
+        return [(one.partition.topic, one.checksum) for one in self.sends]
 
     def offset_of(self, cursor: ReadCursor) -> int:
         """Return the offset that it commits for a group in a partition, or -1."""
@@ -63,7 +63,7 @@ class Transactions:
 
     def __init__(self, run: RecordedRun, steps: Steps) -> None:
         self._run = run
-        self._by_producer: dict[Instance, list[Transaction]] = {}
+        self._by_producer: dict[Client, list[Transaction]] = {}
         self._groups: defaultdict[str, set[str]] = defaultdict(set)
         self._topics: defaultdict[str, set[str]] = defaultdict(set)
         self._committed: defaultdict[tuple[str, int], list[Transaction]] = defaultdict(list)
@@ -77,14 +77,14 @@ class Transactions:
                 latest[_identity(producer)] = one
                 self._by_producer.setdefault(producer, []).append(one)
                 self._groups[_identity(producer)].update(group for group, _ in one.offsets)
-                self._topics[_identity(producer)].update(send.call.topic for send in one.sends)
+                self._topics[_identity(producer)].update(send.partition.topic for send in one.sends)
                 if one.outcome == "unknown":
                     one.outcome = self._outcome_in_logs(one)
                 if one.outcome == "committed":
                     for content in dict.fromkeys(one.output):
                         self._committed[content].append(one)
 
-    def _read(self, producer: Instance, steps: Sequence[Step]) -> list[Transaction]:
+    def _read(self, producer: Client, steps: Sequence[Step]) -> list[Transaction]:
         found: list[Transaction] = []
         sends = self._run.ledger.histories.sends
         for step in steps:
@@ -114,7 +114,7 @@ class Transactions:
     def _group_of(self, transaction: Transaction, partition: str, offset: int) -> str:
         """Return the group of an offset according to its coordinator, if only one fits. librdkafka hides the name."""
         names = {one.batch.event.transactional_id for one in transaction.sends if one.batch is not None}
-        names = names or {transaction.producer.opened.transactional_id} - {""}
+        names = names or {transaction.producer.transactional_id} - {""}
         accepted = self._accepted.get((partition, offset), ())
         groups = {one.group for one in accepted if not names or one.transactional_id in names}
         return groups.pop() if len(groups) == 1 else ""
@@ -168,16 +168,16 @@ class Transactions:
     def _since_poll(self, work: Work, cursor: ReadCursor) -> Iterator[Transaction]:
         """Yield the last transaction between a poll and its report, and the next, of each producer that may matter."""
         report = work.report
-        hosts = report.event.host, work.delivery.consumer.opened.host
+        hosts = report.event.host, work.delivery.consumer.host
         for producer, own in self._by_producer.items():
             groups, topics = self._groups[_identity(producer)], self._topics[_identity(producer)]
             is_unrelated = cursor.group not in groups if groups else cursor.key.topic in topics
             is_running = producer.opened_us <= report.time_us and not producer.has_ended(report.time_us)
-            if producer.opened.host in hosts and is_running and not is_unrelated:
+            if producer.host in hosts and is_running and not is_unrelated:
                 index = bisect_left(own, report.number, key=lambda one: one.end)
                 yield from (one for one in own[max(0, index - 1) : index + 1] if one.end > work.delivery.poll.number)
 
 
-def _identity(producer: Instance) -> str:
+def _identity(producer: Client) -> str:
     """Return a name that a producer shares with its successors, if it has one."""
-    return producer.opened.transactional_id or producer.name
+    return producer.transactional_id or producer.name

@@ -125,10 +125,10 @@ class LogAccounts:
         evidence = self._evidence
         without_acks = {one.event.topic for one in evidence.observed if one.event.acks == 0}
         for send in evidence.ledger.histories.sends.values():
-            has_succeeded = send.end is not None and not send.has_failed and send.end.partition >= 0
-            if has_succeeded and send.batch is None and send.call.topic not in without_acks:
-                producer, topic = send.producer, send.call.topic
-                names = tuple(filter(None, (producer.client, producer.opened.host)))
+            has_succeeded = send.is_acknowledged and send.reported_partition >= 0
+            if has_succeeded and send.batch is None and send.partition.topic not in without_acks:
+                producer, topic = send.producer, send.partition.topic
+                names = tuple(filter(None, (producer.client_id, producer.host)))
                 reason = (
                     f"a send of {shown(producer.name)} to {shown(topic)} succeeded, but no broker acknowledged it. "
                     f"{remedies.READ_BACK}"

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.clients.doubt import Doubt
-from fencepost.analysis.clients.histories import Send
+from fencepost.analysis.clients.model import Send
 from fencepost.analysis.logs.attempts import Repetition
 from fencepost.analysis.logs.batch import LedgerBatch
 from fencepost.analysis.logs.timeline import Leadership

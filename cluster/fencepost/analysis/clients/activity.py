@@ -1,0 +1,55 @@
+"""Joins the three adapters."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from fencepost.analysis.clients.histories import Histories
+from fencepost.analysis.clients.model import Client, Send
+from fencepost.analysis.clients.requests import Requests
+from fencepost.analysis.clients.subscribers import Subscribers
+from fencepost.analysis.clients.workloads import Workloads
+from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.handlers import Handlers, dispatch
+from fencepost.base.trace.event import Traced, event_class
+from fencepost.base.trace.selection import select
+
+
+class Clients:
+    """The clients of a trace. Subscribe to what they do through `on`.
+
+    Without `keeps_history`, memory does not grow with the number of records: there are no `failures`, a send is located
+    only by a history, and the brokers' requests are not followed.
+    """
+
+    def __init__(self, state: ClusterView | None = None, *, keeps_history: bool = True) -> None:
+        view = state or ClusterView()
+        self.on = Subscribers()
+        self.workloads = Workloads(self.on, lambda name: name in view.observed, keeps_history=keeps_history)
+        self.histories = Histories(self.on, keeps_history=keeps_history)
+        self.requests = Requests(self.on, view, self.workloads)
+        self.failures: list[Send] = []
+        """The records that ended without an acknowledgement according to their producers, in that order."""
+        self.handlers: list[Handlers] = [self.workloads.handlers, self.histories.handlers]
+        if keeps_history:
+            self.handlers.append(self.requests.handlers)
+            self.on.opened.append(self.requests.on_opened)
+            self.on.ended.append(self._keep_failure)
+            self.on.withdrawn.append(self.failures.remove)
+
+    def follow(self, trace: Iterable[Traced]) -> None:
+        """Read the clients' own reports from a finished trace, without a model of the cluster."""
+        adapters = self.workloads.handlers, self.histories.handlers
+        for traced in select(trace, *(event_class(kind) for handlers in adapters for kind in handlers)):
+            for handlers in adapters:
+                dispatch(handlers, traced)
+
+    def named(self, name: str) -> Iterator[Client]:
+        """Yield the workload and the recorded instances that a name means."""
+        if name in self.workloads.clients:
+            yield self.workloads.clients[name]
+        yield from (client for client in self.histories.instances.values() if name in client.names)
+
+    def _keep_failure(self, send: Send) -> None:
+        if send.outcome != "acknowledged" and send.count and send.producer.source != "brokers":
+            self.failures.append(send)

@@ -1,0 +1,79 @@
+"""Finds the batch in which each send of a history was acknowledged.
+
+A broker knows only that it sent a response. A record is acknowledged once the caller of `send` has seen that.
+In the simulator, a recorded client's batch therefore waits for its confirmation. On real brokers, a batch does not show
+whether its producer is recorded, so the broker's response counts until a history contradicts it.
+"""
+
+from __future__ import annotations
+
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.model import Client, Send
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.logs.batch import LedgerBatch
+from fencepost.analysis.logs.transactions import LedgerTransactions
+from fencepost.analysis.logs.writes import Writes
+from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.base.trace.histories import TransactionFinished
+from fencepost.base.trace.recorder import crc_of
+
+
+class Confirmations:
+    """Sets `Send.batch`, and confirms or withdraws the acknowledgements in `writes`."""
+
+    def __init__(self, clients: Clients, writes: Writes, transactions: LedgerTransactions) -> None:
+        self._histories = clients.histories
+        self._writes = writes
+        self._transactions = transactions
+        self._unfinished: dict[LedgerBatch, None] = {}
+        """The batches of the transactions whose caller has not learned their outcome."""
+        self.handlers: Handlers = {TransactionFinished.kind: self._on_finished, PhaseBegan.kind: self._on_phase}
+        clients.on.opened.append(self._on_opened)
+        clients.histories.match_batch = self._match_batch
+
+    def _on_opened(self, client: Client) -> None:
+        if client.host and client.role == "producer":
+            self._writes.recorded.setdefault(client.host, set()).add(client.stated_id)
+
+    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        if event.phase == "test":
+            self._unfinished = {}
+        elif event.phase == "read-back":  # a commit that never returned has promised nothing
+            for batch in self._unfinished:
+                if self._transactions.decision(batch) and not self._transactions.is_visible(batch):
+                    self._writes.withdraw(batch)
+
+    def _on_finished(self, traced: Traced, event: TransactionFinished) -> None:
+        if event.outcome != "unknown" and (producer := self._histories.instances.get(traced.node)):
+            while producer.transaction:
+                self._unfinished.pop(producer.transaction.popitem()[0], None)
+
+    def _match_batch(self, send: Send) -> None:
+        if send.has_failed:
+            self._withdraw_unseen_response(send)
+        elif batch := self._acknowledged_batch(send):
+            send.batch, send.producer.client_id = batch, batch.event.client
+            self._writes.confirm(batch, send.ended_us)
+            if batch.event.transactional_id:
+                send.producer.transaction[batch] = self._unfinished[batch] = None
+
+    def _acknowledged_batch(self, send: Send) -> LedgerBatch | None:
+        """Return the batch at a send's offset for which a broker responded last. Offsets are reused."""
+        discarded = (
+            batch
+            for batch in self._writes.discarded
+            if batch.log.key == send.partition and send.offset in batch.offsets
+        )
+        at_offset = (*self._writes.at(send.partition, send.offset), *discarded)
+        own = [batch for batch in at_offset if batch.responded_us >= 0 and send.producer.may_own(batch.connection)]
+        with_checksum = [batch for batch in own if 0 <= batch.event.first_record == crc_of(send.checksum)]
+        return max(with_checksum or own, key=lambda batch: batch.responded_us, default=None)
+
+    def _withdraw_unseen_response(self, send: Send) -> None:
+        producer = send.producer
+        if producer.is_simulated or send.outcome != "unknown" or send.checksum < 0:
+            return
+        for batch in self._writes.unconfirmed(send.partition.topic):
+            if batch.event.first_record == crc_of(send.checksum) and producer.client_id in ("", batch.event.client):
+                self._writes.withdraw(batch)
+                return

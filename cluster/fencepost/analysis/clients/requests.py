@@ -1,0 +1,99 @@
+"""The adapter for the requests that brokers saw. It cannot tell apart the instances of a client ID.
+
+A broker does not know when the application called send, or that a request is a retry. Each of its sends is therefore
+one attempt, from the arrival of the request to its response.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+
+from fencepost.analysis.clients.model import Client, Delivery, Send
+from fencepost.analysis.clients.subscribers import Subscribers
+from fencepost.analysis.clients.workloads import Workloads
+from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.base.ids import partition_key
+from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, ShareRecordsFetched
+from fencepost.base.trace.event import Traced
+
+
+class Requests:
+    """Passes on every fetch, and the Produce requests of the client IDs that no workload or history reports."""
+
+    def __init__(self, subscribers: Subscribers, state: ClusterView, workloads: Workloads) -> None:
+        self._subscribers = subscribers
+        self._state = state
+        self._workloads = workloads
+        self.clients: dict[str, Client] = {}
+        self.arrived: Counter[str] = Counter()
+        """By client ID: the records with acks=0 that a leader appended."""
+        self._recorded: defaultdict[str, list[Client]] = defaultdict(list)
+        """The producers with a history, by client ID. Those that state none are listed under their machine."""
+        self.handlers: Handlers = {
+            ProduceCompleted.kind: self._on_completed,
+            RecordsFetched.kind: self._on_fetched,
+            ShareRecordsFetched.kind: self._on_share_fetched,
+        }
+
+    def on_opened(self, client: Client) -> None:
+        """Stop reporting the sends of a client ID that has a history."""
+        if client.role == "producer":
+            self._recorded[client.subject].append(client)
+
+    def _client(self, client_id: str, now_us: int) -> Client:
+        if client_id in self._workloads.clients:
+            return self._workloads.clients[client_id]
+        if client_id not in self.clients:
+            self.clients[client_id] = Client(client_id, "brokers", now_us, client_id=client_id)
+        return self.clients[client_id]
+
+    def _recorded_subject(self, client_id: str) -> str | None:
+        """Return the name of the histories that have the sends of a client ID. A library may have chosen that ID."""
+        if client_id in self._recorded:
+            return client_id
+        hosts = self._state.observed[client_id].owners if client_id in self._state.observed else ()
+        return next((host for host in hosts if host in self._recorded and not self._recorded[host][-1].stated_id), None)
+
+    def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
+        if event.client in self._workloads.clients:
+            subject: str | None = event.client
+            self._workloads.on_response(traced.time_us, event)
+        elif event.client in OWN_CLIENTS:
+            return
+        else:
+            subject = self._recorded_subject(event.client)
+        if event.acks == 0 and event.base_offset >= 0:
+            self.arrived[subject or event.client] += event.count
+        if subject is None:
+            self._report(traced.time_us, event)
+
+    def _report(self, now_us: int, event: ProduceCompleted) -> None:
+        producer, arrived_us = self._client(event.client, now_us), now_us - event.latency_us
+        send = Send(producer, partition_key(event.topic, event.partition), arrived_us, arrived_us, count=event.count)
+        send.ended_us, send.error = now_us, "" if event.error == "NONE" else event.error
+        if event.is_acknowledged:
+            send.outcome, send.offset = "acknowledged", event.base_offset
+        elif event.acks == 0:
+            send.outcome = "acknowledged"
+        else:
+            send.outcome = "failed" if event.base_offset < 0 else "unknown"
+        for notify in self._subscribers.ended:
+            notify(send)
+
+    def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
+        self._deliver(traced.time_us, event, committed_only=event.committed_only, share_group="")
+
+    def _on_share_fetched(self, traced: Traced, event: ShareRecordsFetched) -> None:
+        self._deliver(traced.time_us, event, committed_only=True, share_group=event.group)
+
+    def _deliver(
+        self, now_us: int, event: RecordsFetched | ShareRecordsFetched, *, committed_only: bool, share_group: str
+    ) -> None:
+        consumer, partition = self._client(event.client, now_us), partition_key(event.topic, event.partition)
+        offsets = range(event.first_offset, event.last_offset + 1)
+        if offsets:
+            delivery = Delivery(consumer, partition, offsets, now_us, "fetched", None, committed_only, share_group)
+            for notify in self._subscribers.delivered:
+                notify(delivery)

@@ -1,0 +1,212 @@
+"""The adapter for built-in workloads. Each of their records has a unique value, which identifies its send."""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Callable
+
+from fencepost.analysis.clients.model import ANY_PARTITION, Client, Delivery, Send, SendStage
+from fencepost.analysis.clients.subscribers import Subscribers
+from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.trace.clients import ProduceCompleted
+from fencepost.base.trace.events import (
+    CLIENT_EXITS,
+    ConsumerPlaced,
+    PhaseBegan,
+    RecordAcknowledged,
+    RecordConsumed,
+    RecordFailed,
+    RecordSent,
+    RecordUnknown,
+    Traced,
+)
+from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.shares import ShareRecordProcessed
+from fencepost.base.trace.transactions import TransactionDecided, TransactionResolved
+from fencepost.base.trace.waits import COMMIT, WorkloadBlocked, WorkloadEnded, WorkloadStarted
+
+_BLOCKED_CALL = ""
+"""The key of a pending call that has no record yet. Its wait belongs to the workload's next record."""
+
+
+class Workloads:
+    """`is_seen_by_brokers` tells whether brokers trace a client's requests. Apache Kafka's do not."""
+
+    def __init__(
+        self, subscribers: Subscribers, is_seen_by_brokers: Callable[[str], bool], *, keeps_history: bool
+    ) -> None:
+        self._subscribers = subscribers
+        self._is_seen_by_brokers = is_seen_by_brokers
+        self._keeps_history = keeps_history
+        self.clients: dict[str, Client] = {}
+        self._topics: dict[str, str] = {}
+        self._is_run_ending = False
+        self._unlocated: dict[str, Send] = {}
+        """By value: the sends whose offset is not known. A consumer may receive a record before its producer knows."""
+        self._unanswered: defaultdict[tuple[str, TopicPartition], deque[Send]] = defaultdict(deque)
+        """By workload and partition: the sends of an open transaction that no broker has responded to."""
+        self._ending: set[str] = set()
+        """The workloads that have asked to end their transaction."""
+        self.handlers: Handlers = {
+            PhaseBegan.kind: self._on_phase,
+            WorkloadStarted.kind: self._on_started,
+            WorkloadBlocked.kind: self._on_blocked,
+            WorkloadEnded.kind: self._on_ended,
+            ClientFaulted.kind: self._on_faulted,
+            RecordSent.kind: self._on_sent,
+            RecordAcknowledged.kind: self._on_acknowledged,
+            RecordFailed.kind: self._on_failed,
+            RecordUnknown.kind: self._on_failed,
+            TransactionDecided.kind: self._on_transaction_decided,
+            TransactionResolved.kind: self._on_transaction_resolved,
+            ConsumerPlaced.kind: self._on_placed,
+            RecordConsumed.kind: self._on_consumed,
+            ShareRecordProcessed.kind: self._on_share_processed,
+        }
+
+    def client(self, name: str, now_us: int) -> Client:
+        """Return a workload. It stays the same client when its process restarts."""
+        if name not in self.clients:
+            self.clients[name] = Client(name, "workload", now_us, client_id=name)
+        return self.clients[name]
+
+    def on_response(self, time_us: int, response: ProduceCompleted) -> None:
+        """End the wait for the records of a batch in a transaction. The workload reports only the transaction's end."""
+        unanswered = self._unanswered.get((response.client, partition_key(response.topic, response.partition)))
+        if unanswered and response.is_acknowledged:
+            for _ in range(min(response.count, len(unanswered))):
+                send = unanswered.popleft()
+                for notify in self._subscribers.responded:
+                    notify(send, time_us)
+                send.waiting_us = time_us if response.client in self._ending else None
+
+    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        self._is_run_ending |= event.phase == "heal"
+
+    def _on_started(self, traced: Traced, event: WorkloadStarted) -> None:
+        client = self.client(traced.node, traced.time_us)
+        client.group, client.transactional_id = event.group, event.transactional_id
+        self._topics[traced.node] = event.writes
+
+    def _on_blocked(self, traced: Traced, event: WorkloadBlocked) -> None:
+        producer = self.client(traced.node, traced.time_us)
+        if event.what != COMMIT and _BLOCKED_CALL not in producer.pending:
+            partition = partition_key(self._topics.get(traced.node, ""), ANY_PARTITION)
+            called_us = traced.time_us - event.waited_us
+            send = producer.pending[_BLOCKED_CALL] = Send(producer, partition, called_us, called_us, count=0)
+            for notify in self._subscribers.called:
+                notify(send)
+
+    def _on_ended(self, traced: Traced, event: WorkloadEnded) -> None:
+        """A workload reports an outcome for each record before it exits, so any that lacks one stays pending."""
+        client = self.client(traced.node, traced.time_us)
+        blocked = [_BLOCKED_CALL] if _BLOCKED_CALL in client.pending else []
+        self._subscribers.interrupt(client, traced.time_us, "exited" if event.problem else "finished", blocked)
+
+    def _on_faulted(self, traced: Traced, event: ClientFaulted) -> None:
+        if event.client in self.clients and event.state in ("paused", *CLIENT_EXITS):
+            client = self.clients[event.client]
+            self._subscribers.interrupt(client, traced.time_us, "paused" if event.state == "paused" else "exited")
+
+    def _on_sent(self, traced: Traced, event: RecordSent) -> None:
+        now_us = called_us = traced.time_us
+        producer = self.clients.get(traced.node) or self.client(traced.node, now_us)
+        waiting_us = now_us
+        if _BLOCKED_CALL in producer.pending:
+            blocked = producer.pending.pop(_BLOCKED_CALL)
+            called_us, waiting_us = blocked.called_us, now_us if blocked.waiting_us is None else blocked.waiting_us
+        send = Send(producer, partition_key(event.topic, event.partition), called_us, waiting_us, event, now_us)
+        producer.pending[event.value] = send
+        if self._keeps_history:
+            self._unlocated[event.value] = send
+        if producer.transactional_id:
+            if self._is_seen_by_brokers(producer.name):
+                self._unanswered[producer.name, send.partition].append(send)
+            else:
+                producer.hides_transaction_waits, send.waiting_us = True, None
+        for notify in self._subscribers.called:
+            notify(send)
+
+    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        send = self._end(traced, event, "acknowledged")
+        if event.offset >= 0 and self._unlocated.pop(event.value, None) is not None:
+            self._locate(send, event.offset)
+        send.offset = event.offset
+        for notify in self._subscribers.ended:
+            notify(send)
+
+    def _on_failed(self, traced: Traced, event: RecordFailed | RecordUnknown) -> None:
+        send = self._end(traced, event, "failed" if isinstance(event, RecordFailed) else "unknown")
+        send.error, send.is_cut_off = event.error, self._is_run_ending and event.error in CLIENT_EXITS
+        if isinstance(event, RecordFailed):
+            self._unlocated.pop(event.value, None)
+            if event.blocked_us:
+                send.stage, send.called_us = "blocked", min(send.called_us, send.queued_us - event.blocked_us)
+        for notify in self._subscribers.ended:
+            notify(send)
+
+    def _end(self, traced: Traced, event: RecordAcknowledged | RecordFailed | RecordUnknown, outcome: str) -> Send:
+        """Return the send that an outcome is for. If the trace lacks its call, the send has no `record`."""
+        now_us = traced.time_us
+        producer = self.clients.get(traced.node) or self.client(traced.node, now_us)
+        send = producer.pending.pop(event.value, None)
+        if send is None:
+            send = Send(producer, partition_key(event.topic, event.partition), now_us, None, queued_us=now_us)
+        send.outcome, send.ended_us = outcome, now_us
+        return send
+
+    def _locate(self, send: Send, offset: int) -> None:
+        send.offset = offset
+        for notify in self._subscribers.located:
+            notify(send)
+
+    def _on_transaction_decided(self, traced: Traced, event: TransactionDecided) -> None:
+        self._ending.add(traced.node)
+        for send in self.client(traced.node, traced.time_us).pending.values():
+            if send.waiting_us is None:
+                send.waiting_us = traced.time_us
+
+    def _on_transaction_resolved(self, traced: Traced, event: TransactionResolved) -> None:
+        """The records of a transaction end together, so in each partition the longest wait stands for all."""
+        pending = self.client(traced.node, traced.time_us).pending
+        sends = [pending[value] for value in event.values if value in pending]
+        stage: SendStage = "ending-transaction" if traced.node in self._ending else "open-transaction"
+        self._ending.discard(traced.node)
+        oldest_us: dict[TopicPartition, int] = {}
+        for send in sends:
+            if send.waiting_us is not None:
+                oldest_us[send.partition] = min(send.waiting_us, oldest_us.get(send.partition, send.waiting_us))
+        for send in sends:
+            self._unanswered.pop((traced.node, send.partition), None)
+            send.waiting_us = oldest_us.get(send.partition)
+            if event.outcome == "unknown":
+                send.stage = stage
+
+    def _on_placed(self, traced: Traced, event: ConsumerPlaced) -> None:
+        for notify in self._subscribers.assigned:
+            notify(self.client(traced.node, traced.time_us), traced.time_us, event.by_group)
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        partition = partition_key(event.topic, event.partition)
+        if event.value in self._unlocated:
+            self._locate_by_delivery(event.value, partition, event.offset)
+        consumer = self.clients.get(traced.node) or self.client(traced.node, traced.time_us)
+        delivery = Delivery(consumer, partition, (event.offset,), traced.time_us, "processed", event)
+        for notify in self._subscribers.delivered:
+            notify(delivery)
+
+    def _on_share_processed(self, traced: Traced, event: ShareRecordProcessed) -> None:
+        partition = partition_key(event.topic, event.partition)
+        if event.value in self._unlocated:
+            self._locate_by_delivery(event.value, partition, event.offset)
+        delivery = Delivery(
+            self.client(traced.node, traced.time_us), partition, (event.offset,), traced.time_us, "processed"
+        )
+        delivery.share_group, delivery.acknowledgement = event.group, event.acknowledgement
+        for notify in self._subscribers.delivered:
+            notify(delivery)
+
+    def _locate_by_delivery(self, value: str, partition: TopicPartition, offset: int) -> None:
+        if self._unlocated[value].partition == partition:  # an application may copy the value to another topic
+            self._locate(self._unlocated.pop(value), offset)
