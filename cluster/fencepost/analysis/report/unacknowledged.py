@@ -2,28 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from statistics import median
-from typing import Literal
 
-from fencepost.base.trace.events import (
-    ABORTED,
-    CLIENT_EXITS,
-    PhaseBegan,
-    RecordFailed,
-    RecordSent,
-    RecordUnknown,
-    Traced,
-)
-from fencepost.base.trace.selection import select
-from fencepost.base.trace.transactions import TransactionDecided, TransactionResolved
+from fencepost.analysis.clients.model import Send, SendStage
+from fencepost.base.trace.events import ABORTED, CLIENT_EXITS
 from fencepost.base.units import US_PER_SECOND
 
-Stage = Literal["sent", "blocked", "open-transaction", "ending-transaction"]
-"""How far a record had got. `blocked`: the call to send it never returned."""
-
-_AT_EXIT: dict[Stage, str] = {
+_AT_EXIT: dict[SendStage, str] = {
     "open-transaction": "in a transaction that was still open",
     "ending-transaction": "still waiting for the end of their transaction",
 }
@@ -48,7 +35,7 @@ class UnacknowledgedRecords:
     is_at_end: bool = False
     shortest_s: float = 0.0
     longest_s: float = 0.0
-    stage: Stage = "sent"
+    stage: SendStage = "sent"
 
     @property
     def sentence(self) -> str:
@@ -71,49 +58,30 @@ class UnacknowledgedRecords:
         return f"{records}, {self.error}: {ending} {waited} s after {sent} sent, {when}"
 
 
-def given_up(trace: Sequence[Traced], start_us: int) -> tuple[UnacknowledgedRecords, ...]:
-    """Return the unacknowledged records, grouped by client, outcome and error, in order of first occurrence."""
-    if not any(select(trace, RecordFailed, RecordUnknown)):
-        return ()
-    sent_us: dict[tuple[str, str], int] = {}
-    decided: set[tuple[str, int]] = set()
-    stages: dict[tuple[str, str], Stage] = {}
-    ends: dict[tuple[str, str, str, bool, Stage], list[tuple[int, int]]] = {}
-    is_ending = False
-    kinds = PhaseBegan, RecordSent, RecordFailed, RecordUnknown, TransactionDecided, TransactionResolved
-    for traced in select(trace, *kinds):
-        event, client = traced.event, traced.node
-        if isinstance(event, PhaseBegan):
-            is_ending |= event.phase == "heal"
-        elif isinstance(event, RecordSent):
-            sent_us[client, event.value] = traced.time_us
-        elif isinstance(event, TransactionDecided):
-            decided.add((client, event.attempt))
-        elif isinstance(event, TransactionResolved) and event.outcome == "unknown":
-            stage: Stage = "ending-transaction" if (client, event.attempt) in decided else "open-transaction"
-            stages.update({(client, value): stage for value in event.values})
-        elif isinstance(event, RecordFailed | RecordUnknown):
-            outcome = "failed" if isinstance(event, RecordFailed) else "unknown"
-            blocked_us = event.blocked_us if isinstance(event, RecordFailed) else 0
-            waited_us = blocked_us + traced.time_us - sent_us.get((client, event.value), traced.time_us)
-            stage = "blocked" if blocked_us else stages.get((client, event.value), "sent")
-            key = client, outcome, event.error, is_ending and event.error in CLIENT_EXITS, stage
-            ends.setdefault(key, []).append((traced.time_us, waited_us))
-    return tuple(
-        UnacknowledgedRecords(
-            client,
-            outcome,
-            error,
-            count=len(errors),
-            first_s=_seconds(errors[0][0] - start_us),
-            last_s=_seconds(errors[-1][0] - start_us),
-            waited_s=_seconds(median(waited_us for _, waited_us in errors)),
-            is_at_end=is_at_end,
-            shortest_s=_seconds(min(waited_us for _, waited_us in errors)),
-            longest_s=_seconds(max(waited_us for _, waited_us in errors)),
-            stage=stage,
+def given_up(failures: Iterable[Send], start_us: int) -> tuple[UnacknowledgedRecords, ...]:
+    """Group the sends without an acknowledgement by client, outcome and error, in order of first occurrence."""
+    groups: dict[tuple[object, ...], list[Send]] = {}
+    for send in failures:
+        groups.setdefault((send.producer.subject, send.outcome, send.error, send.is_cut_off, send.stage), []).append(
+            send
         )
-        for (client, outcome, error, is_at_end, stage), errors in ends.items()
+    return tuple(_summary(sends, start_us) for sends in groups.values())
+
+
+def _summary(sends: Sequence[Send], start_us: int) -> UnacknowledgedRecords:
+    first, waits_us = sends[0], [send.ended_us - send.called_us for send in sends]
+    return UnacknowledgedRecords(
+        first.producer.subject,
+        first.outcome,
+        first.error,
+        count=len(sends),
+        first_s=_seconds(first.ended_us - start_us),
+        last_s=_seconds(sends[-1].ended_us - start_us),
+        waited_s=_seconds(median(waits_us)),
+        is_at_end=first.is_cut_off,
+        shortest_s=_seconds(min(waits_us)),
+        longest_s=_seconds(max(waits_us)),
+        stage=first.stage,
     )
 
 

@@ -245,7 +245,7 @@ class Evaluation:
             replay="",
             anomalies=anomalies_of(invariants.judgements, observer.trace),
             unfired=unfired_steps(self._steps, observer.moments),
-            given_up=given_up(observer.trace, start_us),
+            given_up=given_up(self.ledger.clients.failures, start_us),
             slowest_start_s=_slowest_start_s(observer.trace),
             topics=topics,
             records=tuple(evidence.topics),
