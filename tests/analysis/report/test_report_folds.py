@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from unittest.mock import patch
 
-from fencepost.analysis.cluster.handlers import dispatch
+from fencepost.analysis.clients.activity import Clients
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.report.html.chart_page import client_panel, metric_charts
 from fencepost.analysis.report.html.client_points import ClientPointFold, ClientPoints
@@ -114,9 +114,9 @@ def test_partitions_without_a_leader_at_the_same_time_count_once() -> None:
 
 
 def client_points(history, clock):
-    fold = ClientPointFold()
-    for traced in history:
-        dispatch(fold.handlers, traced)
+    clients = Clients()
+    fold = ClientPointFold(clients)
+    clients.follow(history)
     return fold.points(clock)
 
 

@@ -8,16 +8,9 @@ from itertools import groupby
 
 from msgspec import Struct, field
 
-from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.model import Delivery, Send
 from fencepost.analysis.report.run_clock import RunClock
-from fencepost.base.trace.events import (
-    RecordAcknowledged,
-    RecordConsumed,
-    RecordFailed,
-    RecordSent,
-    RecordUnknown,
-    Traced,
-)
 
 
 class ClientPoints(Struct):
@@ -43,46 +36,46 @@ class _Seen:
 
     def __init__(self) -> None:
         self.sent = 0
-        self.pending: dict[str, int] = {}
-        """When each unacknowledged value was sent."""
         self.acked_us, self.consumed_us, self.failed_us, self.unknown_us = (array("q") for _ in range(4))
         self.sent_us = array("q")
-        """For each of `acked_us`; -1 if it is unknown."""
+        """For each of `acked_us`."""
 
 
 class ClientPointFold:
-    """Follows the records of the built-in clients. The final read-back is excluded."""
+    """Follows the sends that clients report, and the records that workloads consume before the final read-back."""
 
-    def __init__(self) -> None:
+    def __init__(self, clients: Clients) -> None:
         self._seen: defaultdict[str, _Seen] = defaultdict(_Seen)
-
-    @property
-    def handlers(self) -> Handlers:
-        return {
-            RecordSent.kind: self._on_sent,
-            RecordAcknowledged.kind: self._on_acknowledged,
-            RecordFailed.kind: lambda traced, _: self._seen[traced.node].failed_us.append(traced.time_us),
-            RecordUnknown.kind: lambda traced, _: self._seen[traced.node].unknown_us.append(traced.time_us),
-            RecordConsumed.kind: self._on_consumed,
-        }
+        clients.on.called.append(self._on_called)
+        clients.on.ended.append(self._on_ended)
+        clients.on.withdrawn.append(self._on_withdrawn)
+        clients.on.delivered.append(self._on_delivered)
 
     def points(self, clock: RunClock) -> tuple[ClientPoints, ...]:
         """Return the points of each active client, sorted by name."""
         return tuple(_points(name, self._seen[name], clock) for name in sorted(self._seen))
 
-    def _on_sent(self, traced: Traced, event: RecordSent) -> None:
-        seen = self._seen[traced.node]
-        seen.sent += 1
-        seen.pending[event.value] = traced.time_us
+    def _on_called(self, send: Send) -> None:
+        if send.count:
+            self._seen[send.producer.subject].sent += 1
 
-    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
-        seen = self._seen[traced.node]
-        seen.acked_us.append(traced.time_us)
-        seen.sent_us.append(seen.pending.pop(event.value, -1))
+    def _on_ended(self, send: Send) -> None:
+        if send.count and send.producer.source != "brokers":
+            seen = self._seen[send.producer.subject]
+            if send.outcome == "acknowledged":
+                seen.acked_us.append(send.ended_us - send.late_us)
+                seen.sent_us.append(send.called_us)
+            else:
+                (seen.failed_us if send.outcome == "failed" else seen.unknown_us).append(send.ended_us)
 
-    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
-        if not event.final:
-            self._seen[traced.node].consumed_us.append(traced.time_us)
+    def _on_withdrawn(self, send: Send) -> None:
+        seen = self._seen[send.producer.subject]
+        seen.sent -= 1
+        seen.failed_us.remove(send.ended_us)
+
+    def _on_delivered(self, delivery: Delivery) -> None:
+        if delivery.record is not None and not delivery.record.final:
+            self._seen[delivery.consumer.name].consumed_us.append(delivery.time_us)
 
 
 def _points(name: str, seen: _Seen, clock: RunClock) -> ClientPoints:
@@ -92,8 +85,7 @@ def _points(name: str, seen: _Seen, clock: RunClock) -> ClientPoints:
     for (time_us, sent_us), batch in groupby(zip(seen.acked_us, seen.sent_us, strict=True)):
         at_s, records = clock.seconds(time_us), len(list(batch))
         _count(client.acked_per_second, at_s, records)
-        if sent_us >= 0:
-            client.latencies += [(at_s, (time_us - sent_us) / 1000)] * records
+        client.latencies += [(at_s, (time_us - sent_us) / 1000)] * records
     for time_us, poll in groupby(seen.consumed_us):
         _count(client.consumed_per_second, clock.seconds(time_us), len(list(poll)))
     return client

@@ -69,8 +69,7 @@ class ReplayFold:
         self._next_message: Traced | None = None
         self._frames = Frames(model)
         self._snapshots = Snapshots(model, partitions)
-        self._clients = ClientPointFold()
-        model.subscribe(self._clients.handlers)
+        self._clients = ClientPointFold(model.ledger.clients)
         self._packer: Packer | None = Packer()
         self._packer.add(encode_message({"head": head}))
         self._ended: list[Frame] = []
