@@ -6,8 +6,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from statistics import quantiles
 
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.model import Send
 from fencepost.analysis.report.result import Verdict
-from fencepost.base.trace.events import RecordAcknowledged, RecordSent, Traced
+from fencepost.base.trace.events import Traced
 from fencepost.scenario.explore.process_pool import ProcessPool
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
@@ -67,14 +69,15 @@ def figures_of_run(run: Run) -> SeedFigures:
 
 def latencies_ms(trace: Sequence[Traced]) -> tuple[float, float]:
     """Return the median and 99th percentile of the produce latency, or zeros if nothing was acknowledged."""
-    sent_us: dict[tuple[str, str], int] = {}
-    waited_ms = []
-    for traced in trace:
-        event = traced.event
-        if isinstance(event, RecordSent):
-            sent_us[traced.node, event.value] = traced.time_us
-        elif isinstance(event, RecordAcknowledged) and (traced.node, event.value) in sent_us:
-            waited_ms.append((traced.time_us - sent_us[traced.node, event.value]) / 1000)
+    waited_ms: list[float] = []
+
+    def add(send: Send) -> None:
+        if send.is_acknowledged and send.count:
+            waited_ms.append((send.ended_us - send.called_us) / 1000)
+
+    clients = Clients()
+    clients.on.ended.append(add)
+    clients.follow(trace)
     if len(waited_ms) < 2:  # quantiles() needs two data points
         return (waited_ms[0], waited_ms[0]) if waited_ms else (0.0, 0.0)
     parts = quantiles(waited_ms, n=100, method="inclusive")
