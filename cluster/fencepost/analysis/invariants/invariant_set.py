@@ -11,7 +11,6 @@ from fencepost.analysis.causes.history_causes import PolledCauses
 from fencepost.analysis.causes.judgement import Judgement, summarize
 from fencepost.analysis.causes.loss_causes import LossCauses
 from fencepost.analysis.clients.trace_model import TraceModel
-from fencepost.analysis.cluster.handlers import dispatch
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.invariants.invariant import Invariant
@@ -23,8 +22,9 @@ from fencepost.analysis.outcomes.accounts.share_groups import account_for_share_
 from fencepost.analysis.outcomes.accounts.workloads import compare_reports, count_workloads, history_findings
 from fencepost.analysis.outcomes.counts import TopicRecords
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import Findings, HistoryOperation, check_trace, history_of
-from fencepost.analysis.outcomes.history.trace_history import with_clock_faults
+from fencepost.analysis.outcomes.history import Findings, HistoryOperation
+from fencepost.analysis.outcomes.history.report import check_history
+from fencepost.analysis.outcomes.history.trace_history import WorkloadOperations, with_clock_faults
 from fencepost.analysis.outcomes.history.versions import KeyVersions, version_orders
 from fencepost.analysis.outcomes.sources import with_client_activity
 from fencepost.base.trace.events import Traced
@@ -43,6 +43,7 @@ class InvariantSet:
         self.trace = Trace()
         self.ledger = self.model.ledger
         self.timeline = self.ledger.timeline
+        self._operations = WorkloadOperations(self.ledger.clients)
         self.operations: list[HistoryOperation] = []
         self.evidence = Evidence(0)
         self.judgements: tuple[Judgement, ...] = ()
@@ -56,9 +57,11 @@ class InvariantSet:
         then = ClusterState(setting=self.setting)
         invariant.begin(self.setting, then)
         handlers = invariant.handlers
-        for traced in self.trace:
-            then.apply(traced)
-            dispatch(handlers, traced)
+        if handlers:
+            replay = TraceModel(then, keeps_history=False, follows_reads=False)
+            replay.subscribe(handlers)
+            for traced in self.trace:
+                replay.apply(traced)
         invariant.model = self.model.state
         self.by_name[invariant.name] = invariant
         self.model.subscribe(handlers)
@@ -81,8 +84,9 @@ class InvariantSet:
         evidence = with_client_activity(replace(evidence, records=stored_records(evidence)))
         read_us = evidence.time_us if evidence.read_back else None
         is_traced = self.timeline.configs.is_traced or bool(self.ledger.writes.batches)
-        history = None if is_traced else check_trace(self.trace, self.setting, read_us)
-        self.operations = history_of(self.trace) if history is None else history.history
+        operations = self._operations.finish()
+        history = None if is_traced else check_history(operations, with_clock_faults(self.setting, self.trace), read_us)
+        self.operations = operations if history is None else history.history
         versions = self._versions(read_us) if history is None else history.versions
         losses = LossCauses(self.timeline, self.setting, start_us)
         logs, traced = LogAccounts(evidence, versions, losses), Causes(evidence, versions, losses)

@@ -5,42 +5,33 @@ The records that a consumer receives at one instant form one poll, which began w
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from functools import cache, partial
-from itertools import count, groupby
-from operator import attrgetter
-from typing import Any
+from functools import cache
+from itertools import count
 
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.model import Client, Delivery, Send
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.outcomes.history.operations import FAIL, OK, UNKNOWN, HistoryOperation, Value
 from fencepost.analysis.outcomes.history.report import HistoryReport, check_history
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
-    ConsumerPlaced,
-    RecordAcknowledged,
-    RecordConsumed,
-    RecordFailed,
-    RecordSent,
-    RecordUnknown,
     StepFired,
     Traced,
 )
 from fencepost.base.trace.selection import select
 
-_OUTCOMES = {RecordAcknowledged: OK, RecordFailed: FAIL, RecordUnknown: UNKNOWN}
-_event_of = attrgetter("event")
-_source_of = attrgetter("final", "topic", "partition")
-_record_of = attrgetter("offset", "value")
+_OUTCOMES = {"acknowledged": OK, "failed": FAIL, "unknown": UNKNOWN}
 
 
 def history_of(trace: Iterable[Traced]) -> list[HistoryOperation]:
-    """Return the operations of a trace's clients, in the order in which they ended; open ones last."""
-    fold = _Fold()
-    events = select(trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed, ConsumerPlaced)
-    for (time_us, node, kind), group in groupby(events, attrgetter("time_us", "node", "event.__class__")):
-        fold.handlers[kind](time_us, node, map(_event_of, group))
-    return fold.finish()
+    """Return the operations of the workloads in a finished trace."""
+    clients = Clients()
+    operations = WorkloadOperations(clients)
+    clients.follow(trace)
+    return operations.finish()
 
 
 def check_trace(trace: Sequence[Traced], setting: Setting, read_us: int | None = None) -> HistoryReport:
@@ -50,80 +41,74 @@ def check_trace(trace: Sequence[Traced], setting: Setting, read_us: int | None =
 
 def with_clock_faults(setting: Setting, trace: Sequence[Traced]) -> Setting:
     """Return the setting that holds in a run. After a clock fault, tombstones may be removed at any time."""
-    if not any(one.event.action == "clock" for one in select(trace, StepFired)):
+    if not any(step.event.action == "clock" for step in select(trace, StepFired)):
         return setting
     topics = {name: replace(topic, delete_retention_ms=0) for name, topic in setting.topics.items()}
     return replace(setting, topics=topics, default_topic=replace(setting.default_topic, delete_retention_ms=0))
 
 
-class _Fold:
-    """Each handler takes consecutive events of one kind, node and instant, such as the records of a batch."""
+class WorkloadOperations:
+    """Subscribes itself to the clients of a trace."""
 
-    def __init__(self) -> None:
+    def __init__(self, clients: Clients) -> None:
         self._done: list[HistoryOperation] = []
-        self._open: dict[tuple[str, str, str], HistoryOperation] = {}
+        self._open: dict[Send, HistoryOperation] = {}
         self._polls: dict[str, _Poll] = {}
         self._free_us: dict[str, int] = {}
-        self._key = cache(lambda topic, partition: str(TopicPartition(topic, partition)))
+        self._key = cache(TopicPartition.__str__)
         self._records: dict[tuple[int, str], tuple[int, str]] = {}  # shared by all operations, to save memory
         self._numbers = count(1)
-        self.handlers: dict[type, Callable[[int, str, Iterable[Any]], None]] = {
-            RecordSent: self._on_sent,
-            RecordConsumed: self._on_consumed,
-            ConsumerPlaced: self._on_placed,
-            **{kind: partial(self._on_outcome, outcome) for kind, outcome in _OUTCOMES.items()},
-        }
+        clients.on.called.append(self._on_called)
+        clients.on.ended.append(self._on_ended)
+        clients.on.delivered.append(self._on_delivered)
+        clients.on.assigned.append(self._on_assigned)
 
     def finish(self) -> list[HistoryOperation]:
-        """Return all operations. A send that got no response stays open."""
-        self.handlers.clear()  # they refer to this object
+        """Return all operations in the order in which they ended. Sends without an outcome are last, and stay open."""
         for node in list(self._polls):
             self._flush(node)
-        for sent in self._open.values():
-            sent.is_open = True
+        for operation in self._open.values():
+            operation.is_open = True
+        self._records = {}
         return [*self._done, *self._open.values()]
 
-    def _on_sent(self, time_us: int, node: str, events: Iterable[RecordSent]) -> None:
-        for event in events:
-            key, value = self._key(event.topic, event.partition), event.value
-            sent = HistoryOperation(next(self._numbers), node, "send", UNKNOWN, time_us, time_us, ((key, value, -1),))
-            if event.key:
-                sent.record_keys = (event.key,)
-                sent.tombstones = (value,) if event.tombstone else ()
-            self._open[node, key, value] = sent
+    def _on_called(self, send: Send) -> None:
+        if (record := send.record) is None:
+            return
+        time_us, sends = send.queued_us, ((self._key(send.partition), record.value, -1),)
+        operation = HistoryOperation(next(self._numbers), send.producer.name, "send", UNKNOWN, time_us, time_us, sends)
+        if record.key:
+            operation.record_keys = (record.key,)
+            operation.tombstones = (record.value,) if record.tombstone else ()
+        self._open[send] = operation
 
-    def _on_outcome(
-        self, outcome: str, time_us: int, node: str, events: Iterable[RecordAcknowledged | RecordFailed | RecordUnknown]
-    ) -> None:
-        for event in events:
-            key = self._key(event.topic, event.partition)
-            sent = self._open.pop((node, key, event.value), None)
-            if sent is None:
-                continue  # a record that no workload sent
-            sent.outcome, sent.ended_us = outcome, time_us
-            if type(event) is RecordAcknowledged:
-                record = event.offset, event.value
-                offset, value = self._records.setdefault(record, record)
-                sent.sends = ((key, value, offset),)
-            self._done.append(sent)
+    def _on_ended(self, send: Send) -> None:
+        if send.record is None:
+            return
+        operation = self._open.pop(send)
+        operation.outcome, operation.ended_us = _OUTCOMES[send.outcome], send.ended_us
+        if send.outcome == "acknowledged":
+            record = send.offset, send.record.value
+            offset, value = self._records.setdefault(record, record)
+            operation.sends = ((self._key(send.partition), value, offset),)
+        self._done.append(operation)
 
-    def _on_consumed(self, time_us: int, node: str, events: Iterable[RecordConsumed]) -> None:
-        for (final, topic, partition), group in groupby(events, _source_of):
-            poll = self._polls.get(node)
-            if poll is None or poll.time_us != time_us or poll.final != final:
-                self._flush(node)
-                poll = self._polls[node] = _Poll(time_us, final)
-            records = list(map(_record_of, group))
-            poll.records.setdefault(self._key(topic, partition), []).extend(
-                map(self._records.setdefault, records, records)
-            )
-
-    def _on_placed(self, time_us: int, node: str, events: Iterable[ConsumerPlaced]) -> None:
-        for event in events:
+    def _on_delivered(self, delivery: Delivery) -> None:
+        if (consumed := delivery.record) is None:
+            return
+        node = delivery.consumer.name
+        poll = self._polls.get(node)
+        if poll is None or poll.time_us != delivery.time_us or poll.final != consumed.final:
             self._flush(node)
-            name = "subscribe" if event.by_group else "assign"
-            self._done.append(HistoryOperation(next(self._numbers), node, name, OK, time_us, time_us))
-            self._free_us[node] = time_us
+            poll = self._polls[node] = _Poll(delivery.time_us, consumed.final)
+        record = consumed.offset, consumed.value
+        poll.records[delivery.partition].append(self._records.setdefault(record, record))
+
+    def _on_assigned(self, workload: Client, time_us: int, by_group: bool) -> None:
+        self._flush(workload.name)
+        name = "subscribe" if by_group else "assign"
+        self._done.append(HistoryOperation(next(self._numbers), workload.name, name, OK, time_us, time_us))
+        self._free_us[workload.name] = time_us
 
     def _flush(self, node: str) -> None:
         poll = self._polls.pop(node, None)
@@ -131,7 +116,7 @@ class _Fold:
             return
         began_us = self._free_us.get(node, poll.time_us)
         operation = HistoryOperation(next(self._numbers), node, "poll", OK, began_us, poll.time_us, final=poll.final)
-        operation.polls = tuple([(key, tuple(records)) for key, records in poll.records.items()])
+        operation.polls = tuple([(self._key(key), tuple(records)) for key, records in poll.records.items()])
         self._done.append(operation)
         self._free_us[node] = poll.time_us
 
@@ -144,4 +129,4 @@ class _Poll:
     def __init__(self, time_us: int, final: bool) -> None:
         self.time_us = time_us
         self.final = final
-        self.records: dict[str, list[tuple[int, Value]]] = {}
+        self.records: defaultdict[TopicPartition, list[tuple[int, Value]]] = defaultdict(list)
