@@ -44,7 +44,7 @@ class MissionProgress:
         self._mission = mission
         self._frames = Frames(model_for_frames(workloads_of(plan.document)))
         self._values = MissionValues(plan, self._frames)
-        self._scope = Scope(self._frames.cluster, {})
+        self._scope = Scope(self._frames.cluster, {}, clients=self._frames.ledger.clients)
         self._expressions = _parsed(plan, mission, self._values)
         self._fired: deque[tuple[int, str]] = deque()
         self._baselines: list[dict[str, float]] = [{}]

@@ -63,7 +63,7 @@ class MomentLocator:
         )
         self._model = TraceModel(self._state, keeps_history=False, follows_reads=False)
         self._model.subscribe(self._steps.handlers)
-        self._scope = Scope(self._state, self._bindings)
+        self._scope = Scope(self._state, self._bindings, clients=self._model.ledger.clients)
 
     def on_event(self, traced: Traced) -> None:
         """Evaluate the instants of the fault phase that precede the event, then apply it."""

@@ -112,7 +112,9 @@ class ConditionService:
         require_bound(expression.variables, bindings)
         if expression.at_end_only or expression.outages:
             raise LabError(f"{text!r} needs the whole log, so it cannot be waited for.", "Use it in a check.", USAGE)
-        scope = Scope(self.state, bindings, acknowledgements=self._log.ledger.acknowledgements)
+        scope = Scope(
+            self.state, bindings, acknowledgements=self._log.ledger.acknowledgements, clients=self._log.ledger.clients
+        )
         deadline_s = time.monotonic() + request["timeout_s"]
         while True:
             scope.now_us = self._target.now_us()

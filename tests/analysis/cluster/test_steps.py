@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from fencepost.analysis.cluster.client_values import assigned
+from fencepost.analysis.clients.client_values import assigned
 from fencepost.analysis.views.frames import Frames, model_for_frames, read_trace
 from fencepost.base.trace.clients import (
     ClientConnected,

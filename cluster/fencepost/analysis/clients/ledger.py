@@ -23,6 +23,7 @@ from __future__ import annotations
 
 from fencepost.analysis.clients.activity import Clients
 from fencepost.analysis.clients.confirmations import Confirmations
+from fencepost.analysis.clients.counts import Counts
 from fencepost.analysis.clients.inference.reads import LedgerReads
 from fencepost.analysis.clients.inference.repetitions import Repetitions
 from fencepost.analysis.clients.shares import LedgerShares
@@ -51,6 +52,7 @@ class Ledger:
         self.writes = Writes(timeline, self.connections, self.transactions, keeps_history=keeps_history)
         self.acknowledgements = Acknowledgements(timeline, self.writes, self.transactions)
         self.clients = Clients(timeline.model, keeps_history=keeps_history)
+        Counts(timeline.model, self.clients)
         self.histories = self.clients.histories
         confirmations = Confirmations(self.clients, self.writes, self.transactions)
         self.shares = LedgerShares(timeline, keeps_history=keeps_history)

@@ -81,6 +81,7 @@ class ClusterView:
 
         self.leader_gaps = LeaderGaps()
         self.now_us = 0
+        self.phase = ""
         self.is_verifying = False
         self.controller: str | None = None
         self.highest_controller_epoch = NO_EPOCH

@@ -174,8 +174,8 @@ class WorkloadReport(Struct):
     ack_times_us: array[int] = field(default_factory=lambda: array("q"))
     consume_times_us: array[int] = field(default_factory=lambda: array("q"))
     size_bytes: int = 0
-    sent_at_us: dict[str, int] = field(default_factory=dict)
-    """The send time of each in-flight record, by value."""
+    fills_topics: bool = False
+    """It wrote the records that topics start with, before any client ran."""
     latency: Timer = field(default_factory=Timer)
 
 

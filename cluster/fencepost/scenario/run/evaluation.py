@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from fencepost.analysis.clients.client_values import total
 from fencepost.analysis.clients.ledger import Ledger
-from fencepost.analysis.cluster.client_values import total
 from fencepost.analysis.cluster.fault_hits import describe_miss
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.cluster.state import ClusterState
@@ -147,7 +147,7 @@ class Evaluation:
         built_in = [INVARIANTS[name] for name in (*white_box_of(setting), *_TOTALS.values(), _CLIENTS_RECOVER)]
         self._invariants = InvariantSet((one() for one in built_in if self._sees(one)), setting, view)
         self.bindings: dict[str, tuple[str, ...]] = {}
-        scope = Scope(view, self.bindings, acknowledgements=self._invariants.ledger.acknowledgements)
+        scope = Scope(view, self.bindings, acknowledgements=self.ledger.acknowledgements, clients=self.ledger.clients)
         self.outages = scope.outages = OutageTracker(self._invariants.model, is_traced=sees_inside)
         self.observer = Observer(self._invariants, (), scope)
         self._checks: list[PlannedCheck] = []

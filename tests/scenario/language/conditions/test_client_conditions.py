@@ -60,7 +60,13 @@ class History:
         self.add("b1", replace(batch, first_timestamp=first_timestamp), failed)
 
     def read(self, *texts: str) -> list[Any]:
-        scope = Scope(self.state, {}, self.state.now_us, acknowledgements=self.ledger.acknowledgements)
+        scope = Scope(
+            self.state,
+            {},
+            self.state.now_us,
+            acknowledgements=self.ledger.acknowledgements,
+            clients=self.ledger.clients,
+        )
         return [parse_expression(text, WORDS).values[0][1](scope) for text in texts]
 
 
@@ -196,7 +202,9 @@ def test_latency_includes_failures_and_window_excludes_old_samples(history: Hist
     assert history.read("latency(p1, p50)", "latency(p1, p99)", "latency(p1, max, 5s)") == pytest.approx(
         [1, 3000, 1], rel=0.04
     )
-    assert parse_expression("latency(p1, max) > 2.9s", WORDS).is_true(Scope(history.state, {}))
+    assert parse_expression("latency(p1, max) > 2.9s", WORDS).is_true(
+        Scope(history.state, {}, clients=history.ledger.clients)
+    )
 
 
 def test_latency_includes_pending_records_of_stalled_producer(history: History) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
@@ -34,8 +35,9 @@ WORDS = Vocabulary(tuple(IDS), ("p1", "p2"), {"orders": 1})
 
 def view_of(*history: tuple[str, TraceEvent]) -> ClusterState:
     view = ClusterState(IDS, ["b1", "b2", "b3"], ["c1", "c2"], ["p1", "p2"], {"b1": "a"})
+    model = TraceModel(view)
     for number, (node, event) in enumerate(history):
-        view.apply(Traced(number * 100_000, node, event))
+        model.apply(Traced(number * 100_000, node, event))
     return view
 
 

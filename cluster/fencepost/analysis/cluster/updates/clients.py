@@ -1,10 +1,9 @@
-"""Applies events about clients, as workloads and brokers report them, to the cluster's state."""
+"""Applies what brokers saw of clients to the cluster's state. `clients.counts` adds what clients report themselves."""
 
 from __future__ import annotations
 
 from fencepost.analysis.cluster.cluster_view import ClusterView, Updates
 from fencepost.analysis.cluster.entities import (
-    WorkloadReport,
     request_label,
 )
 from fencepost.base.ids import TopicPartition, partition_key
@@ -23,83 +22,8 @@ from fencepost.base.trace.clients import (
 )
 from fencepost.base.trace.events import (
     ConsumerPlaced,
-    RecordAcknowledged,
-    RecordConsumed,
-    RecordFailed,
-    RecordSent,
-    RecordUnknown,
     Traced,
 )
-from fencepost.base.trace.faults import ClientFaulted
-from fencepost.base.trace.shares import ShareRecordProcessed
-from fencepost.base.trace.waits import COMMIT, WorkloadBlocked, WorkloadEnded
-
-_NEXT_RECORD = ""
-"""Stands for the value of a record whose send waits for metadata."""
-
-
-def _on_sent(cluster: ClusterView, traced: Traced, event: RecordSent) -> None:
-    client = cluster.client(traced.node)
-    client.sent += 1
-    client.topics.add(event.topic)
-    client.size_bytes += event.size
-    client.sent_at_us[event.value] = client.sent_at_us.pop(_NEXT_RECORD, traced.time_us)
-
-
-def _on_blocked(cluster: ClusterView, traced: Traced, event: WorkloadBlocked) -> None:
-    if event.what != COMMIT:
-        cluster.client(traced.node).sent_at_us.setdefault(_NEXT_RECORD, traced.time_us - event.waited_us)
-
-
-def _on_workload_ended(cluster: ClusterView, traced: Traced, event: WorkloadEnded) -> None:
-    _record_finished(cluster, traced, _NEXT_RECORD)
-
-
-def _on_client_faulted(cluster: ClusterView, traced: Traced, event: ClientFaulted) -> None:
-    if event.state in ("killed", "stopped") and event.client in cluster.workloads:
-        client = cluster.workloads[event.client]
-        for sent_us in client.sent_at_us.values():
-            client.latency.at(traced.time_us).add(traced.time_us - sent_us)
-        client.sent_at_us.clear()
-
-
-def _record_finished(cluster: ClusterView, traced: Traced, value: str) -> WorkloadReport:
-    client = cluster.client(traced.node)
-    sent_us = client.sent_at_us.pop(value, None)
-    if sent_us is not None:
-        client.latency.at(traced.time_us).add(traced.time_us - sent_us)
-    return client
-
-
-def _on_acknowledged(cluster: ClusterView, traced: Traced, event: RecordAcknowledged) -> None:
-    client = _record_finished(cluster, traced, event.value)
-    client.acked += 1
-    client.topics.add(event.topic)
-    client.ack_times_us.append(traced.time_us)
-
-
-def _on_failed(cluster: ClusterView, traced: Traced, event: RecordFailed) -> None:
-    _record_finished(cluster, traced, event.value).failed += 1
-
-
-def _on_unknown(cluster: ClusterView, traced: Traced, event: RecordUnknown) -> None:
-    _record_finished(cluster, traced, event.value).unknown += 1
-
-
-def _on_consumed(cluster: ClusterView, traced: Traced, event: RecordConsumed) -> None:
-    client = cluster.client(traced.node)
-    client.consumed += 1
-    client.positions[partition_key(event.topic, event.partition)] = event.offset + 1
-    client.consume_times_us.append(traced.time_us)
-
-
-def _on_share_processed(cluster: ClusterView, traced: Traced, event: ShareRecordProcessed) -> None:
-    client = cluster.client(traced.node)
-    partition = partition_key(event.topic, event.partition)
-    client.positions[partition] = max(client.positions.get(partition, 0), event.offset + 1)
-    if event.acknowledgement == "accept":
-        client.consumed += 1
-        client.consume_times_us.append(traced.time_us)
 
 
 def _on_placed(cluster: ClusterView, traced: Traced, event: ConsumerPlaced) -> None:
@@ -200,20 +124,11 @@ def _on_requests_served(cluster: ClusterView, traced: Traced, event: RequestsSer
 
 
 UPDATES: Updates = {
-    RecordSent.kind: _on_sent,
-    WorkloadBlocked.kind: _on_blocked,
-    WorkloadEnded.kind: _on_workload_ended,
-    RecordAcknowledged.kind: _on_acknowledged,
-    RecordFailed.kind: _on_failed,
-    RecordUnknown.kind: _on_unknown,
-    RecordConsumed.kind: _on_consumed,
     ConsumerPlaced.kind: _on_placed,
-    ClientFaulted.kind: _on_client_faulted,
     ClientConnected.kind: _on_connected,
     ClientIdentified.kind: _on_identified,
     ClientDisconnected.kind: _on_disconnected,
     HandshakeFailed.kind: _on_login_failed,
-    ShareRecordProcessed.kind: _on_share_processed,
     ShareRecordsFetched.kind: _on_share_fetched,
     LoginFailed.kind: _on_login_failed,
     ProduceAppended.kind: _on_produce_appended,

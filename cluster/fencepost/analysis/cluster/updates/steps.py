@@ -13,6 +13,7 @@ from fencepost.base.trace.events import (
 
 
 def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
+    cluster.phase = event.phase
     cluster.is_verifying = event.phase in ("start", "recover", "read-back", "end")
     if event.phase == "faults":
         cluster.leader_gaps.count_from(traced.time_us)

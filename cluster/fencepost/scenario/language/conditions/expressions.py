@@ -13,7 +13,8 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
-from fencepost.analysis.cluster import client_values
+from fencepost.analysis.clients import client_values
+from fencepost.analysis.clients.activity import Clients
 from fencepost.analysis.cluster.meters import RATE_WINDOW_US, TIMER_WINDOW_US_MAX
 from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, LatencyMetric
 from fencepost.analysis.cluster.state import ClusterState
@@ -66,7 +67,9 @@ class Scope:
     """The source of `lost` until the run ends."""
     outages: OutageTracker | None = None
     assumes_worst: bool = False
-    """Whether an outage counts as endless if it may have been longer than what was measured."""
+    """Whether an outage or a delay counts as long as it may have been, instead of as long as was measured."""
+    clients: Clients | None = None
+    """The source of the sends that are still pending, and of the latencies in histories."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -515,9 +518,9 @@ class _Parser:
             raise SelectorError(f"{self.text!r}: the window must be from 1s to {TIMER_WINDOW_US_MAX // US_PER_SECOND}s")
 
         def read(scope: Scope) -> Value:
-            query = client, fraction, scope.now_us, window_us
-            waited_ms = scope.outages.sends.recorded_latency_ms(*query) if scope.outages else None
-            return client_values.latency_ms(scope.view, *query) if waited_ms is None else waited_ms
+            return client_values.latency_ms(
+                scope.view, scope.clients, client, fraction, scope.now_us, window_us=window_us
+            )
 
         return _Operand(
             read,

@@ -12,7 +12,7 @@ from dataclasses import KW_ONLY, dataclass
 from enum import Enum, auto
 from functools import partial
 
-from fencepost.analysis.cluster import client_values, group_values
+from fencepost.analysis.clients import client_values, group_values
 from fencepost.analysis.cluster.changes import (
     CLIENT_CHANGES,
     COMPACTION_CHANGES,

@@ -1,0 +1,120 @@
+"""Counts, rates and latencies of any client.
+
+Built-in workloads report application-level outcomes, which brokers cannot see, so their own numbers are used. Other
+clients are measured at the brokers. A client that has not been seen has no values, so a misspelled name cannot satisfy
+`failed(name) == 0`.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Collection, Sequence
+
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.model import Client
+from fencepost.analysis.cluster.entities import WorkloadReport
+from fencepost.analysis.cluster.meters import RATE_WINDOW_US, Timer, quantile_ms
+from fencepost.analysis.cluster.observed_clients import ObservedClient
+from fencepost.analysis.cluster.state import ClusterState
+
+_RECORDED_LATENCY_MS_MIN = 1000
+"""Below this, brokers' times are used even with a history. On real brokers, a history's events may be traced late."""
+
+
+def _observed(state: ClusterState, name: str) -> list[ObservedClient]:
+    present = (client for client in state.observed.values() if client.is_current or client.connections)
+    return [client for client in present if client.name == name or name in client.owners]
+
+
+def _sources(state: ClusterState, name: str) -> Sequence[WorkloadReport | ObservedClient]:
+    return [state.client(name)] if state.reports_itself(name) else _observed(state, name)
+
+
+def count(state: ClusterState, name: str, counter: str) -> int | None:
+    """Return a client's sent, acked, failed, unknown or consumed records, or its `size_bytes` or `batches`."""
+    sources = _observed(state, name) if counter == "batches" else _sources(state, name)
+    return sum(getattr(source, counter) for source in sources) if sources else None
+
+
+def total(state: ClusterState, counter: str) -> int:
+    """Return a counter's sum over all clients, except the run's own, such as the one that fills its topics."""
+    workloads = (report for report in state.workloads.values() if not report.fills_topics)
+    observed = (seen for name, seen in state.observed.items() if not (seen.is_verifier or state.reports_itself(name)))
+    return sum(getattr(client, counter) for client in (*workloads, *observed))
+
+
+def rate(state: ClusterState, name: str, counter: str, now_us: int) -> float | None:
+    """Return the acked or consumed records per second."""
+    if state.reports_itself(name):
+        own = state.client(name)
+        times = own.ack_times_us if counter == "acked" else own.consume_times_us
+        return (bisect_right(times, now_us) - bisect_right(times, now_us - RATE_WINDOW_US)) * 1e6 / RATE_WINDOW_US
+    meters = [client.acks if counter == "acked" else client.fetches for client in _observed(state, name)]
+    return sum(meter.rate(now_us) for meter in meters) if meters else None
+
+
+def latency_ms(
+    state: ClusterState, clients: Clients | None, name: str, fraction: float, now_us: int, *, window_us: int | None
+) -> float | None:
+    """Return a quantile of the time that a producer's records took to succeed or fail.
+
+    Brokers time only the requests that reach them, so to them a producer that is cut off looks fast. Its history is
+    therefore used if that shows a long wait.
+    """
+    since_us = None if window_us is None else now_us - window_us
+    named = [] if clients is None else list(clients.named(name))
+    recorded = [client for client in named if client.role == "producer"]
+    timers = [client.latency for client in recorded if client.latency is not None]
+    recorded_ms = _with_pending_ms(timers, recorded, fraction, now_us, since_us)
+    if recorded_ms is not None and recorded_ms >= _RECORDED_LATENCY_MS_MIN:
+        return recorded_ms
+    timers = [source.latency for source in _sources(state, name)]
+    if name in state.workloads and not state.reports_itself(name):  # its first send waited for metadata
+        timers.append(state.client(name).latency)
+    workloads = [client for client in named if client.source == "workload"]
+    return _with_pending_ms(timers, workloads, fraction, now_us, since_us)
+
+
+def _with_pending_ms(
+    timers: Sequence[Timer], producers: Sequence[Client], fraction: float, now_us: int, since_us: int | None
+) -> float | None:
+    """Return a quantile in which pending sends count with their age if that raises it, or a stall would look fast."""
+    pending = Timer()
+    for producer in producers:
+        for send in producer.pending.values():
+            pending.at(now_us).add(max(0, producer.known_until_us(now_us) - send.called_us))
+    quantiles = quantile_ms(timers, fraction, since_us), quantile_ms([*timers, pending], fraction, since_us)
+    return max((quantile for quantile in quantiles if quantile is not None), default=None)
+
+
+def errors(state: ClusterState, name: str, wanted: Collection[str]) -> int | None:
+    """Count the error responses to a client that match all API and error names in `wanted`."""
+    clients = _observed(state, name)
+    counts = (
+        number for client in clients for key, number in client.errors.items() if all(word in key for word in wanted)
+    )
+    return sum(counts) if clients else None
+
+
+def assigned(state: ClusterState, name: str) -> int | None:
+    """Return the number of partitions assigned to a consumer, by its groups or else manually."""
+    clients = _observed(state, name)
+    if any(client.groups for client in clients):
+        return sum(
+            len(partitions)
+            for client in clients
+            for group in map(state.group, client.groups)
+            for member, partitions in group.owned.items()
+            if group.clients.get(member) == client.name
+        )
+    if state.reports_itself(name):
+        return len(state.client(name).owned or ())
+    return sum(len(client.positions) for client in clients) if clients else None
+
+
+def lag(state: ClusterState, name: str) -> int | None:
+    """Return the committed records that a consumer has not received; None before its first record."""
+    if state.reports_itself(name):
+        return state.consumer_lag(name)
+    lags = [state.fetch_lag(client) for client in _observed(state, name) if client.positions]
+    return sum(lags) if lags else None

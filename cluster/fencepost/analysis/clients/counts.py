@@ -1,0 +1,80 @@
+"""Keeps the counts and latencies of each client in the cluster's state, for conditions and views."""
+
+from __future__ import annotations
+
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.model import Client, Delivery, Interruption, Send
+from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.meters import Timer
+
+
+class Counts:
+    """Subscribes itself. The brokers' own counts of each client ID are in `cluster.observed_clients`."""
+
+    def __init__(self, state: ClusterView, clients: Clients) -> None:
+        self._state = state
+        clients.on.called.append(self._on_called)
+        clients.on.ended.append(self._on_ended)
+        clients.on.withdrawn.append(self._on_withdrawn)
+        clients.on.interrupted.append(self._on_interrupted)
+        clients.on.delivered.append(self._on_delivered)
+
+    def _on_called(self, send: Send) -> None:
+        if send.record is not None:
+            report = self._state.client(send.producer.name)
+            report.sent += 1
+            report.topics.add(send.record.topic)
+            report.size_bytes += send.record.size
+            report.fills_topics = self._state.phase == "start"
+
+    def _on_ended(self, send: Send) -> None:
+        producer = send.producer
+        if producer.source == "workload":
+            self._on_workload_send(send)
+        elif producer.source == "history":
+            if send.has_failed and send.count and producer.client_id:
+                self._state.observed_client(producer.client_id).send_errors[send.outcome] += 1
+            if not send.is_abandoned:
+                self._add_latency(producer, send.called_us, send.ended_us - send.late_us)
+
+    def _on_workload_send(self, send: Send) -> None:
+        report = self._state.client(send.producer.name)
+        if send.record is not None:
+            report.latency.at(send.ended_us).add(send.ended_us - send.called_us)
+        if send.outcome == "acknowledged":
+            report.acked += 1
+            report.topics.add(send.partition.topic)
+            report.ack_times_us.append(send.ended_us)
+        elif send.outcome == "failed":
+            report.failed += 1
+        else:
+            report.unknown += 1
+
+    def _on_withdrawn(self, send: Send) -> None:
+        if send.producer.client_id:
+            errors = self._state.observed_client(send.producer.client_id).send_errors
+            errors[send.outcome] = max(0, errors[send.outcome] - 1)  # the client ID may have been unknown until now
+
+    def _on_interrupted(self, interruption: Interruption) -> None:
+        if interruption.cause != "paused":
+            client = interruption.client
+            for send in interruption.sends:
+                self._add_latency(client, send.called_us, client.known_until_us(interruption.time_us))
+
+    def _add_latency(self, producer: Client, called_us: int, ended_us: int) -> None:
+        if producer.source == "workload":
+            timer = self._state.client(producer.name).latency
+        else:
+            timer = producer.latency = producer.latency or Timer()
+        timer.at(self._state.now_us).add(max(0, ended_us - called_us))
+
+    def _on_delivered(self, delivery: Delivery) -> None:
+        if delivery.stage != "processed" or delivery.consumer.source != "workload":
+            return
+        report, position = self._state.client(delivery.consumer.name), delivery.offsets[-1] + 1
+        if delivery.share_group:  # its records are finished in any order
+            position = max(position, report.positions.get(delivery.partition, 0))
+        report.positions[delivery.partition] = position
+        if delivery.acknowledgement in ("", "accept"):
+            report.consumed += 1
+            report.consume_times_us.append(delivery.time_us)

@@ -1,0 +1,41 @@
+"""A group's lag and offsets in conditions. Tests share a cluster, so the partitions of earlier tests do not count."""
+
+from __future__ import annotations
+
+from fencepost.analysis.clients.client_values import total
+from fencepost.analysis.cluster.entities import ObservedGroup, parse_partitions
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.base.ids import TopicPartition
+
+
+def lag(state: ClusterState, name: str) -> int | None:
+    """Return the committed records beyond a group's offsets; None before its first commit."""
+    group = state.groups.get(name)
+    if group is None or group.committed.keys() <= (earlier := _of_earlier_tests(state, group)):
+        return None
+    return sum(behind for key, behind in state.group_lags(name).items() if key not in earlier)
+
+
+def committed(state: ClusterState, name: str) -> int | None:
+    """Return the sum of a group's offsets."""
+    group = state.groups.get(name.removeprefix("group:"))
+    if group is None:
+        return None
+    earlier = _of_earlier_tests(state, group)
+    return sum(offset for key, offset in group.committed.items() if key not in earlier)
+
+
+def _of_earlier_tests(state: ClusterState, group: ObservedGroup) -> set[TopicPartition]:
+    """Return the partitions of the topics that the group has not used, and no client has written, since the mark.
+
+    A test that has neither written a record nor run the group can only mean the earlier ones, as from a fixture.
+    """
+    if not group.ends_at_mark:
+        return set()
+    ends = group.ends_at_mark.items()
+    unwritten = {key for key, end in ends if key not in state.partitions or state.partitions[key].committed.end == end}
+    idle = unwritten.difference(*map(parse_partitions, group.owned.values()))
+    used = {key.topic for key in (*group.ever_assigned, *group.committed) if key not in idle}
+    if not used and not total(state, "sent"):
+        return set()
+    return {key for key in idle if key.topic not in used}
