@@ -122,7 +122,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         """Raise CheckFailed for a false condition. Return False if it can only be evaluated when the run ends."""
         __tracebackhide__ = True
         words = re.findall(r"[\w:(-]+", statement)
-        if any(word in TOTALS or word.startswith("outage(") for word in words):
+        if any(word in TOTALS or word.startswith(("outage(", "delay(")) for word in words):
             return False
         try:
             is_true = self._lab.is_true(statement)

@@ -1,4 +1,4 @@
-"""Since when each record has been ready for consumers, and when an open transaction held records back.
+"""When each record was sent, since when it has been ready for consumers, and when an open transaction held it back.
 
 A record is ready once it is below the high watermark. For read_committed consumers, its own transaction must have
 committed too. It may then still wait behind another transaction.
@@ -10,6 +10,11 @@ from array import array
 from bisect import bisect_right
 from collections import defaultdict, deque
 from copy import deepcopy
+from itertools import chain
+
+from fencepost.analysis.clients.model import Send
+from fencepost.analysis.logs.writes import Writes
+from fencepost.analysis.outages.send_times import NO_RECORD, SendTimes
 
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
@@ -74,13 +79,35 @@ class PartitionBacklog:
         self.undecided: dict[int, list[ProduceAppended]] = {}
         self.blocker: ProduceAppended | None = None
         self.blocked = Track()
+        self.sent = SendTimes()
+        self.passed_end = 0
+        """No reader has finished a record at this offset or beyond."""
+        self.elected_us = 0
+        """When the latest leader took over."""
+
+    def awaited(self, position: int, *, committed_only: bool) -> list[tuple[int, int]]:
+        """Return the ranges of offsets that a reader waits for. A record of an open transaction may yet be aborted."""
+        ranges = []
+        if committed_only:
+            uncommitted = [event for _, event in self.appended if isinstance(event, ProduceAppended)]
+            batches = chain(*self.undecided.values(), (batch for batch in uncommitted if batch.transactional_id))
+            for first, end in sorted((batch.base_offset, batch.base_offset + batch.count) for batch in batches):
+                if first > position:
+                    ranges.append((position, first))
+                position = max(position, end)
+        return [*ranges, (position, self.sent.end)]
+
+    def oldest_sent_us(self, position: int, *, committed_only: bool) -> int:
+        """Return when the oldest record that a reader waits for was sent, or NO_RECORD."""
+        return min(self.sent.oldest_us(*offsets) for offsets in self.awaited(position, committed_only=committed_only))
 
     def truncate(self, end: int) -> None:
         """Remove what a new leader lacks."""
         self.all.truncate(end)
         self.committed.truncate(end)
-        self.appended = deque(one for one in self.appended if one[0] <= end)
-        kept = {key: [one for one in batches if one.base_offset < end] for key, batches in self.undecided.items()}
+        self.sent.truncate(end)
+        self.appended = deque((event_end, event) for event_end, event in self.appended if event_end <= end)
+        kept = {key: [batch for batch in batches if batch.base_offset < end] for key, batches in self.undecided.items()}
         self.undecided = {key: batches for key, batches in kept.items() if batches}
 
     def commit(self, high_watermark: int, now_us: int) -> None:
@@ -91,8 +118,11 @@ class PartitionBacklog:
             if isinstance(event, TransactionEnded):
                 outcomes.setdefault(event.producer_id, "committed" if event.is_commit else "aborted")
                 batches = self.undecided.pop(event.producer_id, [])
-                for batch in batches if event.is_commit else ():
-                    self.committed.add(batch.base_offset + batch.count, batch.count, now_us)
+                for batch in batches:
+                    if event.is_commit:
+                        self.committed.add(batch.base_offset + batch.count, batch.count, now_us)
+                    else:
+                        self.sent.put(batch.base_offset, batch.count, NO_RECORD)
                 continue
             if event.transactional_id:
                 if self.committed is self.all:
@@ -120,11 +150,13 @@ class PartitionBacklog:
 class Backlog:
     """Follows the leaders' logs. If the brokers are not traced, acknowledgements stand in for them."""
 
-    def __init__(self, state: ClusterView, *, is_traced: bool) -> None:
-        self._state = state
+    def __init__(self, state: ClusterView, writes: Writes, *, is_traced: bool) -> None:
+        self._state, self._writes = state, writes
         self.is_traced = is_traced
+        self.origin_us = 0
+        """When measuring began."""
         self.partitions: defaultdict[TopicPartition, PartitionBacklog] = defaultdict(PartitionBacklog)
-        self.handlers: Handlers = {RecordAcknowledged.kind: self._on_acknowledged}
+        self.handlers: Handlers = {}
         if is_traced:
             self.handlers = {
                 ProduceAppended.kind: self._on_appended,
@@ -134,12 +166,38 @@ class Backlog:
 
     def add_existing(self) -> None:
         """Add the records that the logs have when measuring begins, except trailing markers."""
+        self.origin_us = self._state.now_us
         for key, partition in self._state.partitions.items():
             end, markers = partition.committed.end, set(partition.markers)
             while end - 1 in markers:
                 end -= 1
             if end and key.topic not in COORDINATOR_TOPICS:
                 self.partitions[key].all.add(end, end, self._state.now_us - 1)
+                self.partitions[key].sent = SendTimes(end, self._state.now_us - 1)
+
+    def locate(self, send: Send) -> bool:
+        """Give a record the time of its call. Return whether a reader may have finished it with a later time."""
+        partition = self.partitions[send.partition]
+        if not self.is_traced:
+            partition.sent.put(send.offset, 1, send.called_us)
+        elif send.called_us < partition.elected_us and not self._is_in_current_log(send):
+            return False
+        elif not partition.sent.backdate(send.offset, send.called_us):
+            return False
+        return send.offset < partition.passed_end
+
+    def on_ended(self, send: Send) -> None:
+        """Without a trace of the brokers, a record is ready once it is acknowledged."""
+        if send.offset >= 0 and send.is_acknowledged:
+            self.partitions[send.partition].all.add(send.offset + 1, 1, send.ended_us)
+        elif send.offset >= 0 and send.outcome == "failed":  # a consumer has seen it, but it was aborted
+            self.partitions[send.partition].sent.put(send.offset, 1, NO_RECORD)
+
+    def _is_in_current_log(self, send: Send) -> bool:
+        """A former leader may acknowledge an offset at which the current one has another client's record."""
+        batches = self._writes.at(send.partition, send.offset)
+        is_same_client = not batches or batches[-1].event.client == send.producer.client_id
+        return is_same_client if send.batch is None else send.batch.survives
 
     def _is_leader(self, node: str, key: TopicPartition) -> bool:
         partition = self._state.partitions.get(key)
@@ -157,17 +215,15 @@ class Backlog:
     def _append(self, traced: Traced, end: int, event: ProduceAppended | TransactionEnded) -> None:
         key = partition_key(event.topic, event.partition)
         if self._is_leader(traced.node, key):
-            self.partitions[key].appended.append((end, event))
-            if (
-                self._state.partitions[key].replicas[traced.node].high_watermark >= end
-            ):  # it has no follower to wait for
-                self.partitions[key].commit(end, traced.time_us)
+            partition = self.partitions[key]
+            partition.appended.append((end, event))
+            if isinstance(event, ProduceAppended):
+                partition.sent.put(event.base_offset, event.count, traced.time_us)
+            has_no_follower = self._state.partitions[key].replicas[traced.node].high_watermark >= end
+            if has_no_follower:
+                partition.commit(end, traced.time_us)
 
     def _on_committed(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
         partition = self._state.partitions.get(partition_key(event.topic, event.partition))
         if partition is not None and partition.key in self.partitions and event.leader_epoch >= partition.acting_epoch:
             self.partitions[partition.key].commit(event.high_watermark, traced.time_us)
-
-    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
-        if event.offset >= 0 and traced.node != PROBE:
-            self.partitions[partition_key(event.topic, event.partition)].all.add(event.offset + 1, 1, traced.time_us)

@@ -1,7 +1,10 @@
 """Finds the groups and consumers of a trace, and passes each one's assignments and progress to its `Reader`.
 
-A user's consumer may have up to three witnesses: its reports of processed records, its history, and the brokers. Each
-has a reader of its own, and the best one that saw any progress counts.
+A user's consumer may be seen at three stages: it reports a record as processed, its history shows the poll, and brokers
+show the fetch. Each stage has a reader of its own, and the latest stage that saw any progress counts.
+
+A consumer without a group is measured by instance. One that replaces an ended instance on the same machine continues
+its waits.
 """
 
 from __future__ import annotations
@@ -13,28 +16,34 @@ from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.entities import parse_partitions
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.outages.backlog import Backlog
-from fencepost.analysis.outages.reader import Reader, Witness
+from fencepost.analysis.outages.reader import Reader
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
-from fencepost.base.trace import clients, events, groups, histories, shares, waits
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.model import Client, Delivery, DeliveryStage, Interruption, Send
+from fencepost.base.trace.clients import OffsetListed
+from fencepost.base.trace import events, groups, histories, shares, waits
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.faults import OffsetsReset
 
-_Subject = tuple[str, bool]
-"""A name, and whether it is that of a group."""
+_STAGES: tuple[DeliveryStage, ...] = ("processed", "polled", "fetched")
+
+_Readers = dict[DeliveryStage, Reader]
 
 
 class ConsumerOutages:
-    """Call `add_existing` when measuring begins, and subscribe `handlers` from then on."""
+    """Call `begin` when measuring begins, and subscribe `handlers` from then on."""
 
-    def __init__(self, state: ClusterView, backlog: Backlog) -> None:
-        self._state, self._backlog = state, backlog
+    def __init__(self, state: ClusterView, backlog: Backlog, clients: Clients) -> None:
+        self._state, self._backlog, self._clients = state, backlog, clients
         self.is_ending = False
-        self._subjects: dict[_Subject, dict[Witness, Reader]] = {}
+        self._subjects: list[_Readers] = []
+        self._groups: dict[str, _Readers] = {}
+        self._standalone: dict[Client, _Readers] = {}
+        """The consumers without a group, by their latest instance."""
         self._workloads: dict[str, Reader] = {}
         self._declared: dict[str, waits.WorkloadStarted] = {}
         self._running: set[str] = set()
-        self._instances: dict[str, histories.ClientOpened] = {}
         self._groups_of: dict[tuple[str, TopicPartition], dict[str, None]] = {}
         """By client ID and partition: the groups in which it was assigned."""
         self._subscribers: dict[str, dict[str, None]] = {}
@@ -45,21 +54,14 @@ class ConsumerOutages:
             waits.WorkloadStarted.kind: self._on_started,
             waits.WorkloadEnded.kind: self._on_ended,
             events.ConsumerPlaced.kind: self._on_placed,
-            events.RecordConsumed.kind: self._on_consumed,
-            shares.ShareRecordProcessed.kind: self._on_consumed,
             shares.SharePartitionLoaded.kind: self._on_share_start,
             shares.ShareStartOffsetStored.kind: self._on_share_start,
             groups.TxnOffsetResolved.kind: self._on_copied,
             groups.GroupAssigned.kind: self._on_assigned,
             groups.ConsumerAssigned.kind: self._on_assigned,
             groups.JoinRequested.kind: self._on_join,
-            histories.ClientOpened.kind: self._on_join,
-            clients.RecordsFetched.kind: self._on_fetched,
-            clients.ShareRecordsFetched.kind: self._on_share_fetched,
-            clients.OffsetListed.kind: self._on_listed,
-            clients.RecordProcessed.kind: self._on_processed,
+            OffsetListed.kind: self._on_listed,
             histories.AssignmentChanged.kind: self._on_assignment_changed,
-            histories.RecordsPolled.kind: self._on_polled,
             histories.SeekCalled.kind: self._on_seek,
             OffsetsReset.kind: self._on_reset,
             events.PartitionRoleChanged.kind: self._on_role,
@@ -69,33 +71,82 @@ class ConsumerOutages:
 
     def readers(self) -> Iterator[Reader]:
         """Yield the best reader of each subject."""
-        for witnesses in self._subjects.values():
-            yield next((one for one in witnesses.values() if one.progress or one.is_built_in), witnesses["fetched"])
+        for stages in self._subjects:
+            yield next((reader for reader in stages.values() if reader.progress or reader.is_built_in), stages["fetched"])
 
-    def add_existing(self) -> None:
-        """Add the groups that have connected members."""
+    def named(self, kind: str, name: str) -> list[Reader]:
+        """Return the readers that `group:NAME` or a client's name means. A member stands for its group."""
+        if kind == "group":
+            return [reader for reader in self.readers() if (reader.kind, reader.name) == (kind, name)]
+        return [reader for reader in self.readers() if name in reader.names]
+
+    def begin(self) -> None:
+        """Follow the deliveries from now on, and add the groups that have connected members."""
+        self._clients.on.opened.append(self._on_opened)
+        self._clients.on.located.append(self._on_located)
+        self._clients.on.delivered.append(self._on_delivered)
+        self._clients.on.interrupted.append(self._on_interrupted)
         for group in self._state.groups.values():
             for member, partitions in group.owned.items():
                 client = self._state.observed.get(group.clients.get(member, ""))
                 if client is not None and client.connections:
                     self._assign(group.name, client.name, parse_partitions(partitions))
 
-    def on_opened(self, traced: Traced, event: histories.ClientOpened) -> None:
-        """Remember the group of a consumer that reports its history."""
-        if event.role == "consumer":
-            self._instances[traced.node] = event
+    def _new_readers(self, name: str, began_us: int, *, is_group: bool) -> _Readers:
+        self._subjects.append({stage: Reader(name, stage, self._backlog, began_us, is_group=is_group) for stage in _STAGES})
+        return self._subjects[-1]
 
-    def _witnesses(self, name: str, *, is_group: bool = True) -> dict[Witness, Reader]:
-        if (name, is_group) not in self._subjects:
-            self._subjects[name, is_group] = {
-                one: Reader(name, one, self._backlog, self._state.now_us, is_group=is_group)
-                for one in get_args(Witness)
-            }
-        return self._subjects[name, is_group]
+    def _of_group(self, name: str) -> _Readers:
+        if name not in self._groups:
+            self._groups[name] = self._new_readers(name, self._state.now_us, is_group=True)
+        return self._groups[name]
+
+    def _of_consumer(self, client: Client) -> _Readers:
+        if client.group:
+            return self._of_group(client.group)
+        if client not in self._standalone:
+            predecessor = next((peer for peer in self._peers(client) if not peer.is_running), None)
+            if predecessor is None:
+                began_us = max(client.opened_us, self._backlog.origin_us)
+                self._standalone[client] = self._new_readers(client.subject, began_us, is_group=False)
+            else:
+                self._standalone[client] = self._standalone.pop(predecessor)
+            for reader in self._standalone[client].values():
+                reader.names |= client.names
+        return self._standalone[client]
+
+    def _peers(self, client: Client) -> Iterator[Client]:
+        """Yield the other consumers without a group that have the same client ID and machine."""
+        for other in self._standalone:
+            if other is not client and (other.subject, other.host) == (client.subject, client.host):
+                yield other
 
     def _following(self, key: TopicPartition, group: str | None = None) -> list[Reader]:
-        subjects = self._subjects.values() if group is None else [self._subjects.get((group, True), {})]
-        return [reader for witnesses in subjects for reader in witnesses.values() if key in reader.positions]
+        subjects = self._subjects if group is None else [self._groups.get(group, {})]
+        return [reader for stages in subjects for reader in stages.values() if key in reader.positions]
+
+    def _on_located(self, send: Send) -> None:
+        if self._backlog.locate(send):
+            for reader in self._following(send.partition):
+                reader.correct(send)
+
+    def _on_delivered(self, delivery: Delivery) -> None:
+        consumer = delivery.consumer
+        if consumer.source == "workload":
+            reader = self._workloads.get(consumer.name)
+            if reader is not None and delivery.stage == "fetched":
+                reader.fetched(delivery.partition, delivery.offsets[-1], delivery.time_us)
+            elif reader is not None:
+                is_released = delivery.acknowledgement == "release"
+                reader.finish(delivery.partition, delivery.offsets, consumer.name, delivery.time_us, is_released=is_released)
+        elif delivery.stage == "processed":
+            self._on_processed(delivery)
+        elif delivery.stage == "polled":
+            self._on_polled(delivery)
+        elif delivery.share_group:
+            self._on_share_fetched(delivery)
+        else:
+            self._on_fetched(delivery)
 
     def _on_role(self, traced: Traced, event: events.PartitionRoleChanged) -> None:
         key, end = partition_key(event.topic, event.partition), event.log_end_offset
@@ -103,16 +154,16 @@ class ConsumerOutages:
         if event.role != "leader" or partition is None or event.leader_epoch < partition.acting_epoch:
             return
         for reader in self._following(key):
-            if reader.positions[key].offset > end:
-                reader.move(key, end, traced.time_us)
+            reader.truncate(key, end, traced.time_us)
         if key in self._backlog.partitions:
+            self._backlog.partitions[key].elected_us = traced.time_us
             self._backlog.partitions[key].truncate(end)
             self._backlog.partitions[key].commit(event.high_watermark, traced.time_us)
         for name, declared in self._declared.items():
             if declared.reads == key.topic and (declared.group or key.partition == declared.partition):
                 self._workloads[name].expect(key, 0, traced.time_us)
         for group in self._subscribers.get(key.topic, ()) if not end else ():
-            for reader in self._witnesses(group).values():
+            for reader in self._of_group(group).values():
                 if key not in reader.positions:  # an added partition, which the group may not have noticed
                     self._unpositioned.add((group, key))
                     reader.expect(key, 0, traced.time_us)
@@ -125,7 +176,7 @@ class ConsumerOutages:
                 reader.positions[key].offset, reader.positions[key].finished = event.offset, set()
                 reader.positions[key].active_us = since_us or traced.time_us
             else:
-                reader.move(key, event.offset, traced.time_us)
+                reader.skip_to(key, event.offset, traced.time_us)
 
     # --- built-in workloads -------------------------------------------------------------------------
 
@@ -134,7 +185,7 @@ class ConsumerOutages:
         if not event.reads:
             return
         setting = self._state.setting.client(name)
-        reader = self._workloads[name] = self._witnesses(event.group or name, is_group=bool(event.group))["processed"]
+        reader = self._workloads[name] = self._of_consumer(self._clients.workloads.clients[name])["processed"]
         self._declared[name] = event
         self._running.add(name)
         reader.members.setdefault(name, now_us)
@@ -145,8 +196,16 @@ class ConsumerOutages:
         reader.delay_us = max(reader.delay_us, event.read_delay_us)
         for key in self._state.partitions:
             if key.topic == event.reads and event.partition in (-1, key.partition):
-                start = 0 if setting.offset_reset == "earliest" else reader.records(key).end_at(now_us)
-                reader.expect(key, self._committed(event.group).get(key, start), now_us)
+                self._expect_start(reader, key, is_earliest=setting.offset_reset == "earliest")
+
+    def _expect_start(self, reader: Reader, key: TopicPartition, *, is_earliest: bool) -> None:
+        now_us, committed = self._state.now_us, self._committed(reader.name) if reader.kind == "group" else {}
+        if key in reader.positions:
+            return
+        if key in committed or is_earliest:
+            reader.expect(key, committed.get(key, 0), now_us)
+        else:
+            reader.expect(key, reader.records(key).end_at(now_us), now_us).delays.has_start = False
 
     def _committed(self, group: str) -> dict[TopicPartition, int]:
         return self._state.groups[group].committed if group in self._state.groups else {}
@@ -167,46 +226,52 @@ class ConsumerOutages:
                 reader.expect(key, 0, traced.time_us)
                 reader.assign(key, traced.node, traced.time_us)
 
-    def _on_consumed(self, traced: Traced, event: events.RecordConsumed | shares.ShareRecordProcessed) -> None:
-        if traced.node in self._workloads:
-            key = partition_key(event.topic, event.partition)
-            self._workloads[traced.node].finish(key, event.offset, traced.node, traced.time_us)
-
     def _on_copied(self, traced: Traced, event: groups.TxnOffsetResolved) -> None:
         if event.is_commit and event.group in self._workloads:
             key = partition_key(event.topic, event.partition)
-            self._workloads[event.group].finish(key, event.offset - 1, event.group, traced.time_us)
+            self._workloads[event.group].finish(key, (event.offset - 1,), event.group, traced.time_us)
 
     def _on_polled_offset(self, traced: Traced, event: groups.OffsetCommitted) -> None:
         """On Apache Kafka, a copier's progress is visible only in the offsets of its group."""
         if event.group in self._declared and self._declared[event.group].writes:
             key = partition_key(event.topic, event.partition)
-            self._workloads[event.group].finish(key, event.offset - 1, event.group, traced.time_us)
+            self._workloads[event.group].finish(key, (event.offset - 1,), event.group, traced.time_us)
 
     def _on_share_start(
         self, traced: Traced, event: shares.SharePartitionLoaded | shares.ShareStartOffsetStored
     ) -> None:
         key = partition_key(event.topic, event.partition)
         for reader in self._following(key, event.group):
-            if event.start_offset > reader.positions[key].offset:
-                reader.move(key, event.start_offset, traced.time_us)
+            reader.skip_to(key, event.start_offset, traced.time_us)
 
-    def _on_listed(self, traced: Traced, event: clients.OffsetListed) -> None:
+    def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
         """Follow auto.offset.reset. Before the end of a run, a workload looks up offsets for no other reason."""
         key = partition_key(event.topic, event.partition)
         reader = self._workloads.get(event.client)
         if reader is None:
             for group in self._groups_of.get((event.client, key), ()):
                 self._start_at(group, key, event.offset)
-        elif not self.is_ending and key in reader.positions and event.offset > reader.positions[key].offset:
-            reader.move(key, event.offset, traced.time_us)
+        elif not self.is_ending and key in reader.positions:
+            reader.skip_to(key, event.offset, traced.time_us)
 
     # --- users' consumers ---------------------------------------------------------------------------
 
-    def _on_join(self, traced: Traced, event: groups.JoinRequested | histories.ClientOpened) -> None:
+    def _on_join(self, traced: Traced, event: groups.JoinRequested) -> None:
         """Records wait for a group from now on, even if it cannot join."""
         if event.group:
             self._assign(event.group, event.client, ())
+
+    def _on_opened(self, client: Client) -> None:
+        if client.group:
+            self._assign(client.group, client.stated_id, ())
+
+    def _on_interrupted(self, interruption: Interruption) -> None:
+        """A closed consumer wants no more records if another instance on its machine goes on."""
+        client = interruption.client
+        if interruption.cause == "closed" and client in self._standalone:
+            if any(peer.is_running for peer in self._peers(client)):
+                for reader in self._standalone.pop(client).values():
+                    reader.ended_us = interruption.time_us
 
     def _on_assigned(self, traced: Traced, event: groups.GroupAssigned | groups.ConsumerAssigned) -> None:
         self._assign(event.group, event.client, parse_partitions(event.partitions))
@@ -215,7 +280,7 @@ class ConsumerOutages:
         if client in self._workloads or client in OWN_CLIENTS:
             return
         committed, observed = self._committed(group), self._state.observed.get(client)
-        for reader in self._witnesses(group).values():
+        for reader in self._of_group(group).values():
             reader.members.setdefault(client, self._state.now_us)
             reader.names.update((client, *(observed.owners if observed else ())))
             for key in keys:
@@ -232,62 +297,52 @@ class ConsumerOutages:
             for reader in self._following(key, group):
                 if not reader.positions[key].offsets:
                     reader.positions[key].offset = offset
+                    reader.positions[key].delays.start_at(offset)
 
-    def _on_fetched(self, traced: Traced, event: clients.RecordsFetched) -> None:
-        key, now_us = partition_key(event.topic, event.partition), traced.time_us
-        if event.client in self._workloads:
-            self._workloads[event.client].fetched(key, event.last_offset, now_us)
-            return
-        candidates = self._groups_of.get((event.client, key), {})
+    def _on_fetched(self, fetch: Delivery) -> None:
+        key, now_us = fetch.partition, fetch.time_us
+        candidates = self._groups_of.get((fetch.consumer.client_id, key), {})
         for group in candidates:
-            self._start_at(group, key, event.first_offset)
+            self._start_at(group, key, fetch.offsets[0])
             self._unpositioned.discard((group, key))
             for reader in self._following(key, group):
-                reader.reads_committed = event.committed_only
-                reader.fetched(key, event.last_offset, now_us)
-            reader = self._witnesses(group)["fetched"]
+                reader.reads_committed = fetch.committed_only
+                reader.fetched(key, fetch.offsets[-1], now_us)
+            reader = self._of_group(group)["fetched"]
             reader.is_ambiguous |= len(candidates) > 1
-            reader.finish(key, event.last_offset, "", now_us)
+            reader.finish(key, fetch.offsets, "", now_us)
 
-    def _on_share_fetched(self, traced: Traced, event: clients.ShareRecordsFetched) -> None:
-        key = partition_key(event.topic, event.partition)
-        if event.client in self._workloads:
-            self._workloads[event.client].fetched(key, event.last_offset, traced.time_us)
-            return
-        self._assign(event.group, event.client, ())
-        reader = self._witnesses(event.group)["fetched"]
+    def _on_share_fetched(self, fetch: Delivery) -> None:
+        self._assign(fetch.share_group, fetch.consumer.client_id, ())
+        reader = self._of_group(fetch.share_group)["fetched"]
         reader.is_shared = reader.reads_committed = True
-        reader.finish(key, event.last_offset, "", traced.time_us)
+        reader.finish(fetch.partition, fetch.offsets, "", fetch.time_us)
 
-    def _on_processed(self, traced: Traced, event: clients.RecordProcessed) -> None:
-        key = partition_key(event.topic, event.partition)
-        names = {event.group} if event.group else {one.name for one in self._following(key) if one.kind == "group"}
+    def _on_polled(self, poll: Delivery) -> None:
+        consumer, reader = poll.consumer, self._of_consumer(poll.consumer)["polled"]
+        reader.names |= consumer.names
+        reader.reads_committed |= not consumer.group  # its isolation level is unknown, so it may skip aborted records
+        reader.finish(poll.partition, poll.offsets, consumer.host, poll.time_us)
+
+    def _on_processed(self, report: Delivery) -> None:
+        """A report without a group is for the only group that reads the partition."""
+        consumer, key = report.consumer, report.partition
+        names = {consumer.group} if consumer.group else {reader.name for reader in self._following(key) if reader.kind == "group"}
         if len(names) == 1:
-            reader = self._witnesses(names.pop())["processed"]
+            reader = self._of_group(names.pop())["processed"]
             reader.is_unordered = True
-            reader.finish(key, event.offset, event.host, traced.time_us)
-
-    def _of_instance(self, instance: str) -> dict[Witness, Reader]:
-        opened = self._instances[instance]
-        return self._witnesses(opened.group or opened.client or instance, is_group=bool(opened.group))
+            reader.finish(key, report.offsets, consumer.host, report.time_us)
 
     def _on_assignment_changed(self, traced: Traced, event: histories.AssignmentChanged) -> None:
-        if (opened := self._instances.get(traced.node)) is not None:
-            since_us = 0 if opened.reset_policy == "earliest" and not opened.group else traced.time_us
-            for reader in self._of_instance(traced.node).values():
+        if (consumer := self._clients.histories.instances.get(traced.node)) is not None:
+            since_us = 0 if consumer.reset_policy == "earliest" and not consumer.group else traced.time_us
+            for reader in self._of_consumer(consumer).values():
                 reader.wanted_us = dict.fromkeys(parse_partitions(event.partitions), since_us) | reader.wanted_us
-
-    def _on_polled(self, traced: Traced, event: histories.RecordsPolled) -> None:
-        if traced.node in self._instances and event.offsets:
-            opened, reader = self._instances[traced.node], self._of_instance(traced.node)["polled"]
-            reader.names.update(filter(None, (traced.node, opened.client, opened.host)))
-            reader.reads_committed |= not opened.group  # its isolation level is unknown, so it may skip aborted records
-            reader.finish(partition_key(event.topic, event.partition), event.offsets[-1], opened.host, traced.time_us)
 
     def _on_seek(self, traced: Traced, event: histories.SeekCalled) -> None:
         """Records that the application skips no longer wait for it."""
-        key = partition_key(event.topic, event.partition)
-        for reader in self._of_instance(traced.node).values() if traced.node in self._instances else ():
+        key, consumer = partition_key(event.topic, event.partition), self._clients.histories.instances.get(traced.node)
+        for reader in self._of_consumer(consumer).values() if consumer else ():
             offset = reader.records(key).end_at(traced.time_us) if event.offset == histories.LATEST else event.offset
             if key in reader.positions and offset > reader.positions[key].offset:
-                reader.move(key, offset, traced.time_us)
+                reader.skip_to(key, offset, traced.time_us)

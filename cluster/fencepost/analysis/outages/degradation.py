@@ -24,7 +24,7 @@ def client_services(explanation: Explanation, outages: Sequence[Outage]) -> Iter
     topics |= {one.rpartition("-")[0] for outage in outages if outage.kind == "producer" for one in outage.partitions}
     for name, producer in tracker.sends.producers.items():
         if producer.counts_records and producer.peak_us >= 0 and name not in tracker.one_time_producers:
-            has_failed = any(sends.failed_calls_us for sends in producer.partitions.values())
+            has_failed = producer.has_failures
             is_blind = producer.is_unacknowledged or not producer.is_complete
             is_affected = not names.isdisjoint(producer.names) or has_failed or is_blind
             yield replace(_latency(explanation, producer), is_affected=is_affected)

@@ -44,6 +44,8 @@ class Period(Struct, frozen=True):
     """If it ends with a failed send: when the next one succeeded. The remedy lies between the two."""
     isr: tuple[str, ...] = ()
     """The replicas with which a partition resumed its service."""
+    ready_us: int = 0
+    """For a reader: when the first record became ready for it. Until then, that record was on its way to the log."""
 
     @property
     def length_us(self) -> int:

@@ -1,343 +1,391 @@
 """Measures how long each producer's sends waited or failed.
 
-A wait for a partition begins with a call, or with the previous acknowledgement if that came later, and ends with the
-next acknowledgement. Failures in a row are one wait. A transactional workload waits twice: until the broker responds,
-and from the request to end its transaction until the outcome.
+A send's delay runs from its call to its outcome. An outage is a time without any acknowledgement in a partition: it
+begins with a call, or with the previous acknowledgement if that came later, and ends with the next acknowledgement.
+Failures in a row are one outage. A transactional workload waits twice: until the broker responds, and from the request
+to end its transaction until the outcome.
+
+Each instance is measured by itself, so that a healthy one does not hide another. An instance that replaces a closed or
+failing one on the same machine continues its waits, because the application has had no service in between.
 """
 
 from __future__ import annotations
 
 from array import array
-from bisect import insort
+from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
-from collections.abc import Hashable, Sequence
-from itertools import islice
+from collections.abc import Container, Iterator, Sequence
+from operator import attrgetter
 
 from msgspec import Struct, field
 from msgspec.structs import replace
 
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.model import ANY_PARTITION, NO_TOPIC, Client, Interruption, Send
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers
-from fencepost.analysis.cluster.meters import Timer, quantile_ms
 from fencepost.analysis.outages.periods import Period, union
-from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.outages.thresholds import OUTAGE_US, TRANSACTION_US_MAX
+from fencepost.analysis.outages.wait_times import Waiting, WaitTimes
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
-from fencepost.base.plain_text import shown
-from fencepost.base.trace import events, histories, waits
-from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.event import Traced
-from fencepost.base.trace.faults import ClientFaulted
-from fencepost.base.trace.transactions import TransactionDecided
+from fencepost.base.trace.waits import WorkloadStarted
 
-ANY_PARTITION = -1
-_STARTING = TopicPartition("", ANY_PARTITION)
-_BLOCKED_CALL = ""
+_ended_us = attrgetter("ended_us")
 
 
-class Sends(Struct):
-    """One producer's sends to one partition. `pending` has the time of each call without an outcome, oldest first."""
+class Failure(Struct, frozen=True):
+    """A send that waited in vain."""
 
-    pending: dict[Hashable, int] = field(default_factory=dict)
+    called_us: int
+    ended_us: int
+    is_rejected: bool
+
+
+class PartitionWrites(Struct):
+    """One producer's finished sends to one partition."""
+
     acked_us: int = 0
-    waits: list[Period] = field(default_factory=list)
-    called_us: array[int] = field(default_factory=lambda: array("q"))
-    """The calls that have an outcome. `failed_calls_us` are those that were not acknowledged."""
-    failed_calls_us: list[int] = field(default_factory=list)
+    """The time of the latest acknowledgement."""
+    acked_calls_us: array[int] = field(default_factory=lambda: array("q"))
+    failures: list[Failure] = field(default_factory=list)
+    outages: list[Period] = field(default_factory=list)
+
+    def failures_in(self, period: Period) -> list[Failure]:
+        """Return the failures in a period. The last one may be its end."""
+        first = bisect_left(self.failures, period.began_us, key=_ended_us)
+        return self.failures[first : bisect_right(self.failures, period.ended_us, key=_ended_us)]
 
 
 class ProducerWaits:
-    """The waits of one producer. Unless it `is_complete`, it may have had others that nothing reported."""
+    """The waits of one producer, and of the instances that it replaced."""
 
-    def __init__(self, name: str, *, is_complete: bool = True) -> None:
-        self.name = name
-        self.names = {name}
-        """Its client IDs and instances."""
-        self.is_complete = is_complete
-        self.counts_records = True
-        """False if only brokers saw it: they count requests, including retries."""
+    def __init__(self, client: Client, origin_us: int) -> None:
+        self.client = client
+        self.name = client.subject
+        self.names = client.names
         self.is_unacknowledged = False
         """With acks=0, a send succeeds even if it never reaches a broker."""
         self.has_failed_last = False
-        self.recorded_latency: Timer | None = None
-        """The durations of the calls in its history, if it has one."""
         self.shortest_us = OUTAGE_US
-        self.topic = self.transactional_id = ""
-        self.partitions: defaultdict[TopicPartition, Sends] = defaultdict(Sends)
+        self.topic = ""
+        """That of a workload."""
+        self.partitions: defaultdict[TopicPartition, PartitionWrites] = defaultdict(PartitionWrites)
         self.acked_us = array("q")
         self.peak_us = -1
         self.peak_before_us = -1
         self.slowest = Period(0, 0)
+        self.delays = WaitTimes(origin_us)
+        self.has_offsets = False
+        """Whether any of its sends was acknowledged with an offset."""
+        self.transaction_us = 0
+        """How long a workload is configured to keep a transaction open. Its sends end with the transaction."""
+        self._ended_records = 0
+        self._unanswered: dict[str, Waiting] = {}
+        """By topic: the records that had no outcome when the run or their process ended."""
+        self._unreported_us = 0
         self._failing: dict[TopicPartition, Period] = {}
 
-    def acknowledged(self, key: TopicPartition, called_us: int, now_us: int) -> None:
-        """Record a success, which ends the wait for its partition."""
-        sends = self.partitions[key]
-        began_us = max(called_us, sends.acked_us)
-        if self._failing:
-            for failed in (key, partition_key(key.topic, ANY_PARTITION), _STARTING):
-                if (failure := self._failing.pop(failed, None)) is None:
-                    continue
-                if called_us <= failure.ended_us or now_us - called_us >= self.shortest_us:
-                    began_us = min(began_us, failure.began_us)
-                self._add(failed, failure.began_us, failure.ended_us, resumed_us=now_us)
-        if now_us - began_us >= self.shortest_us:
-            self._add(key, began_us, now_us)
-        sends.acked_us, self.has_failed_last = now_us, False
-        insort(sends.called_us, called_us)
-        self.acked_us.append(now_us)
-        if now_us - called_us > self.peak_us:
-            self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
+    @property
+    def counts_records(self) -> bool:
+        """False if only brokers saw it: they count requests, including retries."""
+        return self.client.source != "brokers"
 
-    def started(self, called_us: int, now_us: int) -> None:
-        """Record that the application has got a usable producer."""
-        failure = self._failing.pop(_STARTING, None)
-        self._add(_STARTING, called_us if failure is None else failure.began_us, now_us)
+    @property
+    def is_complete(self) -> bool:
+        """Whether its source shows all of its outages."""
+        return self.counts_records and not self.client.hides_transaction_waits
 
-    def stored(self, key: TopicPartition, called_us: int, now_us: int) -> None:
-        """Record a response within a transaction. After a failure, only a transaction that ends well is a success."""
+    @property
+    def transactional_id(self) -> str:
+        return self.client.transactional_id
+
+    @property
+    def has_failures(self) -> bool:
+        return any(writes.failures for writes in self.partitions.values())
+
+    @property
+    def records(self) -> int:
+        """The number of its sends."""
+        return self._ended_records + sum(send.count for send in self.client.pending.values())
+
+    @property
+    def topics(self) -> set[str]:
+        keys = (*self.partitions, *(send.partition for send in self.client.pending.values()))
+        return {self.topic, *(key.topic for key in keys)} - {""}
+
+    @property
+    def usual_us(self) -> int:
+        """The delay up to which its own settings account for it."""
+        return self.shortest_us + self.transaction_us
+
+    @property
+    def is_replaceable(self) -> bool:
+        """Whether its instance has ended, or has given up on its last call."""
+        return not self.client.is_running or (self.has_failed_last and not self.client.pending)
+
+    def ended(self, send: Send) -> None:
+        """Measure a send that has its outcome."""
+        now_us = send.ended_us - send.late_us
+        if send.partition is NO_TOPIC:
+            self._end_other_call(send)
+            return
+        self._ended_records += send.count
+        if send.late_us and send.batch is None:
+            self._unreported_us = max(self._unreported_us, send.late_us)
+        if send.outcome == "acknowledged" or send.is_aborted_on_purpose:
+            if send.offset >= 0 or send.error:
+                self.delays.add(send.called_us, now_us)
+                self.has_offsets = True
+            else:
+                self.is_unacknowledged = True
+            self._acknowledged(send.partition, now_us if send.waiting_us is None else send.waiting_us, now_us)
+            return
+        self.delays.add(send.called_us, now_us)
+        if send.is_cut_off:
+            self._add_unanswered(send, now_us)
+        if send.waiting_us is not None:
+            is_for_metadata = send.stage == "blocked"
+            key = partition_key(send.partition.topic, ANY_PARTITION) if is_for_metadata else send.partition
+            self._failed(key, send.waiting_us, now_us)
+            if not send.is_cut_off:
+                insort(self.partitions[key].failures, Failure(send.waiting_us, now_us, send.is_rejected), key=_ended_us)
+
+    def withdrawn(self, send: Send) -> None:
+        """Forget a failure that turned out to be back pressure. The wait for its partition continues."""
+        self._ended_records -= 1
+        failures = self.partitions[send.partition].failures
+        for index in reversed(range(len(failures))):
+            if failures[index].called_us == send.called_us:
+                del failures[index]
+                return
+
+    def responded(self, send: Send, now_us: int) -> None:
+        """Measure a response within a transaction. After a failure, only a transaction that ends well is a success."""
+        key, called_us = send.partition, now_us if send.waiting_us is None else send.waiting_us
         if key not in self._failing:
-            self.acknowledged(key, called_us, now_us)
+            self._acknowledged(key, called_us, now_us)
         elif now_us - called_us >= self.shortest_us:
             self._failing[key] = replace(self._failing[key], ended_us=now_us)
 
-    def failed(self, key: TopicPartition, called_us: int, now_us: int) -> None:
-        """Record a send that ended without an acknowledgement."""
-        sends = self.partitions[key]
-        began_us = self._failing[key].began_us if key in self._failing else max(called_us, sends.acked_us)
-        self._failing[key] = Period(began_us, now_us, is_open=True, partition=key)
-        self.has_failed_last = True
-        if key != _STARTING:
-            insort(sends.called_us, called_us)
-            insort(sends.failed_calls_us, called_us)
-        if now_us - called_us > self.peak_us:
-            self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
-
-    def interrupt(self, now_us: int, *, is_at_end: bool, has_recovered: bool = False) -> None:
-        """End the current waits, because the process no longer runs."""
-        for one in self.current(now_us):
-            if one.partition is not None and one.length_us >= self.shortest_us:
-                is_open = is_at_end and not has_recovered
-                self.partitions[one.partition].waits.append(replace(one, is_open=is_open, is_interrupted=not is_at_end))
+    def interrupted(self, interruption: Interruption, *, is_at_end: bool) -> None:
+        """End the current waits, because the process no longer runs. Closing a producer fails its pending sends."""
+        self._unreported_us = self.unreported_us(interruption.time_us)
+        now_us = self.client.known_until_us(interruption.time_us)
+        for send in interruption.sends if interruption.cause != "paused" else ():
+            if send.partition is not NO_TOPIC:
+                self.delays.add(send.called_us, max(now_us, send.called_us))
+                self._ended_records += send.count
+                self._add_unanswered(send, max(now_us, send.called_us))
+        if interruption.cause == "closed":
+            for send in interruption.sends:
+                if send.count and send.waiting_us is not None:
+                    failure = Failure(send.waiting_us, max(now_us, send.waiting_us), is_rejected=False)
+                    self._failed(send.partition, failure.called_us, failure.ended_us)
+                    insort(self.partitions[send.partition].failures, failure, key=_ended_us)
+            return
+        has_recovered = interruption.cause == "finished" and bool(interruption.sends)
+        for wait in self.current(now_us):
+            if wait.partition is not None and wait.length_us >= self.shortest_us:
+                outage = replace(wait, is_open=is_at_end and not has_recovered, is_interrupted=not is_at_end)
+                self.partitions[wait.partition].outages.append(outage)
         self._failing.clear()
-        for key, sends in self.partitions.items():
-            for call in list(sends.pending):
-                self.end_call(key, call, now_us)
 
-    def end_call(self, key: TopicPartition, call: Hashable, now_us: int) -> int:
-        """Remove a pending call, and return when it was made."""
-        called_us = self.partitions[key].pending.pop(call, now_us)
-        if self.recorded_latency is not None:
-            self.recorded_latency.at(now_us).add(max(0, now_us - called_us))
-        return called_us
+    def waiting(self, now_us: int, topics: Container[str] | None = None) -> Waiting:
+        """Return the records without an outcome, or only those for some topics."""
+        waiting, now_us = Waiting(), self.client.known_until_us(now_us)
+        for topic, records in self._unanswered.items():
+            if topics is None or topic in topics:
+                since_us = records.until_us - records.longest_us
+                waiting = waiting.plus(records.count, since_us, records.until_us, self.usual_us)
+        sends = [send for send in self.client.pending.values() if send.partition is not NO_TOPIC]
+        sends = sends if topics is None else [send for send in sends if send.partition.topic in topics]
+        if not sends:
+            return waiting
+        since_us = min(send.called_us for send in sends)
+        return waiting.plus(sum(send.count for send in sends), since_us, max(now_us, since_us), self.usual_us)
+
+    def unreported_us(self, now_us: int) -> int:
+        """Return for how long a send may have waited beyond its measured wait, because the producer was not polled."""
+        if not self.client.defers_reports or not self.client.pending:
+            return self._unreported_us
+        called_us = next(iter(self.client.pending.values())).called_us
+        return max(self._unreported_us, now_us - max(called_us, self.client.known_until_us(now_us)))
 
     def current(self, now_us: int) -> list[Period]:
         """Return the waits in progress, however short."""
-        found = dict(self._failing)
-        for key, sends in self.partitions.items():
-            for called_us in islice(sends.pending.values(), 1):
-                began_us = max(called_us, sends.acked_us)
-                if key in found and called_us > found[key].ended_us and now_us - called_us < self.shortest_us:
-                    continue  # this call may yet succeed in time
-                found[key] = Period(found[key].began_us if key in found else began_us, now_us, True, key)
-        return list(found.values())
+        now_us = self.client.known_until_us(now_us)
+        oldest_us: dict[TopicPartition, int] = {}
+        for send in self.client.pending.values():
+            if send.waiting_us is not None and send.waiting_us < oldest_us.get(send.partition, now_us + 1):
+                oldest_us[send.partition] = send.waiting_us
+        waits = dict(self._failing)
+        for key, called_us in oldest_us.items():
+            failing = waits.get(key)
+            if failing is None:
+                waits[key] = Period(max(called_us, self.partitions[key].acked_us), now_us, True, key)
+            elif self._continues(failing, called_us, now_us):
+                waits[key] = Period(failing.began_us, now_us, True, key)
+        return list(waits.values())
 
     def periods(self, now_us: int) -> list[Period]:
         """Return the outages of each partition."""
-        current = {one.partition: [one] for one in self.current(now_us) if one.length_us >= self.shortest_us}
-        return [one for key, sends in self.partitions.items() for one in union(sends.waits + current.get(key, []))]
+        current = {wait.partition: [wait] for wait in self.current(now_us) if wait.length_us >= self.shortest_us}
+        return [
+            outage for key, writes in self.partitions.items() for outage in union(writes.outages + current.get(key, []))
+        ]
 
-    def sends_during(self, waits: Sequence[Period]) -> tuple[int, int]:
-        """Return how many sends were called during some waits, and how many of those failed."""
-        called = failed = 0
-        for wait in waits if self.counts_records and not self.transactional_id else ():
-            assert wait.partition is not None
-            sends = self.partitions[wait.partition]
-            called += wait.count_of(sends.called_us) + wait.count_of([*sends.pending.values()])
-            failed += wait.count_of(sends.failed_calls_us)
-        return called, failed
+    def without_rejections(self, now_us: int) -> Iterator[Period]:
+        """Yield the parts of its outages that are not due to a record's content or to an ACL."""
+        for outage in self.periods(now_us):
+            assert outage.partition is not None
+            began_us = failed_us = outage.began_us
+            parts = []
+            for failure in self.partitions[outage.partition].failures_in(outage):
+                if failure.is_rejected:
+                    parts.append(replace(outage, began_us=began_us, ended_us=failed_us, is_open=False))
+                    began_us = failure.ended_us
+                failed_us = failure.ended_us
+            parts.append(replace(outage, began_us=began_us))
+            yield from (part for part in parts if part.length_us >= self.shortest_us)
+
+    def was_served_during(self, outage: Period) -> bool:
+        """Whether it made a successful send to the partition of an outage in each third of that outage."""
+        if outage.partition is None or outage.partition not in self.partitions:
+            return False
+        third_us, calls_us = outage.length_us // 3, self.partitions[outage.partition].acked_calls_us
+        starts_us = range(outage.began_us, outage.began_us + 3 * third_us, third_us)
+        return all(Period(began_us, began_us + third_us).count_of(calls_us) for began_us in starts_us)
+
+    def unacknowledged_calls_us(self, outage: Period) -> list[int]:
+        """Return when the sends were called that failed in an outage, or that are still pending, in order."""
+        assert outage.partition is not None
+        calls_us = [failure.called_us for failure in self.partitions[outage.partition].failures_in(outage)]
+        return sorted(calls_us + self._pending_calls_us(outage))
+
+    def sends_during(self, outages: Sequence[Period]) -> tuple[int, int]:
+        """Return how many sends waited in some outages, and how many of those failed."""
+        waited = failed = 0
+        for outage in outages if self.counts_records and not self.transactional_id else ():
+            assert outage.partition is not None
+            writes = self.partitions[outage.partition]
+            failed += len(writes.failures_in(outage))
+            waited += outage.count_of(writes.acked_calls_us) + len(self._pending_calls_us(outage))
+        return waited + failed, failed
+
+    def _pending_calls_us(self, outage: Period) -> list[int]:
+        sends = (send for send in self.client.pending.values() if send.partition == outage.partition)
+        calls_us = (send.waiting_us for send in sends if send.waiting_us is not None)
+        return [called_us for called_us in calls_us if outage.began_us <= called_us < outage.ended_us]
+
+    def _add_unanswered(self, send: Send, now_us: int) -> None:
+        if send.count:
+            earlier = self._unanswered.get(send.partition.topic, Waiting())
+            self._unanswered[send.partition.topic] = earlier.plus(1, send.called_us, now_us, self.usual_us)
+
+    def _continues(self, failing: Period, called_us: int, now_us: int) -> bool:
+        """Whether a later send belongs to a run of failures: it was called before the last one, or is slow itself."""
+        return called_us <= failing.ended_us or now_us - called_us >= self.shortest_us
+
+    def _acknowledged(self, key: TopicPartition, called_us: int, now_us: int) -> None:
+        writes = self.partitions[key]
+        began_us = max(called_us, writes.acked_us)
+        if self._failing:
+            for failed_key in (key, partition_key(key.topic, ANY_PARTITION), NO_TOPIC):
+                if (failing := self._failing.pop(failed_key, None)) is not None:
+                    if self._continues(failing, called_us, now_us):
+                        began_us = min(began_us, failing.began_us)
+                    self._add(failed_key, failing.began_us, failing.ended_us, resumed_us=now_us)
+        if now_us - began_us >= self.shortest_us:
+            self._add(key, began_us, now_us)
+        writes.acked_us, self.has_failed_last = now_us, False
+        insort(writes.acked_calls_us, called_us)
+        insort(self.acked_us, now_us)
+        if now_us - called_us > self.peak_us:
+            self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
+
+    def _failed(self, key: TopicPartition, called_us: int, now_us: int) -> None:
+        acked_us = self.partitions[key].acked_us
+        began_us = self._failing[key].began_us if key in self._failing else max(called_us, acked_us)
+        self._failing[key] = Period(began_us, now_us, is_open=True, partition=key)
+        self.has_failed_last = True
+        if now_us - called_us > self.peak_us:
+            self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
+
+    def _end_other_call(self, call: Send) -> None:
+        called_us = call.ended_us if call.waiting_us is None else call.waiting_us
+        if call.has_failed:
+            self._failed(NO_TOPIC, called_us, call.ended_us)
+        else:  # the application has got a usable producer
+            failing = self._failing.pop(NO_TOPIC, None)
+            self._add(NO_TOPIC, called_us if failing is None else failing.began_us, call.ended_us)
 
     def _add(self, key: TopicPartition, began_us: int, ended_us: int, *, resumed_us: int = 0) -> None:
         if ended_us - began_us >= self.shortest_us:
-            self.partitions[key].waits.append(Period(began_us, ended_us, partition=key, resumed_us=resumed_us))
+            self.partitions[key].outages.append(Period(began_us, ended_us, partition=key, resumed_us=resumed_us))
 
 
 class ProducerOutages:
-    """Follows workloads and histories. Of any other producer, only the requests that reached a broker are known."""
+    """Call `begin` when measuring begins, and subscribe `handlers` from then on."""
 
-    def __init__(self, state: ClusterView) -> None:
-        self._state = state
+    def __init__(self, state: ClusterView, clients: Clients) -> None:
+        self._state, self._clients = state, clients
+        self._origin_us = 0
         self.is_ending = False
         self.producers: dict[str, ProducerWaits] = {}
-        self._instances: dict[str, ProducerWaits] = {}
-        self._reporting = set(OWN_CLIENTS)
-        self._calls: dict[tuple[str, int], TopicPartition] = {}
-        self._in_transaction: defaultdict[str, dict[str, TopicPartition]] = defaultdict(dict)
-        self._blocked: dict[str, Sends] = {}
-        self.handlers: Handlers = {
-            waits.WorkloadStarted.kind: self._on_started,
-            waits.WorkloadBlocked.kind: self._on_blocked,
-            waits.WorkloadEnded.kind: self._on_ended,
-            events.RecordSent.kind: self._on_sent,
-            events.RecordAcknowledged.kind: self._on_outcome,
-            events.RecordFailed.kind: self._on_outcome,
-            events.RecordUnknown.kind: self._on_outcome,
-            TransactionDecided.kind: self._on_transaction_ending,
-            ClientFaulted.kind: self._on_faulted,
-            ProduceCompleted.kind: self._on_completed,
-            histories.ProducerStarting.kind: self._on_starting,
-            histories.TransactionBegan.kind: self._on_transaction_began,
-            histories.SendCalled.kind: self._on_called,
-            histories.SendEnded.kind: self._on_send_ended,
-            histories.CallFailed.kind: self._on_call_failed,
-            histories.ClientClosed.kind: self._on_closed,
-        }
+        """By the name of the first instance."""
+        self._by_client: dict[Client, ProducerWaits] = {}
+        self._by_machine: defaultdict[tuple[str, str], list[ProducerWaits]] = defaultdict(list)
+        """By subject and host."""
+        self.handlers: Handlers = {WorkloadStarted.kind: self._on_started}
 
-    def on_opened(self, traced: Traced, event: histories.ClientOpened) -> None:
-        """Name an instance after its machine or its client ID. A history does not show how long a commit waited."""
-        if event.role == "producer":
-            producer = self._instances[traced.node] = self._producer(event.client or event.host or traced.node)
-            producer.names.update(filter(None, (traced.node, event.host)))
-            producer.transactional_id = event.transactional_id
-            producer.is_complete &= not event.transactional_id
-            producer.recorded_latency = producer.recorded_latency or Timer()
+    def begin(self, now_us: int) -> None:
+        """Follow the sends from now on."""
+        self._origin_us = now_us
+        self._clients.on.called.append(self._on_called)
+        self._clients.on.responded.append(lambda send, time_us: self._waits(send.producer).responded(send, time_us))
+        self._clients.on.ended.append(self._on_ended)
+        self._clients.on.withdrawn.append(lambda send: self._waits(send.producer).withdrawn(send))
+        self._clients.on.interrupted.append(self._on_interrupted)
 
-    def recorded_latency_ms(self, name: str, fraction: float, now_us: int, window_us: int | None) -> float | None:
-        """Return a quantile of the calls in a producer's history, if it amounts to an outage.
+    def named(self, name: str) -> list[ProducerWaits]:
+        """Return the producers that a name means."""
+        return [producer for producer in self.producers.values() if name in producer.names]
 
-        Brokers time only the requests that reach them, so to them a producer that is cut off looks fast.
-        """
-        finished, outstanding = [], Timer()
-        for producer in self.producers.values():
-            if producer.recorded_latency is not None and name in producer.names:
-                finished.append(producer.recorded_latency)
-                for sends in producer.partitions.values():
-                    for called_us in sends.pending.values():
-                        outstanding.at(now_us).add(max(0, now_us - called_us))
-        since_us = None if window_us is None else now_us - window_us
-        latency_ms = max(quantile_ms(each, fraction, since_us) or 0 for each in (finished, [*finished, outstanding]))
-        return latency_ms if latency_ms * 1000 >= OUTAGE_US else None
+    def _waits(self, client: Client) -> ProducerWaits:
+        if client not in self._by_client:
+            peers = self._by_machine[client.subject, client.host] if client.source == "history" else []
+            waits = next((peer for peer in peers if peer.is_replaceable), None)
+            if waits is None:
+                waits = ProducerWaits(client, self._origin_us)
+                peers.append(waits)
+                is_revived = client.name in self.producers  # it was taken for replaced, but is still in use
+                self.producers[f"{client.name}/{len(self.producers)}" if is_revived else client.name] = waits
+            self._by_client.pop(waits.client, None)
+            self._by_client[client], waits.client = waits, client
+            waits.names |= client.names
+        return self._by_client[client]
 
-    def latency_caveat(self, name: str) -> str:
-        """Return why a producer's latency may be low although it was cut off."""
-        producers = [one for one in self.producers.values() if name in one.names]
-        if any(one.is_unacknowledged for one in producers):
-            return f"{shown(name)} waits for no acknowledgement, so its latency does not show whether records arrive"
-        if producers and all(one.counts_records for one in producers):
-            return ""
-        return "Only the time in brokers was checked. To include all waits, call cluster.watch(producer, config)"
-
-    def _producer(self, name: str) -> ProducerWaits:
-        if name not in self.producers:
-            self.producers[name] = ProducerWaits(name)
-        self._reporting.add(name)
-        return self.producers[name]
-
-    def _on_started(self, traced: Traced, event: waits.WorkloadStarted) -> None:
+    def _on_started(self, traced: Traced, event: WorkloadStarted) -> None:
         if event.writes:
-            producer = self._producer(traced.node)
-            producer.shortest_us = OUTAGE_US + event.send_delay_us
-            producer.topic, producer.transactional_id = event.writes, event.transactional_id
+            producer = self._waits(self._clients.workloads.clients[traced.node])
+            producer.shortest_us, producer.topic = OUTAGE_US + event.send_delay_us, event.writes
+            producer.transaction_us = min(event.transaction_us, TRANSACTION_US_MAX)
             producer.is_unacknowledged |= self._state.setting.client(traced.node).acks == "0"
 
-    def _on_blocked(self, traced: Traced, event: waits.WorkloadBlocked) -> None:
-        if event.what != waits.COMMIT:
-            producer = self._producer(traced.node)
-            sends = self._blocked[traced.node] = producer.partitions[partition_key(producer.topic, ANY_PARTITION)]
-            sends.pending.setdefault(_BLOCKED_CALL, traced.time_us - event.waited_us)
+    def _on_called(self, send: Send) -> None:
+        if send.producer not in self._by_client and send.producer.name not in OWN_CLIENTS:
+            self._waits(send.producer)
 
-    def _on_ended(self, traced: Traced, event: waits.WorkloadEnded) -> None:
-        if traced.node in self.producers:
-            is_unblocked = traced.node in self._blocked and not event.problem
-            self.producers[traced.node].interrupt(traced.time_us, is_at_end=self.is_ending, has_recovered=is_unblocked)
-
-    def _on_faulted(self, traced: Traced, event: ClientFaulted) -> None:
-        if event.state not in ("started", "resumed"):
-            for producer in self.producers.values():
-                if event.client in producer.names:
-                    producer.interrupt(traced.time_us, is_at_end=self.is_ending)
-
-    def _on_sent(self, traced: Traced, event: events.RecordSent) -> None:
-        name, called_us = traced.node, traced.time_us
-        if name in OWN_CLIENTS:
+    def _on_ended(self, send: Send) -> None:
+        if send.is_abandoned:
             return
-        producer, key = self.producers.get(name) or self._producer(name), partition_key(event.topic, event.partition)
-        if name in self._blocked:
-            called_us = self._blocked.pop(name).pending.pop(_BLOCKED_CALL, called_us)
-        if producer.transactional_id:
-            self._in_transaction[name][event.value] = key
-            if name not in self._state.observed:  # Apache Kafka's brokers do not report their responses
-                producer.is_complete = False
-                return
-        producer.partitions[key].pending[event.value] = called_us
+        if (producer := self._by_client.get(send.producer)) is not None:
+            producer.ended(send)
+        elif send.producer.name not in OWN_CLIENTS:
+            self._waits(send.producer).ended(send)
 
-    def _on_outcome(
-        self, traced: Traced, event: events.RecordAcknowledged | events.RecordFailed | events.RecordUnknown
-    ) -> None:
-        if traced.node not in self.producers:
-            return
-        producer, key = self.producers[traced.node], partition_key(event.topic, event.partition)
-        pending = producer.partitions[key].pending
-        called_us = pending.pop(event.value, None)
-        if producer.transactional_id:  # its records end together, so the oldest call stands for all
-            called_us = min([*islice(pending.values(), 1), *filter(None, [called_us])], default=None)
-            self._in_transaction[traced.node].pop(event.value, None)
-        if isinstance(event, events.RecordAcknowledged) or event.error == events.ABORTED:
-            producer.acknowledged(key, traced.time_us if called_us is None else called_us, traced.time_us)
-        elif called_us is not None:
-            if isinstance(event, events.RecordFailed) and event.blocked_us:
-                key = partition_key(event.topic, ANY_PARTITION)
-            producer.failed(key, called_us, traced.time_us)
-
-    def _on_transaction_ending(self, traced: Traced, event: TransactionDecided) -> None:
-        for value, key in self._in_transaction[traced.node].items():
-            self.producers[traced.node].partitions[key].pending.setdefault(value, traced.time_us)
-
-    def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
-        if not event.acks and event.client in self.producers:
-            self.producers[event.client].is_unacknowledged = True
-        if event.client in self._in_transaction and event.is_acknowledged:
-            producer, key = self.producers[event.client], partition_key(event.topic, event.partition)
-            pending = producer.partitions[key].pending
-            for value in list(islice(pending, event.count)):
-                producer.stored(key, pending.pop(value), traced.time_us)
-        elif event.client not in self._reporting and event.acks:
-            if event.client not in self.producers:
-                self.producers[event.client] = ProducerWaits(event.client, is_complete=False)
-                self.producers[event.client].counts_records = False
-            producer = self.producers[event.client]
-            record = producer.acknowledged if event.is_acknowledged else producer.failed
-            record(partition_key(event.topic, event.partition), traced.time_us - event.latency_us, traced.time_us)
-
-    def _on_called(self, traced: Traced, event: histories.SendCalled) -> None:
-        if traced.node in self._instances:
-            key = self._calls[traced.node, event.serial] = partition_key(event.topic, event.partition)
-            self._instances[traced.node].partitions[key].pending[traced.node, event.serial] = traced.time_us
-
-    def _on_send_ended(self, traced: Traced, event: histories.SendEnded) -> None:
-        if (key := self._calls.pop((traced.node, event.serial), None)) is not None:
-            producer = self._instances[traced.node]
-            called_us = producer.end_call(key, (traced.node, event.serial), traced.time_us)
-            producer.is_unacknowledged |= event.outcome == "acknowledged" and event.offset < 0 and not producer.acked_us
-            record = producer.acknowledged if event.outcome == "acknowledged" else producer.failed
-            record(partition_key(key.topic, max(key.partition, event.partition)), called_us, traced.time_us)
-
-    def _on_call_failed(self, traced: Traced, event: histories.CallFailed) -> None:
-        if traced.node in self._instances:
-            producer = self._instances[traced.node]
-            producer.failed(_STARTING, producer.end_call(_STARTING, traced.node, traced.time_us), traced.time_us)
-
-    def _on_starting(self, traced: Traced, event: histories.ProducerStarting) -> None:
-        producer = self._instances[traced.node]
-        if event.is_ready:
-            producer.started(producer.end_call(_STARTING, traced.node, traced.time_us), traced.time_us)
-        else:
-            producer.partitions[_STARTING].pending[traced.node] = traced.time_us
-
-    def _on_transaction_began(self, traced: Traced, event: histories.TransactionBegan) -> None:
-        if traced.node in self._instances:
-            self._instances[traced.node].is_complete = False
-
-    def _on_closed(self, traced: Traced, event: histories.ClientClosed) -> None:
-        for serial in [serial for node, serial in self._calls if node == traced.node]:
-            self._on_send_ended(traced, histories.SendEnded(serial, "unknown"))
+    def _on_interrupted(self, interruption: Interruption) -> None:
+        if (producer := self._by_client.get(interruption.client)) is not None:
+            producer.interrupted(interruption, is_at_end=self.is_ending)

@@ -1,5 +1,6 @@
 """Measures how long records waited for one group or consumer while it made no progress on their partition.
 
+A record waits from its send, as in `read_delays`, so a reader also stalls while its records cannot reach the log.
 Progress is a record that the reader had not finished before. A consumer works through what it has fetched in order, so
 a partition is not stalled while its owner makes progress on records that were there before that partition was fetched.
 """
@@ -9,6 +10,12 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_right
 from collections import defaultdict
+from collections.abc import Sequence
+
+from fencepost.analysis.clients.model import DeliveryStage, Send
+from fencepost.analysis.outages.read_delays import ReadDelays
+from fencepost.analysis.outages.send_times import NO_RECORD
+from fencepost.analysis.outages.wait_times import WaitTimes
 from typing import Literal
 
 from msgspec import Struct, field
@@ -18,8 +25,6 @@ from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import TopicPartition
 
-Witness = Literal["processed", "polled", "fetched"]
-"""What shows a reader's progress, best first. Only brokers report `fetched`."""
 
 
 class Progress(Struct):
@@ -35,6 +40,7 @@ class Position(Struct):
     offset: int
     moved_us: int
     active_us: int
+    delays: ReadDelays
     owner: str = ""
     owners: tuple[str, ...] = ()
     """Every owner since it last moved."""
@@ -53,8 +59,9 @@ class Position(Struct):
 class Reader:
     """A group, or a consumer without one."""
 
-    def __init__(self, name: str, witness: Witness, backlog: Backlog, now_us: int, *, is_group: bool) -> None:
-        self.name, self.witness = name, witness
+    def __init__(self, name: str, stage: DeliveryStage, backlog: Backlog, now_us: int, *, is_group: bool) -> None:
+        self.name, self.witness = name, stage
+        """The stage of delivery that counts as its progress."""
         self.kind: Literal["group", "consumer"] = "group" if is_group else "consumer"
         self.began_us = now_us
         self.members: dict[str, int] = {}
@@ -76,6 +83,7 @@ class Reader:
         self.progress: defaultdict[str, Progress] = defaultdict(Progress)
         self.repeated_us = array("q")
         self.stalls: list[Period] = []
+        self.delays = WaitTimes(backlog.origin_us)
         self._backlog = backlog
 
     def records(self, key: TopicPartition) -> ReadyRecords:
@@ -86,7 +94,8 @@ class Reader:
     def expect(self, key: TopicPartition, offset: int, since_us: int) -> Position:
         """Begin to follow a partition, unless it is followed already."""
         if key not in self.positions:
-            self.positions[key] = Position(offset, since_us, since_us)
+            delays = ReadDelays(self._backlog.partitions[key], self.delays, offset, self.began_us)
+            self.positions[key] = Position(offset, since_us, since_us, delays)
         return self.positions[key]
 
     def assign(self, key: TopicPartition, member: str, now_us: int) -> None:
@@ -105,30 +114,57 @@ class Reader:
                 self.waiting_since_us(key, now_us)  # a late fetch does not excuse the time before it
             position.fetched_us = now_us
 
-    def finish(self, key: TopicPartition, offset: int, member: str, now_us: int) -> None:
-        """Record that a member has finished the record at an offset."""
-        position = self.positions.get(key) or self.expect(key, offset, self.began_us)
+    def finish(
+        self, key: TopicPartition, offsets: Sequence[int], member: str, now_us: int, *, is_released: bool = False
+    ) -> None:
+        """Record that a member has finished some records. A share consumer may have released its record instead."""
+        position, offset = self.positions.get(key) or self.expect(key, offsets[0], self.began_us), offsets[-1]
+        if self.is_unordered or self.is_shared:
+            for finished in offsets:
+                position.delays.finish_only(finished, now_us, is_released=is_released)
+        else:
+            if not position.delays.has_start:
+                position.delays.start_at(offsets[0])
+            position.delays.finish_through(offset, now_us)
         if offset in position.finished if self.is_unordered else offset < position.offset:
             self.repeated_us.append(now_us)
             return
         if self.is_unordered:
             position.finished.add(offset)
         position.owner = position.owner or member
-        self.move(key, max(offset + 1, position.offset), now_us)
+        self._move(key, max(offset + 1, position.offset), now_us)
         position.owner, position.owners = member, (member,)
         progress = self.progress[member]
         progress.times_us.append(now_us)
         progress.ready_us.append(self.records(key).since_us(offset) or now_us)
 
-    def move(self, key: TopicPartition, offset: int, now_us: int) -> None:
+    def skip_to(self, key: TopicPartition, offset: int, now_us: int) -> None:
+        """Record that the reader is not going to get the records below an offset."""
+        self.positions[key].delays.skip_to(offset, now_us)
+        if offset > self.positions[key].offset:
+            self._move(key, offset, now_us)
+
+    def truncate(self, key: TopicPartition, end: int, now_us: int) -> None:
+        """Record that a new leader's log ends at an offset."""
+        self.positions[key].delays.truncate(end)
+        if end < self.positions[key].offset:
+            self._move(key, end, now_us)
+
+    def correct(self, send: Send) -> None:
+        """Count from its call a record that the reader finished before the producer reported its offset."""
+        if times_us := self.positions[send.partition].delays.correct(send.offset, send.called_us):
+            moved_us, finished_us = times_us
+            self._add_stall(send.partition, max(send.called_us, moved_us), finished_us, ready_us=finished_us)
+
+    def _move(self, key: TopicPartition, offset: int, now_us: int) -> None:
         """Continue at another offset, which ends a stall."""
         position = self.positions[key]
         if now_us - position.active_us >= OUTAGE_US and (since_us := self.waiting_since_us(key, now_us)) is not None:
-            self._add_stall(key, since_us, now_us)
+            self._add_stall(key, since_us, now_us, ready_us=self.ready_us(key, now_us))
         position.times_us.append(now_us)
         position.offsets.append(position.offset)
         if offset < position.offset:
-            position.finished = {one for one in position.finished if one < offset}
+            position.finished = {finished for finished in position.finished if finished < offset}
         position.offset, position.owners, position.fetched_us = offset, (position.owner,), 0
         position.moved_us = position.active_us = now_us
         position.busy = None
@@ -136,21 +172,29 @@ class Reader:
     def waiting_since_us(self, key: TopicPartition, now_us: int) -> int | None:
         """Return since when records of a partition have waited without progress, if any wait."""
         position = self.positions[key]
-        if (ready_us := self.records(key).since_us(position.offset)) is None:
-            return None
-        since_us = max(ready_us, position.active_us)
+        ready_us = self.records(key).since_us(position.offset)
+        since_us = position.active_us
+        if ready_us is None or ready_us > since_us:
+            sent_us = self._backlog.partitions[key].oldest_sent_us(position.offset, committed_only=self.reads_committed)
+            since_us = max(since_us, sent_us if ready_us is None else min(sent_us, ready_us))
+        if ready_us is None:
+            return None if since_us == NO_RECORD else since_us
         queued_us = max(ready_us, position.moved_us, position.fetched_us) + 2 * self.delay_us
         if (progress := self.progress.get(position.owner)) is not None:
-            first = bisect_right(progress.times_us, max(since_us, position.examined_us))
+            first = bisect_right(progress.times_us, max(since_us, ready_us, position.examined_us))
             for time_us, other_us in zip(progress.times_us[first:], progress.ready_us[first:], strict=True):
                 if other_us > queued_us:
                     continue
                 if position.busy is None or time_us - since_us >= self.shortest_us:
                     position.busy = self._stall_start_us(position, since_us), time_us
-                    self._add_stall(key, *position.busy)
+                    self._add_stall(key, *position.busy, ready_us=ready_us)
                 since_us = position.active_us = time_us
         position.examined_us = now_us
         return self._stall_start_us(position, since_us) if now_us - since_us >= self.shortest_us else since_us
+
+    def ready_us(self, key: TopicPartition, now_us: int) -> int:
+        """Return when the next record of a partition became ready, or the present if it is not."""
+        return self.records(key).since_us(self.positions[key].offset) or now_us
 
     @staticmethod
     def _stall_start_us(position: Position, idle_us: int) -> int:
@@ -162,12 +206,16 @@ class Reader:
         """The shortest stall that is an outage."""
         return OUTAGE_US + self.delay_us
 
+    @property
+    def topics(self) -> set[str]:
+        return {key.topic for key in self.positions}
+
     def unread(self) -> list[TopicPartition]:
         """Return the assigned partitions that have records for it, and in which its position was never seen."""
         return [
             key
             for key, since_us in self.wanted_us.items()
-            if key not in self.positions and any(one > since_us for one in self.records(key).times_us[-1:])
+            if key not in self.positions and any(ready_us > since_us for ready_us in self.records(key).times_us[-1:])
         ]
 
     def lag(self, key: TopicPartition, time_us: int, age_us: int = 0) -> int:
@@ -177,6 +225,7 @@ class Reader:
         offset = position.offsets[index] if index < len(position.offsets) else position.offset
         return self.records(key).waiting(offset, time_us - age_us)
 
-    def _add_stall(self, key: TopicPartition, began_us: int, ended_us: int) -> None:
+    def _add_stall(self, key: TopicPartition, began_us: int, ended_us: int, *, ready_us: int) -> None:
         if ended_us - began_us >= self.shortest_us:
-            self.stalls.append(Period(began_us, ended_us, partition=key, clients=self.positions[key].owners))
+            owners = self.positions[key].owners
+            self.stalls.append(Period(began_us, ended_us, partition=key, clients=owners, ready_us=ready_us))

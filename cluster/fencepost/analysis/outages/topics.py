@@ -33,10 +33,9 @@ def downtimes(explanation: Explanation, end_us: int) -> Iterator[tuple[str, Down
         if key.topic not in COORDINATOR_TOPICS:
             for found, periods in ((writes, tracker.cluster.unwritable(key, now_us)), (reads, track.periods(now_us))):
                 found[key.topic] += [(one, partial(explanation.linker.of_cluster, one, key)) for one in periods]
-    for name, producer in tracker.sends.producers.items():
-        for one in producer.periods(now_us) if tracker.state.setting.client(name).acks != "0" else ():
-            assert one.partition is not None
-            writes[one.partition.topic].append((one, partial(explanation.account_of_sends, producer, [one])))
+    for producer, outage in tracker.unserved_writes(now_us):
+        assert outage.partition is not None
+        writes[outage.partition.topic].append((outage, partial(explanation.account_of_sends, producer, [outage])))
     for topic, unreadable in reads.items():
         yield topic, _downtime(explanation, writes[topic], end_us), _downtime(explanation, unreadable, end_us)
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from fencepost.analysis.outages.outage import ClientService, Outage
-from fencepost.analysis.outcomes.counts import GroupRecords, TopicRecords
+from fencepost.analysis.outages.delay import Delay, SendErrors
+from fencepost.analysis.outages.outage import ClientService, Outage, OutageEvent
+from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords, TopicRecords
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
+from fencepost.base.json_objects import JsonFields
 
 Outcome = Literal["holds", "violated", "unknown"]
 Verdict = Literal["as-expected", "different", "inconclusive"]
@@ -197,6 +199,8 @@ class RunResult:
     outages: tuple[Outage, ...] = ()
     """Those of clients first, and the longest first."""
     clients: tuple[ClientService, ...] = ()
+    delays: tuple[Delay, ...] = ()
+    """The producers with failed sends first, and then the longest."""
 
     @property
     def is_read_back(self) -> bool:
@@ -206,7 +210,42 @@ class RunResult:
     def to_json(self) -> dict[str, Any]:
         """Return the object that `--json` prints. Without the records, a count of zero is not known, and is None."""
         unknown = () if self.is_read_back else ("lost", "duplicates")
-        return asdict(self) | {name: getattr(self, name) or None for name in unknown}
+        return RESULT_FIELDS.object_of(self) | {name: getattr(self, name) or None for name in unknown}
+
+
+_GROUP_FIELDS = "group processed repeated delivered pending skipped before_subscription unknown is_reported aborted"
+
+RESULT_FIELDS = JsonFields(
+    {
+        RunResult: """
+            scenario variant target seed verdict checks sent acked failed unknown consumed lost duplicates leaderless_s
+            story replay trace_hash virtual_s wall_s anomalies changes unfired given_up slowest_start_s history topics
+            warnings records groups obstacles outages clients delays""",
+        CheckResult: """
+            id kind statement outcome expected detail violations violation_count sightings unseen evidence
+            evidence_count pending lacks_evidence scope caveat may_limit_outage""",
+        ViolationLocation: "at_s partition offset value",
+        Anomaly: "name count permitted sentence reason source first event cause proof",
+        ProvenFact: "kind text at_s events",
+        UnacknowledgedRecords: """
+            client outcome error count first_s last_s waited_s is_at_end shortest_s longest_s stage""",
+        RecordHistory: "partition offsets value entries",
+        HistoryEntry: "at_s kind node text",
+        TopicResult: """
+            topic writable readable unwritable_s unreadable_s acked lost unwritable_until_healed unreadable_until_healed
+            unwritable_after_healing_s unreadable_after_healing_s lost_partitions""",
+        TopicRecords: "topic stored blocked aborted removed lost rejected dropped unknown duplicates",
+        GroupRecords: _GROUP_FIELDS,
+        ShareGroupRecords: f"{_GROUP_FIELDS} accepted rejected released archived redelivered",
+        Outage: """
+            kind name problem start_s end_s duration_s harm ended until records failed partitions waited_for events""",
+        OutageEvent: "at_s kind text count obstacle lasted_s",
+        ClientService: "kind name measure unit before peak is_degraded is_affected events",
+        Delay: "name kind longest_s failed pending records topics errors source arrived",
+        SendErrors: "error count first_s last_s",
+    }
+)
+"""Once a release has had a field, it must stay."""
 
 
 def verdict_of(checks: tuple[CheckResult, ...]) -> Verdict:

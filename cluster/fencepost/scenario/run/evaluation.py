@@ -15,7 +15,9 @@ from fencepost.analysis.invariants.invariant import Invariant
 from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.invariants.registry import INVARIANTS, white_box_of
 from fencepost.analysis.outages.degradation import client_services
+from fencepost.analysis.outages.delays import delays_of
 from fencepost.analysis.outages.explanation import Explanation
+from fencepost.analysis.outages.limits import latency_caveat
 from fencepost.analysis.outages.saturation import load_at_healing
 from fencepost.analysis.outages.topics import downtimes
 from fencepost.analysis.outages.tracker import OutageTracker
@@ -253,6 +255,7 @@ class Evaluation:
             obstacles=tuple(explanation.obstacles.values()),
             outages=outages,
             clients=tuple(client_services(explanation, outages)),
+            delays=delays_of(self.outages, evidence.time_us),
             warnings=(
                 *(f"optional step {describe_miss(miss)}" for step, miss in misses.items() if step in optional),
                 *self._short_repeats(),
@@ -299,7 +302,7 @@ class Evaluation:
                 result = evaluator.at_end(check, scope, totals)  # a loss may show only after the next election
         if result.outcome == "holds" and check.expression.is_vacuous(scope):
             return replace(result, outcome="unknown", detail=NO_RECORDS)
-        caveats = map(self.outages.sends.latency_caveat, check.expression.timed_clients)
+        caveats = (latency_caveat(self.outages, name) for name in check.expression.timed_clients)
         return replace(result, caveat=next(filter(None, caveats), ""))
 
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:

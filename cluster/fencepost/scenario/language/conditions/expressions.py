@@ -19,8 +19,9 @@ from fencepost.analysis.cluster.meters import RATE_WINDOW_US, TIMER_WINDOW_US_MA
 from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, LatencyMetric
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.logs.acknowledgements import Acknowledgements
+from fencepost.analysis.outages.limits import Longest, longest_delay, longest_outage
 from fencepost.analysis.outages.thresholds import OUTAGE_US
-from fencepost.analysis.outages.tracker import Longest, OutageTracker
+from fencepost.analysis.outages.tracker import OutageTracker
 from fencepost.base.log_dirs import LogDirs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.api_names import kafka_names
@@ -136,6 +137,7 @@ class Expression:
     """Getters for record counts, of which at least one must be positive for the condition to be meaningful."""
     counts_losses: bool = False
     outages: tuple[Callable[[Scope], Longest], ...] = ()
+    """A getter for each `outage()` and `delay()`."""
     timed_clients: tuple[str, ...] = ()
     """The clients whose latency it reads."""
     durations: frozenset[str] = frozenset()
@@ -171,6 +173,7 @@ class _Operand:
     per_second: Callable[[Scope], Value] | None = None  # the getter for rate() of this value
     text: str = ""
     outage: Callable[[Scope], Longest] | None = None
+    is_delay: bool = False
     timed_client: str = ""
     constant: float | None = None
     definition: ValueDefinition | None = None
@@ -193,6 +196,7 @@ _FUNCTIONS = (
     *(name for argument in _CALLED for name in VALUES_OF[argument]),
     "latency",
     "outage",
+    "delay",
     "metric",
     "rate",
     "view",
@@ -226,11 +230,12 @@ def _check_comparable(text: str, left: _Operand, operator: str, right: _Operand)
     if left.is_number != right.is_number:
         raise SelectorError(f"{text!r} compares names with a number: .size counts names, and an empty set is none")
     if any(one.in_ms and not one.text and not other.in_ms for one, other in ((left, right), (right, left))):
-        raise SelectorError(f"{text!r} compares a duration with a value that is not a latency or an outage")
+        raise SelectorError(f"{text!r} compares a duration with a value that is not a latency, a delay or an outage")
     if any(
-        one.outage and 0 < (other.constant or 0) * 1000 < OUTAGE_US for one, other in ((left, right), (right, left))
+        one.outage and not one.is_delay and 0 < (other.constant or 0) * 1000 < OUTAGE_US
+        for one, other in ((left, right), (right, left))
     ):
-        raise SelectorError(f"{text!r}: an outage lasts at least 1s. Write a limit such as 10s, or use latency()")
+        raise SelectorError(f"{text!r}: an outage lasts at least 1s. Write a limit such as 10s, or use delay()")
     if operator == "in" and left.is_number:
         raise SelectorError(f"{text!r}: `in` needs names, not numbers")
     if operator[0] in "<>" and not left.is_number:
@@ -258,6 +263,24 @@ def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
         of_running_clients=definition.of_running_clients,
         definition=definition,
     )
+
+
+def _longest(find: Callable[[OutageTracker, str, str, int], Longest], kind: str, name: str) -> _Operand:
+    """Return the longest outage or delay of a subject, in milliseconds."""
+
+    def measure(scope: Scope) -> Longest:
+        assert scope.outages is not None
+        return find(scope.outages, kind, name, scope.now_us)
+
+    def read(scope: Scope) -> Value:
+        if scope.outages is None:
+            return None
+        longest = measure(scope)
+        if longest.doubt and scope.assumes_worst:
+            return math.inf if longest.worst_us is None else longest.worst_us / 1000
+        return longest.length_us / 1000
+
+    return _Operand(read, is_sampled=True, is_number=True, in_ms=True, outage=measure)
 
 
 def _lost(scope: Scope) -> Value:
@@ -387,7 +410,9 @@ class _Parser:
             return self._view(argument)
         if function in PROGRAM_VALUES:
             return self._of_program(function, argument)
-        if parse := {"metric": self._metric, "lag": self._lag, "outage": self._outage}.get(function):
+        if parse := {"metric": self._metric, "lag": self._lag, "outage": self._outage, "delay": self._delay}.get(
+            function
+        ):
             return parse(argument)
         if function == "latency" or function in VALUES_OF[Argument.CLIENT]:
             return self._of_client(function, *map(str.strip, argument.split(",")))
@@ -437,19 +462,20 @@ class _Parser:
         return _defined(VALUES_OF[Argument.CLIENT]["lag"], self._client(argument))
 
     def _outage(self, argument: str) -> _Operand:
-        kind, name = self._outage_subject(argument)
+        return _longest(longest_outage, *self._outage_subject(argument))
 
-        def measure(scope: Scope) -> Longest:
-            assert scope.outages is not None
-            return scope.outages.longest(kind, name, scope.now_us)
-
-        def read(scope: Scope) -> Value:
-            if scope.outages is None:
-                return None
-            longest = measure(scope)
-            return math.inf if longest.doubt and scope.assumes_worst else longest.length_us / 1000
-
-        return _Operand(read, is_sampled=True, is_number=True, in_ms=True, outage=measure)
+    def _delay(self, argument: str) -> _Operand:
+        words = self.vocabulary
+        prefix, _, name = map(str.strip, argument.partition(":"))
+        if not (name and prefix in ("group", "client")):
+            is_other = argument in (*words.topics, *words.nodes, "controllers") or prefix == "topic"
+            if argument not in words.clients and (is_other or not (argument and words.any_client)):
+                hint = did_you_mean(argument, words.clients)
+                raise SelectorError(f"delay({argument}): expected a client, client:ID or group:NAME{hint}")
+            prefix, name = "client", argument
+        operand = _longest(longest_delay, prefix, name)
+        operand.is_delay = True
+        return operand
 
     def _outage_subject(self, argument: str) -> tuple[str, str]:
         """Return the kind and the name of the subject of `outage()`."""

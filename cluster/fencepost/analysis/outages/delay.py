@@ -1,0 +1,93 @@
+"""How long each client's records waited, as a result states it. Times are seconds since the faults began."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import ceil, floor
+from typing import Literal
+
+from fencepost.analysis.clients.model import Source
+
+DelayKind = Literal["producer", "group", "consumer"]
+"""A `consumer` has no group."""
+
+
+@dataclass(frozen=True, slots=True)
+class Lane:
+    """The age of a client's oldest waiting record over time. Cell `i` begins at `i * step_s`."""
+
+    step_s: float = 1.0
+    waited_s: tuple[float | None, ...] = ()
+    """The greatest age in each cell, or None if no record waited in it."""
+    failed: tuple[int, ...] = ()
+    """The sends that failed in each cell."""
+
+    @property
+    def length_s(self) -> float:
+        """The time that the cells cover."""
+        return self.step_s * len(self.waited_s)
+
+    def resampled(self, columns: int, length_s: float) -> Lane:
+        """Return a lane of `columns` cells that covers `length_s`. A cell counts in the column that has its middle.
+
+        If the columns are narrower than the cells, a column without a middle shows the age of the cell that it is in.
+        """
+        step_s = length_s / columns
+        waited_s: list[float | None] = []
+        failed: list[int] = []
+        for column in range(columns):
+            first, end = (ceil(edge * step_s / self.step_s - 0.5) for edge in (column, column + 1))
+            if column == columns - 1:
+                end = max(end, ceil(length_s / self.step_s))
+            failed.append(sum(self.failed[first:end]))
+            if first == end:
+                first = floor((column + 0.5) * step_s / self.step_s)
+                end = first + 1
+            waited_s.append(max((age_s for age_s in self.waited_s[first:end] if age_s is not None), default=None))
+        return Lane(step_s, tuple(waited_s), tuple(failed))
+
+
+@dataclass(frozen=True, slots=True)
+class SendErrors:
+    """The sends of one producer that ended with the same error."""
+
+    error: str
+    count: int
+    first_s: float
+    last_s: float
+
+
+@dataclass(frozen=True, slots=True)
+class Delay:
+    """The waits of one client's records: from the call of send to the acknowledgement, or to their processing.
+
+    A client ID stands for all of its instances.
+    """
+
+    name: str
+    kind: DelayKind
+    longest_s: float | None
+    """None if it had no record, or sends with acks=0."""
+    failed: int = 0
+    """The sends that ended with an error. Those that the end of the run cut off are `pending` instead."""
+    pending: int = 0
+    """The records that still waited at the end. Their waits count until then."""
+    records: int = 0
+    """A producer's sends, or the records that a consumer finished or that still waited for it."""
+    topics: tuple[str, ...] = ()
+    errors: tuple[SendErrors, ...] = ()
+    """The most frequent first."""
+    source: Source = "workload"
+    """With `brokers`, the client or the producer of some of its records has no history, so waits may be longer."""
+    arrived: int | None = None
+    """For a producer with acks=0 on traced brokers: how many of its records a leader appended."""
+    longest_end_s: float = 0.0
+    """When the longest wait ended."""
+    unusual_s: float = 0.0
+    """The longest wait that neither the settings of workloads nor a new group's first join account for, if any."""
+    lane: Lane = Lane()
+
+    @property
+    def term(self) -> str:
+        """The value with which a condition limits these waits."""
+        return f"delay({'group:' if self.kind == 'group' else ''}{self.name})"

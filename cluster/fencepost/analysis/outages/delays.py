@@ -1,0 +1,126 @@
+"""Turns the waits that a tracker has measured into the delays of a result."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+
+from fencepost.analysis.clients.model import Send, Source
+from fencepost.analysis.outages.delay import Delay, Lane, SendErrors
+from fencepost.analysis.outages.producers import ProducerWaits
+from fencepost.analysis.outages.reader import Reader
+from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outages.wait_times import Waiting, WaitTimes, step_for
+from fencepost.base.units import US_PER_SECOND
+
+
+def delays_of(tracker: OutageTracker, now_us: int) -> tuple[Delay, ...]:
+    """Return the delay of each producer, group and consumer. Those with failed sends are first, then the longest."""
+    producers: defaultdict[str, list[ProducerWaits]] = defaultdict(list)
+    for producer in tracker.sends.producers.values():
+        producers[producer.name].append(producer)
+    readers: defaultdict[tuple[str, str], list[Reader]] = defaultdict(list)
+    for reader in tracker.reads.readers():
+        readers[reader.kind, reader.name].append(reader)
+    measurement = _Measurement(tracker, now_us)
+    delays = [*map(measurement.of_producer, producers.values()), *map(measurement.of_reader, readers.values())]
+    return tuple(sorted(delays, key=lambda delay: (-delay.failed, -(delay.longest_s or 0))))
+
+
+class _Measurement:
+    """Each method takes all instances that share a name."""
+
+    def __init__(self, tracker: OutageTracker, now_us: int) -> None:
+        self._tracker, self._now_us = tracker, now_us
+        self._origin_us = tracker.phases["faults"]
+        self._length_us = max(0, tracker.clients_until_us(now_us) - self._origin_us)
+        self._failures: defaultdict[str, list[Send]] = defaultdict(list)
+        for send in tracker.clients.failures:
+            if send.ended_us >= self._origin_us and not (send.is_cut_off or send.is_aborted_on_purpose):
+                self._failures[send.producer.subject].append(send)
+
+    def of_producer(self, instances: Sequence[ProducerWaits]) -> Delay:
+        """Brokers cannot tell a failed send from an attempt that is retried, so their counts of records are used."""
+        name, source = instances[0].name, instances[0].client.source
+        waiting = [producer.waiting(self._now_us) for producer in instances]
+        waits = self._merged((producer.delays for producer in instances), waiting)
+        failures = self._failures[name]
+        failed, records = len(failures), sum(producer.records for producer in instances)
+        if source == "brokers":
+            seen = self._tracker.state.observed[name]
+            arrived = self._tracker.clients.requests.arrived[name]
+            failed, records = max(0, seen.failed - seen.aborted + seen.unknown - arrived), seen.sent
+        is_unacknowledged = any(producer.is_unacknowledged for producer in instances)
+        has_delay = waits.longest_us >= 0 and not (is_unacknowledged and not any(producer.has_offsets for producer in instances))
+        is_unusual = has_delay and waits.longest_us >= max(producer.usual_us for producer in instances)
+        has_arrivals = is_unacknowledged and self._tracker.backlog.is_traced
+        return Delay(
+            name,
+            "producer",
+            longest_s=_seconds(waits.longest_us) if has_delay else None,
+            failed=failed,
+            pending=sum(records.count for records in waiting),
+            records=records,
+            topics=tuple(sorted({topic for producer in instances for topic in producer.topics})),
+            errors=self._errors(failures),
+            source=source,
+            arrived=self._tracker.clients.requests.arrived[name] if has_arrivals else None,
+            longest_end_s=_seconds(waits.longest_end_us - self._origin_us),
+            unusual_s=_seconds(waits.longest_us) if is_unusual else 0.0,
+            lane=self._lane(waits, failures),
+        )
+
+    def of_reader(self, instances: Sequence[Reader]) -> Delay:
+        tracker = self._tracker
+        waiting = [tracker.waiting_for(reader, self._now_us) for reader in instances]
+        waits = self._merged((reader.delays for reader in instances), waiting)
+        pending = sum(records.count for records in waiting)
+        finished = sum(position.delays.finished for reader in instances for position in reader.positions.values())
+        if waits.longest_us >= max(tracker.usual_us(reader) + tracker.startup_us(reader) for reader in instances):
+            unusual_us = waits.longest_us
+        else:  # the first join may have taken longer than a later outage
+            stalls = (stall for reader in instances for stall in tracker.stalls(reader, self._now_us))
+            unusual_us = min(max(0, waits.longest_us), max((stall.length_us for stall in stalls), default=0))
+        return Delay(
+            instances[0].name,
+            instances[0].kind,
+            longest_s=None if waits.longest_us < 0 else _seconds(waits.longest_us),
+            pending=pending,
+            records=finished + pending,
+            topics=tuple(sorted({topic for reader in instances for topic in reader.topics})),
+            source=self._source(instances),
+            longest_end_s=_seconds(waits.longest_end_us - self._origin_us),
+            unusual_s=_seconds(unusual_us),
+            lane=self._lane(waits, ()),
+        )
+
+    def _source(self, instances: Sequence[Reader]) -> Source:
+        if any(reader.witness == "fetched" or self._tracker.unrecorded_producers(reader) for reader in instances):
+            return "brokers"
+        return "workload" if instances[0].is_built_in else "history"
+
+    def _merged(self, finished: Iterable[WaitTimes], waiting: Sequence[Waiting]) -> WaitTimes:
+        waits = WaitTimes.merged(self._origin_us, finished)
+        for records in waiting:
+            if records.longest_us > 0:
+                waits.add(records.until_us - records.longest_us, records.until_us)
+        return waits
+
+    def _errors(self, failures: Sequence[Send]) -> tuple[SendErrors, ...]:
+        times_us: defaultdict[str, list[int]] = defaultdict(list)
+        for send in failures:
+            times_us[send.error].append(send.ended_us - self._origin_us)
+        errors = (SendErrors(error, len(at), _seconds(at[0]), _seconds(at[-1])) for error, at in times_us.items())
+        return tuple(sorted(errors, key=lambda errors: -errors.count))
+
+    def _lane(self, waits: WaitTimes, failures: Sequence[Send]) -> Lane:
+        step_us, ages_us = step_for(self._length_us), waits.ages_us(self._length_us)
+        failed = [0] * len(ages_us)
+        for send in failures:
+            failed[min(len(failed) - 1, (send.ended_us - self._origin_us) // step_us)] += 1
+        waited_s = tuple(None if age_us is None else _seconds(age_us) for age_us in ages_us)
+        return Lane(step_us / US_PER_SECOND, waited_s, tuple(failed))
+
+
+def _seconds(time_us: int) -> float:
+    return round(time_us / US_PER_SECOND, 3)

@@ -1,0 +1,151 @@
+"""Answers `outage()` and `delay()` in conditions: the longest one so far, and why it may have been longer."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.producers import ProducerWaits
+from fencepost.analysis.outages.reader import Reader
+from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.base.plain_text import shown
+
+
+class Longest(NamedTuple):
+    """A subject's longest outage or delay."""
+
+    length_us: int
+    doubt: str = ""
+    """Why it may be longer."""
+    is_open: bool = False
+    """Whether more time could remove the doubt."""
+    caveat: str = ""
+    """What the measurement leaves out by definition."""
+    worst_us: int | None = None
+    """How long it may be despite the doubt, if that is known."""
+
+
+def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
+    """Return the longest outage of a client, group, topic, partition or broker, or of the controllers."""
+    if kind in ("client", "group"):
+        return _outage_of_client(tracker, kind, name, now_us)
+    cluster = tracker.cluster
+    if kind == "controllers":
+        is_known, periods = tracker.state.controller_epoch() is not None, cluster.controllers.periods(now_us)
+    elif kind == "broker":
+        is_known = name in cluster.brokers
+        periods = cluster.brokers[name].periods(now_us) if is_known else []
+    else:
+        keys = [key for key in cluster.unreadable if name == (key.topic if kind == "topic" else str(key))]
+        is_known = bool(keys)
+        periods = [period for key in keys for period in cluster.unwritable(key, now_us) + tracker.blocked(key, now_us)]
+    doubt = "" if is_known else f"{shown(name)} was never seen"
+    return _longest_of([period for period in periods if tracker.is_of_experiment(period)], doubt)
+
+
+def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
+    """Return the longest delay of a record of a client or a group. One that still waits counts until now."""
+    producers, readers = _subjects(tracker, kind, name)
+    waiting = [producer.waiting(now_us) for producer in producers]
+    waiting += [tracker.waiting_for(reader, now_us) for reader in readers]
+    finished_us = [producer.delays.longest_us for producer in producers]
+    finished_us += [reader.delays.longest_us for reader in readers]
+    length_us = max([0, *finished_us, *(records.longest_us for records in waiting)])
+    doubt = _lack_of_evidence(shown(name), producers, readers)
+    if not doubt and not all(producer.counts_records for producer in producers):
+        doubt = f"only the brokers' times are known for {shown(name)}. Record its history"
+    longest = Longest(length_us, doubt, caveat=_delay_caveat(tracker, shown(name), producers, readers))
+    if doubt:
+        return longest
+    if any(records.is_overdue for records in waiting):
+        return longest._replace(doubt=f"records of {shown(name)} were still waiting", is_open=True)
+    for reader in readers:
+        if any(producer.waiting(now_us, reader.topics).is_overdue for producer in tracker.sends.producers.values()):
+            return longest._replace(doubt=f"records for {shown(name)} were still waiting in a producer", is_open=True)
+    return _with_late_reports(longest, shown(name), producers, now_us)
+
+
+def _subjects(tracker: OutageTracker, kind: str, name: str) -> tuple[list[ProducerWaits], list[Reader]]:
+    return tracker.sends.named(name) if kind == "client" else [], tracker.reads.named(kind, name)
+
+
+def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
+    producers, readers = _subjects(tracker, kind, name)
+    periods = [period for producer in producers for period in producer.periods(now_us)]
+    periods += [period for reader in readers for period in tracker.stalls(reader, now_us)]
+    doubt = _lack_of_evidence(shown(name), producers, readers)
+    if not doubt and not all(producer.is_complete for producer in producers):
+        doubt = f"{shown(name)} does not report all of its waits. Record its history, or limit outage(TOPIC)"
+    longest = _longest_of(periods, doubt)._replace(caveat=_outage_caveat(tracker, shown(name), producers, readers))
+    if longest.doubt:
+        return longest
+    if any(producer.has_failed_last for producer in producers):
+        return longest._replace(doubt=f"{shown(name)} wrote nothing after a send had failed", is_open=True)
+    return _with_late_reports(longest, shown(name), producers, now_us)
+
+
+def _longest_of(periods: Sequence[Period], doubt: str) -> Longest:
+    length_us = max((period.length_us for period in periods if period.length_us >= OUTAGE_US), default=0)
+    if any(period.is_open for period in periods):
+        return Longest(length_us, doubt or "an outage had not ended", is_open=not doubt)
+    return Longest(length_us, doubt)
+
+
+def _lack_of_evidence(name: str, producers: Sequence[ProducerWaits], readers: Sequence[Reader]) -> str:
+    """Return why neither an outage nor a delay of a client can be ruled out, or an empty string."""
+    has_written = any(producer.acked_us for producer in producers)
+    has_received = any(reader.progress for reader in readers)
+    if not has_written and not has_received:
+        return f"{name} wrote and received no record"
+    if any(producer.is_unacknowledged for producer in producers):
+        return f"{name} reports no offsets, as with acks=0, so it cannot tell whether its records arrive"
+    if any(reader.is_ambiguous for reader in readers):
+        return f"{name} shares a client ID with another group. Give each its own client.id"
+    if unread := [key for reader in readers for key in reader.unread()]:
+        return f"{name} received no record of {unread[0]}, which is assigned to it"
+    return ""
+
+
+def _with_late_reports(longest: Longest, name: str, producers: Sequence[ProducerWaits], now_us: int) -> Longest:
+    """Add the time for which a producer that was not polled may have waited too."""
+    unreported_us = max((producer.unreported_us(now_us) for producer in producers), default=0)
+    if not unreported_us:
+        return longest
+    doubt = f"{name} learns the outcome of a send only when it is polled"
+    doubt += ". Call poll() regularly, and flush() before the check"
+    measured_us = max(longest.length_us, *(producer.delays.longest_us for producer in producers))
+    return longest._replace(doubt=doubt, worst_us=measured_us + unreported_us)
+
+
+def _outage_caveat(
+    tracker: OutageTracker, name: str, producers: Sequence[ProducerWaits], readers: Sequence[Reader]
+) -> str:
+    if any(reader.witness != "processed" for reader in readers):
+        return f"{name} reports no processing, so receiving a record counts as progress"
+    if not readers and any(producer.topic and producer.name in tracker.faulted_clients for producer in producers):
+        return f"{name} sent nothing while a step kept it from running, so that time does not count"
+    return ""
+
+
+def _delay_caveat(
+    tracker: OutageTracker, name: str, producers: Sequence[ProducerWaits], readers: Sequence[Reader]
+) -> str:
+    if any(producer.has_failures for producer in producers):
+        return f"some sends of {name} failed, which ended their waits. Limit failed() and unknown() too"
+    if unrecorded := [producer for reader in readers for producer in tracker.unrecorded_producers(reader)]:
+        return f"{shown(unrecorded[0].name)} has no history, so its records count from their arrival at a broker"
+    if any(reader.witness != "processed" for reader in readers):
+        return f"{name} reports no processing, so a record's wait ends when it is received"
+    return ""
+
+
+def latency_caveat(tracker: OutageTracker, name: str) -> str:
+    """Return why a producer's latency may be low although it was cut off."""
+    producers = tracker.sends.named(name)
+    if any(producer.is_unacknowledged for producer in producers):
+        return f"{shown(name)} waits for no acknowledgement, so its latency does not show whether records arrive"
+    if producers and all(producer.counts_records for producer in producers):
+        return ""
+    return "Only the time in brokers was checked. To include all waits, call cluster.watch(producer, config)"

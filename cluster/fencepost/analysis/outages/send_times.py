@@ -1,0 +1,66 @@
+"""When the record at each offset of a partition was sent."""
+
+from __future__ import annotations
+
+from array import array
+
+NO_RECORD = 2**62
+"""The time of an offset that no consumer waits for, such as a marker or an aborted record. It is later than any other."""
+
+
+class SendTimes:
+    """A record has the time of its append until a client reports the call that sent it.
+
+    The records below `existing_end` were there when measuring began, at `existing_us`.
+    """
+
+    def __init__(self, existing_end: int = 0, existing_us: int = 0) -> None:
+        self._first, self._existing_us = existing_end, existing_us
+        self._times_us = array("q")
+
+    @property
+    def end(self) -> int:
+        """The offset after the last record."""
+        return self._first + len(self._times_us)
+
+    def at(self, offset: int) -> int:
+        """Return when one record was sent."""
+        index = offset - self._first
+        if index < 0:
+            return self._existing_us
+        return self._times_us[index] if index < len(self._times_us) else NO_RECORD
+
+    def oldest_us(self, first: int, end: int) -> int:
+        """Return the earliest time in a range of offsets."""
+        if first < min(self._first, end):
+            return self._existing_us
+        return min(self._between(first, end), default=NO_RECORD)
+
+    def count(self, first: int, end: int) -> int:
+        """Return the number of records in a range of offsets."""
+        times_us = self._between(first, end)
+        return max(0, min(self._first, end) - first) + len(times_us) - times_us.count(NO_RECORD)
+
+    def put(self, offset: int, count: int, time_us: int) -> None:
+        """Set the time of consecutive records."""
+        index = offset - self._first
+        if index > len(self._times_us):
+            self._times_us += array("q", [NO_RECORD]) * (index - len(self._times_us))
+        if index >= 0:
+            self._times_us[index : index + count] = array("q", [time_us]) * count
+
+    def backdate(self, offset: int, called_us: int) -> bool:
+        """Give a known record the time of its call. Return whether that is earlier."""
+        index = offset - self._first
+        if 0 <= index < len(self._times_us) and called_us < self._times_us[index] != NO_RECORD:
+            self._times_us[index] = called_us
+            return True
+        return False
+
+    def truncate(self, end: int) -> None:
+        """Remove the records from an offset on."""
+        self._first = min(self._first, end)
+        del self._times_us[end - self._first :]
+
+    def _between(self, first: int, end: int) -> array[int]:
+        return self._times_us[max(0, first - self._first) : max(0, end - self._first)]

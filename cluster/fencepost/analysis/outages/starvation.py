@@ -1,0 +1,46 @@
+"""A reader is also out while the records for one of its partitions fail to reach the log.
+
+Those records have no offset, so the reader's own measurement cannot see them. If the only replica is down for 20 s and
+every send times out, a group receives nothing for 20 s although it has no backlog.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterable, Iterator, Sequence
+
+from fencepost.analysis.clients.model import ANY_PARTITION
+from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.producers import ProducerWaits
+from fencepost.analysis.outages.reader import Reader
+
+
+def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: int, now_us: int) -> Iterator[Period]:
+    """Yield the periods until `end_us` from an unacknowledged send to the reader's next progress in that partition.
+
+    A period ends with the producer's outage at the latest. A send without a partition stands for its whole topic.
+    """
+    for producer in producers:
+        for outage in producer.without_rejections(now_us):
+            assert outage.partition is not None
+            topic, number = outage.partition
+            keys = [key for key in reader.positions if key.topic == topic and number in (ANY_PARTITION, key.partition)]
+            calls_us = producer.unacknowledged_calls_us(outage) if keys else []
+            moves_us = [reader.positions[key].times_us for key in keys]
+            for began_us, ended_us in _gaps(calls_us, moves_us, reader.began_us, min(outage.ended_us, end_us)):
+                if ended_us - began_us >= reader.shortest_us:
+                    is_open = ended_us == end_us and outage.is_open
+                    yield from (Period(began_us, ended_us, is_open, key, ready_us=ended_us) for key in keys)
+
+
+def _gaps(
+    calls_us: Sequence[int], moves_us: Sequence[Sequence[int]], since_us: int, until_us: int
+) -> Iterator[tuple[int, int]]:
+    """Yield the time from each first call after a move of the reader until its next move."""
+    index = 0
+    while index < len(calls_us):
+        began_us = max(calls_us[index], since_us)
+        later_us = (times_us[at] for times_us in moves_us if (at := bisect_right(times_us, began_us)) < len(times_us))
+        ended_us = min([until_us, *later_us])
+        yield began_us, ended_us
+        index = max(index + 1, bisect_right(calls_us, ended_us - 1))

@@ -1,0 +1,115 @@
+"""Summarizes any number of waits in bounded memory, so that the age of the oldest waiting record can be drawn."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from msgspec import Struct
+
+CELLS_MAX = 400
+_FIRST_STEP_US = 50_000
+
+
+class _Cell(Struct):
+    """The waits that ended in one interval."""
+
+    first_began_us: int
+    longest_us: int
+
+
+class Waiting(Struct, frozen=True):
+    """Records that still wait. The oldest had waited for `longest_us` at `until_us`."""
+
+    count: int = 0
+    longest_us: int = 0
+    until_us: int = 0
+    is_overdue: bool = False
+    """Whether one has waited longer than usual. On a busy cluster, some young record is always on its way."""
+
+    def plus(self, count: int, since_us: int, until_us: int, usual_us: int) -> Waiting:
+        """Return these records together with some more."""
+        longest = max((self.longest_us, self.until_us), (until_us - since_us, until_us))
+        return Waiting(self.count + count, *longest, self.is_overdue or until_us - since_us >= usual_us)
+
+
+def step_for(length_us: int) -> int:
+    """Return the width of the cells for a length of time. It doubles, so that two cells become one."""
+    step_us = _FIRST_STEP_US
+    while length_us >= step_us * CELLS_MAX:
+        step_us *= 2
+    return step_us
+
+
+class WaitTimes:
+    """Waits may be added in any order. Adding a longer version of a wait corrects it."""
+
+    __slots__ = ("_cells", "_origin_us", "_step_us", "longest_end_us", "longest_us")
+
+    def __init__(self, origin_us: int) -> None:
+        self._origin_us = origin_us
+        self._step_us = _FIRST_STEP_US
+        self._cells: dict[int, _Cell] = {}
+        self.longest_us = -1
+        """-1 without any wait."""
+        self.longest_end_us = origin_us
+
+    @property
+    def last_end_us(self) -> int:
+        """The start of the last cell in which a wait ended."""
+        return self._origin_us + max(self._cells, default=0) * self._step_us
+
+    def add(self, began_us: int, ended_us: int) -> None:
+        """Add the wait of a record."""
+        self._add(began_us, ended_us, ended_us - began_us)
+        if ended_us - began_us > self.longest_us:
+            self.longest_us, self.longest_end_us = ended_us - began_us, ended_us
+
+    def _add(self, began_us: int, ended_us: int, length_us: int) -> None:
+        index = (ended_us - self._origin_us) // self._step_us
+        cell = self._cells.get(index)
+        if cell is not None:
+            if began_us < cell.first_began_us:
+                cell.first_began_us = began_us
+            if length_us > cell.longest_us:
+                cell.longest_us = length_us
+        elif index < CELLS_MAX:
+            self._cells[index] = _Cell(began_us, length_us)
+        else:
+            self._widen(step_for(ended_us - self._origin_us))
+            self._add(began_us, ended_us, length_us)
+
+    def _widen(self, step_us: int) -> None:
+        cells, narrow_us = self._cells, self._step_us
+        self._cells, self._step_us = {}, step_us
+        self._add_cells(cells, narrow_us)
+
+    def _add_cells(self, cells: dict[int, _Cell], step_us: int) -> None:
+        for index, cell in cells.items():
+            self._add(cell.first_began_us, self._origin_us + index * step_us, cell.longest_us)
+
+    @classmethod
+    def merged(cls, origin_us: int, parts: Iterable[WaitTimes]) -> WaitTimes:
+        """Return the waits of several parts together. All must have the same origin."""
+        whole = cls(origin_us)
+        for part in parts:
+            if part._step_us > whole._step_us:
+                whole._widen(part._step_us)
+            whole._add_cells(part._cells, part._step_us)
+            if part.longest_us > whole.longest_us:
+                whole.longest_us, whole.longest_end_us = part.longest_us, part.longest_end_us
+        return whole
+
+    def ages_us(self, length_us: int) -> list[int | None]:
+        """Return the greatest age of a waiting record in each cell of `step_for(length_us)`. No wait may end later."""
+        self._widen(step_for(length_us))
+        ages_us: list[int | None] = []
+        later_began_us: int | None = None  # the earliest start of the waits that end in later cells
+        for index in reversed(range(length_us // self._step_us + 1)):
+            cell, cell_end_us = self._cells.get(index), self._origin_us + (index + 1) * self._step_us
+            found = [] if cell is None else [cell.longest_us]
+            if later_began_us is not None and later_began_us < cell_end_us:
+                found.append(cell_end_us - later_began_us)
+            ages_us.append(max(found, default=None))
+            if cell is not None and (later_began_us is None or cell.first_began_us < later_began_us):
+                later_began_us = cell.first_began_us
+        return ages_us[::-1]
