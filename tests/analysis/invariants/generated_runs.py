@@ -146,14 +146,12 @@ def outcome_of(seed: int) -> Outcome:
 
 def _plant(plan: Plan, trace: Sequence[Traced], rng: Random) -> Iterator[tuple[str, bool]]:
     """Plant each kind of anomaly for which the run has a suitable record, and yield whether it is reported."""
-    checker = InvariantSet([], setting_of(plan))
-    for traced in trace:
-        checker.on_event(traced)
     reads = [(traced, traced.event) for traced in trace if isinstance(traced.event, RecordConsumed)]
     ends = {TopicPartition(one.topic, one.partition): one.offset + 1 for _, one in reads if one.final}
 
     def is_reported(tampered: list[Traced], *anomalies: str) -> bool:
-        checker.trace = tampered
+        checker = InvariantSet([], setting_of(plan))
+        checker.on_events(tampered)
         checker.at_end(Evidence(trace[-1].time_us, read_back=True, stable_offsets=ends))
         return any(one.anomaly in anomalies and not one.permitted for one in checker.judgements)
 

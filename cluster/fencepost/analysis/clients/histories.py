@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from collections import deque
+from collections.abc import Callable
 from itertools import count
 
 from fencepost.analysis.clients.model import NO_TOPIC, Client, Delivery, Send
@@ -19,11 +19,11 @@ from fencepost.base.trace.histories import (
     ClientOpened,
     ProducerStarting,
     RecordsPolled,
+    ReportsServed,
     SendCalled,
     SendEnded,
     SendQueued,
     SendRepeated,
-    ReportsServed,
     TransactionBegan,
 )
 

@@ -130,6 +130,8 @@ class Send(Struct, eq=False):
     error: str = ""
     offset: int = -1
     stage: SendStage = "sent"
+    blocked_us: int = 0
+    """In the stage `blocked`: how long the call had blocked. `called_us` may include the start of its producer too."""
     is_cut_off: bool = False
     """The run ended while it was pending. That is not a failure."""
     is_abandoned: bool = False

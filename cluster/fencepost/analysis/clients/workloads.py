@@ -29,6 +29,9 @@ from fencepost.base.trace.waits import COMMIT, WorkloadBlocked, WorkloadEnded, W
 _BLOCKED_CALL = ""
 """The key of a pending call that has no record yet. Its wait belongs to the workload's next record."""
 
+_CANCELLED = "cancelled"
+"""What a `produce` step reports instead of an error if the fault phase ends before its record has an outcome."""
+
 
 class Workloads:
     """`is_seen_by_brokers` tells whether brokers trace a client's requests. Apache Kafka's do not."""
@@ -138,11 +141,13 @@ class Workloads:
 
     def _on_failed(self, traced: Traced, event: RecordFailed | RecordUnknown) -> None:
         send = self._end(traced, event, "failed" if isinstance(event, RecordFailed) else "unknown")
-        send.error, send.is_cut_off = event.error, self._is_run_ending and event.error in CLIENT_EXITS
+        send.error = event.error
+        send.is_cut_off = event.error == _CANCELLED or (self._is_run_ending and event.error in CLIENT_EXITS)
         if isinstance(event, RecordFailed):
             self._unlocated.pop(event.value, None)
             if event.blocked_us:
-                send.stage, send.called_us = "blocked", min(send.called_us, send.queued_us - event.blocked_us)
+                send.stage, send.blocked_us = "blocked", event.blocked_us
+                send.called_us = min(send.called_us, send.queued_us - event.blocked_us)
         for notify in self._subscribers.ended:
             notify(send)
 

@@ -13,19 +13,18 @@ from copy import deepcopy
 from itertools import chain
 
 from fencepost.analysis.clients.model import Send
-from fencepost.analysis.logs.writes import Writes
-from fencepost.analysis.outages.send_times import NO_RECORD, SendTimes
-
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
+from fencepost.analysis.logs.writes import Writes
 from fencepost.analysis.outages.cluster import Track
 from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Reason
+from fencepost.analysis.outages.send_times import NO_RECORD, SendTimes
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import PROBE
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import ProduceAppended
-from fencepost.base.trace.events import HighWatermarkAdvanced, RecordAcknowledged, Traced
+from fencepost.base.trace.events import HighWatermarkAdvanced, Traced
 from fencepost.base.trace.transactions import TransactionEnded
 
 
@@ -180,11 +179,10 @@ class Backlog:
         partition = self.partitions[send.partition]
         if not self.is_traced:
             partition.sent.put(send.offset, 1, send.called_us)
-        elif send.called_us < partition.elected_us and not self._is_in_current_log(send):
+            return send.offset < partition.passed_end
+        if send.called_us < partition.elected_us and not self._is_in_current_log(send):
             return False
-        elif not partition.sent.backdate(send.offset, send.called_us):
-            return False
-        return send.offset < partition.passed_end
+        return partition.sent.backdate(send.offset, send.called_us) and send.offset < partition.passed_end
 
     def on_ended(self, send: Send) -> None:
         """Without a trace of the brokers, a record is ready once it is acknowledged."""

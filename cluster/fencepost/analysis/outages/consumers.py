@@ -10,8 +10,9 @@ its waits.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import get_args
 
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.model import Client, Delivery, DeliveryStage, Interruption, Send
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.entities import parse_partitions
 from fencepost.analysis.cluster.handlers import Handlers
@@ -19,10 +20,8 @@ from fencepost.analysis.outages.backlog import Backlog
 from fencepost.analysis.outages.reader import Reader
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
-from fencepost.analysis.clients.activity import Clients
-from fencepost.analysis.clients.model import Client, Delivery, DeliveryStage, Interruption, Send
-from fencepost.base.trace.clients import OffsetListed
 from fencepost.base.trace import events, groups, histories, shares, waits
+from fencepost.base.trace.clients import OffsetListed
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.faults import OffsetsReset
 
@@ -72,7 +71,9 @@ class ConsumerOutages:
     def readers(self) -> Iterator[Reader]:
         """Yield the best reader of each subject."""
         for stages in self._subjects:
-            yield next((reader for reader in stages.values() if reader.progress or reader.is_built_in), stages["fetched"])
+            yield next(
+                (reader for reader in stages.values() if reader.progress or reader.is_built_in), stages["fetched"]
+            )
 
     def named(self, kind: str, name: str) -> list[Reader]:
         """Return the readers that `group:NAME` or a client's name means. A member stands for its group."""
@@ -93,7 +94,9 @@ class ConsumerOutages:
                     self._assign(group.name, client.name, parse_partitions(partitions))
 
     def _new_readers(self, name: str, began_us: int, *, is_group: bool) -> _Readers:
-        self._subjects.append({stage: Reader(name, stage, self._backlog, began_us, is_group=is_group) for stage in _STAGES})
+        self._subjects.append(
+            {stage: Reader(name, stage, self._backlog, began_us, is_group=is_group) for stage in _STAGES}
+        )
         return self._subjects[-1]
 
     def _of_group(self, name: str) -> _Readers:
@@ -138,7 +141,9 @@ class ConsumerOutages:
                 reader.fetched(delivery.partition, delivery.offsets[-1], delivery.time_us)
             elif reader is not None:
                 is_released = delivery.acknowledgement == "release"
-                reader.finish(delivery.partition, delivery.offsets, consumer.name, delivery.time_us, is_released=is_released)
+                reader.finish(
+                    delivery.partition, delivery.offsets, consumer.name, delivery.time_us, is_released=is_released
+                )
         elif delivery.stage == "processed":
             self._on_processed(delivery)
         elif delivery.stage == "polled":
@@ -268,10 +273,10 @@ class ConsumerOutages:
     def _on_interrupted(self, interruption: Interruption) -> None:
         """A closed consumer wants no more records if another instance on its machine goes on."""
         client = interruption.client
-        if interruption.cause == "closed" and client in self._standalone:
-            if any(peer.is_running for peer in self._peers(client)):
-                for reader in self._standalone.pop(client).values():
-                    reader.ended_us = interruption.time_us
+        is_closed_standalone = interruption.cause == "closed" and client in self._standalone
+        if is_closed_standalone and any(peer.is_running for peer in self._peers(client)):
+            for reader in self._standalone.pop(client).values():
+                reader.ended_us = interruption.time_us
 
     def _on_assigned(self, traced: Traced, event: groups.GroupAssigned | groups.ConsumerAssigned) -> None:
         self._assign(event.group, event.client, parse_partitions(event.partitions))
@@ -327,7 +332,11 @@ class ConsumerOutages:
     def _on_processed(self, report: Delivery) -> None:
         """A report without a group is for the only group that reads the partition."""
         consumer, key = report.consumer, report.partition
-        names = {consumer.group} if consumer.group else {reader.name for reader in self._following(key) if reader.kind == "group"}
+        names = (
+            {consumer.group}
+            if consumer.group
+            else {reader.name for reader in self._following(key) if reader.kind == "group"}
+        )
         if len(names) == 1:
             reader = self._of_group(names.pop())["processed"]
             reader.is_unordered = True

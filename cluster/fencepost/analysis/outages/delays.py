@@ -51,7 +51,9 @@ class _Measurement:
             arrived = self._tracker.clients.requests.arrived[name]
             failed, records = max(0, seen.failed - seen.aborted + seen.unknown - arrived), seen.sent
         is_unacknowledged = any(producer.is_unacknowledged for producer in instances)
-        has_delay = waits.longest_us >= 0 and not (is_unacknowledged and not any(producer.has_offsets for producer in instances))
+        has_delay = waits.longest_us >= 0 and not (
+            is_unacknowledged and not any(producer.has_offsets for producer in instances)
+        )
         is_unusual = has_delay and waits.longest_us >= max(producer.usual_us for producer in instances)
         has_arrivals = is_unacknowledged and self._tracker.backlog.is_traced
         return Delay(

@@ -116,5 +116,4 @@ class ReadDelays:
         self._next = offset
         self._ends.append(offset)
         self._times_us.append(now_us)
-        if offset > self._backlog.passed_end:
-            self._backlog.passed_end = offset
+        self._backlog.passed_end = max(self._backlog.passed_end, offset)

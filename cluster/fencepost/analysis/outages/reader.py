@@ -11,20 +11,18 @@ from array import array
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Sequence
-
-from fencepost.analysis.clients.model import DeliveryStage, Send
-from fencepost.analysis.outages.read_delays import ReadDelays
-from fencepost.analysis.outages.send_times import NO_RECORD
-from fencepost.analysis.outages.wait_times import WaitTimes
 from typing import Literal
 
 from msgspec import Struct, field
 
+from fencepost.analysis.clients.model import DeliveryStage, Send
 from fencepost.analysis.outages.backlog import Backlog, ReadyRecords
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.read_delays import ReadDelays
+from fencepost.analysis.outages.send_times import NO_RECORD
 from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.outages.wait_times import WaitTimes
 from fencepost.base.ids import TopicPartition
-
 
 
 class Progress(Struct):

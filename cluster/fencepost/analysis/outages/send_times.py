@@ -5,7 +5,7 @@ from __future__ import annotations
 from array import array
 
 NO_RECORD = 2**62
-"""The time of an offset that no consumer waits for, such as a marker or an aborted record. It is later than any other."""
+"""Stands for the time of a marker or an aborted record, which no consumer waits for. It is later than any other."""
 
 
 class SendTimes:

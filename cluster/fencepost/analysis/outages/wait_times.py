@@ -68,10 +68,8 @@ class WaitTimes:
         index = (ended_us - self._origin_us) // self._step_us
         cell = self._cells.get(index)
         if cell is not None:
-            if began_us < cell.first_began_us:
-                cell.first_began_us = began_us
-            if length_us > cell.longest_us:
-                cell.longest_us = length_us
+            cell.first_began_us = min(cell.first_began_us, began_us)
+            cell.longest_us = max(cell.longest_us, length_us)
         elif index < CELLS_MAX:
             self._cells[index] = _Cell(began_us, length_us)
         else:

@@ -45,7 +45,7 @@ class UnacknowledgedRecords:
         records = f"{self.client}: {self.count} {self.outcome}"
         if self.error == ABORTED:
             return f"{records}: in transactions that it aborted on purpose, {when}"
-        if self.error in CLIENT_EXITS:
+        if self.is_at_end or self.error in CLIENT_EXITS:
             ending = "the run ended" if self.is_at_end else f"it was {self.error}"
             return f"{records}: {_AT_EXIT.get(self.stage, 'still waiting for a response')} when {ending} {when}"
         waited = " to ".join(dict.fromkeys((f"{self.shortest_s:.1f}", f"{self.longest_s:.1f}")))
@@ -69,7 +69,7 @@ def given_up(failures: Iterable[Send], start_us: int) -> tuple[UnacknowledgedRec
 
 
 def _summary(sends: Sequence[Send], start_us: int) -> UnacknowledgedRecords:
-    first, waits_us = sends[0], [send.ended_us - send.called_us for send in sends]
+    first, waits_us = sends[0], [send.blocked_us or send.ended_us - send.called_us for send in sends]
     return UnacknowledgedRecords(
         first.producer.subject,
         first.outcome,
