@@ -28,7 +28,7 @@ class Ties:
 
     def first_of(self, candidates: Sequence[T]) -> T:
         """Return the candidate that goes first."""
-        return candidates[0] if len(candidates) == 1 else candidates[self._rng.randrange(len(candidates))]
+        return candidates[0] if len(candidates) == 1 else candidates[self._rng.randrange(0, len(candidates))]
 
     def timer_loses(self, late_ms: float) -> bool:
         """Whether the requests that arrived during a pause are handled before a timer that expired during it."""

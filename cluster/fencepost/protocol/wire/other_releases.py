@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import field, fields, make_dataclass
-from types import MappingProxyType
+from types import GenericAlias, MappingProxyType
 from typing import Any, NamedTuple, get_args
 from uuid import UUID
 
@@ -160,5 +160,5 @@ def _derived_type(annotation: Any, changes: _Changes, *, is_flexible: bool) -> A
     element = next(iter(get_args(array)), None)
     if not hasattr(element, "__flexible__"):
         return annotation
-    derived = tuple[_derived_class(element, changes, is_flexible=is_flexible), ...]  # type: ignore[misc]
+    derived = GenericAlias(tuple, (_derived_class(element, changes, is_flexible=is_flexible), ...))
     return derived | None if is_nullable else derived

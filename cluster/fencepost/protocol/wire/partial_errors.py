@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from fencepost.base.errors import ErrorCode
+from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ports import Buffer
 from fencepost.protocol.wire.api_keys import ApiKey
 from fencepost.protocol.wire.message_writer import write_message
@@ -34,11 +34,11 @@ PartErrors = Mapping[Part, ErrorCode]
 
 
 class _Arrays(NamedTuple):
-    """The names of a message's array of topics, of each topic's array of partitions, and of a partition's index."""
+    """The names of a message's array of topics, of each topic's array of partitions, and of a partition's number."""
 
     topics: str
     partitions: str = ""
-    index: str = "partition_index"
+    number: str = "partition_index"
 
 
 class _Layout(NamedTuple):
@@ -90,7 +90,7 @@ def named_parts(api_key: int, version: int, body: Buffer, all_topics: Iterable[s
     if not arrays.partitions:
         return [(topic_key(topic), WHOLE_TOPIC) for topic in topics]
     return [
-        (topic_key(topic), getattr(partition, arrays.index))
+        (topic_key(topic), getattr(partition, arrays.number))
         for topic in topics
         for partition in getattr(topic, arrays.partitions)
     ]
@@ -109,7 +109,7 @@ def with_errors(api_key: int, version: int, body: Buffer, failed: PartErrors) ->
     layout = _LAYOUTS[api_key]
     arrays = layout.response
     served = read_response_body(api_key, version, body)
-    if api_key == ApiKey.FETCH and getattr(served, "error_code", 0):
+    if api_key == ApiKey.FETCH and getattr(served, "error_code", NO_ERROR) is not NO_ERROR:
         return bytes(body)  # the session has failed, and such a response has no partitions
     served = _without(served, arrays, failed)
     response = as_fields(served)
@@ -121,7 +121,7 @@ def with_errors(api_key: int, version: int, body: Buffer, failed: PartErrors) ->
             topics.append(by_key[key])
         failure = {"error_code": error, **layout.unknown}
         if arrays.partitions:
-            by_key[key].setdefault(arrays.partitions, []).append({arrays.index: partition, **failure})
+            by_key[key].setdefault(arrays.partitions, []).append({arrays.number: partition, **failure})
         else:
             by_key[key] |= failure
     return write_message(load_response_schema(api_key, version), response)
@@ -146,7 +146,7 @@ def _without(message: Message, arrays: _Arrays, failed: PartErrors) -> Message:
         key = topic_key(topic)
         if arrays.partitions:
             partitions = getattr(topic, arrays.partitions)
-            if rest := tuple(part for part in partitions if (key, getattr(part, arrays.index)) not in failed):
+            if rest := tuple(part for part in partitions if (key, getattr(part, arrays.number)) not in failed):
                 kept.append(replace(topic, **{arrays.partitions: rest}))
         elif (key, WHOLE_TOPIC) not in failed and (getattr(topic, "topic_id", None), WHOLE_TOPIC) not in failed:
             kept.append(topic)

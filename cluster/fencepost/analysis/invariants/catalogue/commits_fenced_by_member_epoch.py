@@ -129,7 +129,8 @@ class CommitsFencedByMemberEpoch(Invariant):
             del self._coordinators[traced.node]
 
     def _accepts_earlier_epochs(self, node: str) -> bool:
-        return is_at_least(self.model.node(node).static_configs.get(VERSION_CONFIG) or DEFAULT_VERSION, "4.3")
+        configs = self.model.node(node).static_configs or {}
+        return is_at_least(configs.get(VERSION_CONFIG) or DEFAULT_VERSION, "4.3")
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted, known: _CoordinatorEpochs) -> None:
         commit = _commit_of(event)
