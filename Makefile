@@ -11,9 +11,13 @@ export PYTHONDONTWRITEBYTECODE :=
 
 .PHONY: demo collect test thorough lowest check parity upstream bench explore oracle pinned soak lessons lessons-on-kafka format proto coverage lock docs clean
 
-demo: $(READY) ## Kill a leader under load: in the simulator with acks=all and acks=1, then on real processes
-	$(BIN)/fencepost run demo --all-variants
+demo: $(READY) ## Kill a leader under load: on real processes, then in the simulator with acks=all and acks=1
 	$(BIN)/fencepost run demo --on local
+	$(BIN)/fencepost run demo --all-variants
+	@printf '%s\n' '' 'Next, run `. $(BIN)/activate`, and try:' \
+		'  fencepost run demo --variant acks-1 --why   # find what the loss depends on' \
+		'  fencepost up                                # start a cluster to break' \
+		'  fencepost learn                             # take the course'
 
 collect: $(READY) ## Compile the tests once; otherwise each worker of the first `make test` does
 	$(BIN)/python -m pytest --collect-only -q

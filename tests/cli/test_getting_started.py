@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from tests.doubles.manual import FIGURES, assert_shows, blocks, session
+from tests.doubles.manual import FIGURES, LANES, assert_shows, blocks, session
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -67,7 +67,9 @@ def test_lesson_example_prints_the_documented_output(run):
 def test_the_demo_shows_a_loss_within_80_columns(run):
     assert [command for command, _ in session(SETUP)] == ["make demo", "make test"]
     recipe = re.search(r"^demo:.*\n((?:\t.*\n)+)", (ROOT / "Makefile").read_text(), re.MULTILINE)[1]
-    simulated, real = (run(line.replace("$(BIN)/", "")) for line in recipe.splitlines())
-    assert_shows(blocks("../README.md", "text")[0], simulated, FIGURES)
+    commands = recipe.replace("\\\n", "").replace("$(BIN)/", "").replace("\t@", "").splitlines()
+    real, simulated, advice = map(run, commands)
+    assert_shows(blocks("../README.md", "text")[0], simulated, f"{FIGURES}|{LANES}")
     assert "lost acked 0 · duplicates 0" in real
-    assert max(map(len, (simulated + real).splitlines())) <= 80
+    assert "fencepost run demo --variant acks-1 --why" in advice
+    assert max(map(len, (simulated + real + advice).splitlines())) <= 80

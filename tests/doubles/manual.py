@@ -7,6 +7,7 @@ DOCS = Path(__file__).resolve().parents[2] / "docs"
 TIMING = r"\bb\d\b|\d+\.\d+ ?s\b"
 """The elected broker and measured times."""
 FIGURES = r"\d+(?:[.,]\d+)*"
+LANES = "[━▲─╌░·▂▄▆█]+"
 
 
 def blocks(page, language):

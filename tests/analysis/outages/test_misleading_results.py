@@ -50,9 +50,10 @@ def test_member_that_joins_a_working_group_is_not_excused_as_a_first_join():
     assert "a new member of g starts" in [one.text for one in outage_of(result, "g").events]
 
 
-def test_fault_on_the_link_to_another_broker_is_no_cause():
+def test_outage_lists_only_the_steps_that_were_active_during_it():
     text = """  r: {consume: orders}
-steps: [{id: other, at: 1s, slow: r -> b1, latency: 5ms}, {id: s, at: 2s, hold: r -> b2, apis: [Fetch], for: 3s}]"""
+steps: [{id: other, at: 1s, slow: r -> b1, latency: 5ms, for: 500ms},
+  {id: s, at: 2s, hold: r -> b2, apis: [Fetch], for: 3s}]"""
     events = outage_of(run(SHOP + text, TWO_BROKERS), "r").events
     assert [one.text for one in events] == ["step s: hold r → b2 apis=Fetch"]
 
@@ -68,18 +69,18 @@ def test_failover_is_not_credited_to_the_restart_of_the_old_leader():
     assert outage_of(run(text, "cluster/config/broker.session.timeout.ms=3000"), "shop").ended == "itself"
 
 
-def test_unclean_election_is_credited_to_the_start_of_the_new_leader():
+def test_unclean_election_follows_the_start_of_the_new_leader():
     text = "steps: [{id: a, at: 500ms, kill: b2, for: 5s}, {id: b, at: 4500ms, kill: b1}]"
     topic = "{replicas: [[b1, b2]], replication-factor: 2, config: {unclean.leader.election.enable: true}}"
     result = run(text, f"cluster/topics/orders={topic}", "cluster/config/broker.session.timeout.ms=3000", "duration=9s")
-    assert next(one for one in result.outages if one.problem == "unreadable").until.endswith("b2 was started")
+    assert next(one for one in result.outages if one.problem == "unreadable").until.endswith("step a ended")
 
 
-def test_expired_session_is_not_credited_to_the_restart_of_the_member():
+def test_group_that_waits_for_a_killed_member_shows_its_session_timeout():
     text = SHOP + WORKER + "steps: [{id: s, at: 2s, kill: worker, for: 1s}]"
     result = run(text, "clients/worker/config/session.timeout.ms=6000", "duration=12s")
-    assert outage_of(result, "billing").ended == "itself"
-    assert "stops waiting for the killed process of worker" in text_of(result)
+    assert outage_of(result, "billing").until.endswith(" s after step s ended")
+    assert "stops waiting for the killed process of worker (session.timeout.ms=6000)" in text_of(result)
 
 
 def test_added_partition_without_an_owner_has_a_cause_and_no_end():
@@ -89,24 +90,25 @@ def test_added_partition_without_an_owner_has_a_cause_and_no_end():
     assert "add-partitions" in text_of(result) and "no member of billing is assigned orders-1" in text_of(result)
 
 
-def test_copier_is_linked_to_the_partition_that_it_writes():
+def test_copier_waits_for_the_partition_that_it_writes():
     text = SHOP + "  copy: {transact: orders, to: copies}\nsteps: [{id: s, at: 2s, stop: b3, for: 32s}]"
     result = run(text, "cluster/topics/copies={replicas: [[b3]]}", "duration=36s")
-    assert next(one for one in result.outages if one.kind == "producer").duration_s > 31  # past its call's timeout
-    assert "copies-0" in next(one for one in result.outages if one.kind == "group").waited_for
+    writing = next(outage for outage in result.outages if outage.kind == "producer")
+    assert writing.duration_s > 31  # past its call's timeout
+    assert "copies-0" in writing.waited_for
 
 
 @pytest.mark.parametrize("step", ["revoke: {user: worker, group: billing}", "isolate: shop, for: 3s"])
 def test_group_that_is_rejected_or_gets_no_input_is_not_called_unaffected(step):
     result = run(SHOP + WORKER + f"steps: [{{id: s, at: 2s, {step}}}]", "cluster/security=sasl")
-    assert "billing" not in harm.unaffected(result)
+    assert next(client for client in result.clients if client.name == "billing").is_affected
 
 
-def test_clients_are_named_together_only_if_they_share_a_cause():
-    text = "clients: {a: {produce: orders, rate: 5/s}, b: {produce: orders, rate: 5/s}}\nsteps: "
+def test_clients_share_a_row_only_if_their_lanes_look_alike():
+    text = "clients: {a: {produce: orders, rate: 20/s}, b: {produce: orders, rate: 20/s}}\nsteps: "
     together = run(text + "[{id: s, at: 1s, isolate: clients, for: 3s}]")
-    apart = run(text + "[{id: s, at: 1s, isolate: a, for: 3s}, {id: t, at: 1s, isolate: b, for: 3s}]")
-    assert ["1 more producer stalled with it" in text_of(one) for one in (together, apart)] == [True, False]
+    apart = run(text + "[{id: s, at: 1s, isolate: a, for: 3s}]")
+    assert ["a writes" in text_of(result) for result in (together, apart)] == [False, True]
 
 
 def test_records_that_a_share_group_archived_lead_the_result():

@@ -1,4 +1,4 @@
-"""Each kind of outage, how it ends, what it is linked to, and the condition that limits it."""
+"""Each kind of outage, how it ends, the facts that it lists, and the condition that limits it."""
 
 import asyncio
 import json
@@ -8,8 +8,9 @@ from aiokafka import AIOKafkaProducer
 from tests.scenario.run.test_what_a_result_says import HEADER, run
 
 from fencepost.analysis.outages.periods import Period, simultaneous
-from fencepost.analysis.report import terminal_text, variants_text
+from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.terminal import closing_line
+from fencepost.analysis.report.variants import compare
 from fencepost.scenario import ScenarioError, read_document, run_story
 
 SHOP = "clients:\n  shop: {produce: orders, rate: 5/s}\n"
@@ -29,7 +30,7 @@ def expecting(*conditions, kind="finally"):
     return f"\nexpect: {json.dumps([{'id': f'c{index}', kind: one} for index, one in enumerate(conditions)])}"
 
 
-def test_group_is_linked_to_its_offsets_partition_and_the_verdict_stays():
+def test_group_waits_for_its_offsets_partition_and_the_verdict_stays():
     text = SHOP + WORKER + 'steps: [{id: patch, at: 2s, stop: "coordinator(group:billing)"}]'
     broken, fixed = (
         run(text, "cluster/config/min.insync.replicas=2", f"cluster/config/offsets.topic.replication.factor={factor}")
@@ -38,11 +39,12 @@ def test_group_is_linked_to_its_offsets_partition_and_the_verdict_stays():
     first = broken.outages[0]
     assert (first.name, first.ended, first.waited_for[0]) == ("billing", "healing", "__consumer_offsets-0")
     assert first.records == pytest.approx(5 * first.duration_s, abs=3)
-    assert terminal_text(broken).splitlines()[1].startswith("  Group billing processed nothing for ")
+    assert "s for group billing" in terminal_text(broken).splitlines()[1]
+    assert "__consumer_offsets-0" in [lane.name for lane in broken.timeline.states]
     assert closing_line([broken]) == "PASS: 3 checks hold. None of them limits outages."
     assert json.loads(json.dumps(broken.to_json()))["outages"][0]["kind"] == "group"
     assert fixed.outages == ()
-    assert [" s, billing" in row for row in variants_text([broken, fixed]).splitlines()[1:3]] == [True, False]
+    assert compare([broken, fixed]).clients == [("group", "billing")]
 
 
 @pytest.mark.parametrize(
@@ -65,11 +67,12 @@ def test_outage_is_measured_and_checked_past_the_duration():
     assert result.checks[0].outcome == "violated"
 
 
-def test_simultaneous_outages_are_not_linked_without_evidence():
+def test_outage_lists_all_active_steps_and_waits_for_nothing_that_it_does_not_need():
     result = run(SHOP + "steps: [{id: a, at: 1s, stop: c1, for: 3s}, {id: b, at: 1s, isolate: shop, for: 3s}]")
     shop = outage_of(result, "shop")
-    assert shop.waited_for == () and not any("c1" in one.text for one in shop.events)
-    assert "had no active controller" in text_of(result) and "isolate shop" in text_of(result)
+    assert shop.waited_for == ()
+    assert [event.text for event in shop.events if event.kind == "fault"] == ["step a: stop c1", "step b: isolate shop"]
+    assert [lane.name for lane in result.timeline.states] == ["controllers"]
 
 
 def test_wait_for_metadata_counts_as_latency_and_as_an_outage():
@@ -83,7 +86,7 @@ def test_writes_that_are_given_up_are_in_the_summary():
     result = run(SHOP + "steps: [{id: s, at: 1s, stop: b1, for: 4s}]", ONE_REPLICA, timeouts)
     shop = outage_of(result, "shop")
     assert shop.failed == result.failed + result.unknown > 0 and 4 <= shop.duration_s < 5.5
-    assert f"{shop.failed} of {result.sent} sends ended with an error" in text_of(result)
+    assert f"{shop.failed} of {result.sent} sends of shop failed" in text_of(result)
 
 
 def test_consumer_that_the_scenario_stopped_is_marked():

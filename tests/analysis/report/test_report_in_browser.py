@@ -106,6 +106,11 @@ def test_run_opens_with_its_loss_and_nothing_about_it_is_green(page: Page) -> No
     assert set(run.locator(".top .good, .lanes .good, .badge.good").all_inner_texts()) == {"✔ holds"}
 
 
+def test_report_opens_with_the_comparison(page: Page) -> None:
+    assert page.locator("h1").first.inner_text().endswith(f"acks=1 lost {reported_runs()[1][1].result.lost} records.")
+    assert "fail-as-expected" in page.locator(".variants tr", has_text="acks-1").inner_text()
+
+
 def test_all_sections_are_visible_and_fit_the_viewport(page: Page) -> None:
     assert page.title() == "short-crash · Fencepost", "a script in user text was executed"
     assert page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
@@ -113,7 +118,8 @@ def test_all_sections_are_visible_and_fit_the_viewport(page: Page) -> None:
     for name in ("as written", "acks-1"):
         assert page.get_by_role("link", name=name, exact=True).first.is_visible()
     for part in (
-        ".lane.harm i",
+        ".periods .harm",
+        ".curves svg",
         ".why",
         ".variants",
         ".verdicts",

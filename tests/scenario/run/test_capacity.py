@@ -60,7 +60,7 @@ class Observed:
     def outage(self, name):
         return next(one for one in self.result.outages if one.name == name)
 
-    def causes(self, name):
+    def facts(self, name):
         return "\n".join(event.text for event in self.outage(name).events)
 
 
@@ -93,7 +93,7 @@ def test_request_that_waits_for_replicas_holds_no_handler():
     clients = "p1: {produce: orders, rate: 5/s}, p2: {produce: orders, rate: 5/s, acks: 1}"
     run = Observed("request-time: 10ms", **REPLICATED, clients=clients, steps="{id: a, at: 1s, pause: b2}")
     assert [one.client for one in run.events(ProduceCompleted, 2)] == ["p2"] * 10
-    assert "request handlers" not in run.causes("p1")
+    assert "request handlers" not in run.facts("p1")
 
 
 def test_request_of_a_killed_client_is_still_executed():
@@ -154,16 +154,16 @@ def test_overlapping_changes_of_a_rate_end_separately():
 
 
 @pytest.mark.parametrize(
-    ("limit", "cause"),
+    ("limit", "subject", "wait"),
     [
-        ("b1, request-time: 1m", "for b1's request handlers (peak: 100% busy"),
-        ("b1, bandwidth: 1B/s", "p1 waits 2.0 s for b1's network card (peak: 100% of its inbound bandwidth)"),
-        ("b2, bandwidth: 1B/s", "follower b2 waits 2.0 s for b2's network card"),
+        ("b1, request-time: 1m", "p1", "for b1's request handlers (peak: 100% busy"),
+        ("b1, bandwidth: 1B/s", "p1", "p1 waits 2.0 s for b1's network card (peak: 100% of its inbound bandwidth)"),
+        ("b2, bandwidth: 1B/s", "orders-0", "follower b2 waits 2.0 s for b2's network card"),
     ],
 )
-def test_outage_names_the_capacity_that_it_waited_for(limit, cause):
+def test_outage_names_the_capacity_that_it_waited_for(limit, subject, wait):
     run = Observed("", **REPLICATED, steps=f"{{id: a, at: 1s, limit: {limit}, for: 2s}}")
-    assert cause in run.causes("p1")
+    assert wait in run.facts(subject)
     assert run.outage("p1").until == "until step a ended"
 
 
@@ -171,7 +171,7 @@ def test_saturated_broker_is_not_blamed_for_a_client_that_cannot_reach_it():
     clients = producers(4, "rate: 10/s, config: {max.in.flight.requests.per.connection: 1}")
     run = Observed("request-time: 50ms", clients=clients, steps="{id: a, at: 2s, isolate: p1}", duration="6s")
     assert run.events(LoadMeasured)[-1].idle_percent == 0
-    assert "request handlers" not in run.causes("p1")
+    assert "request handlers" not in run.facts("p1")
 
 
 def test_saturated_broker_is_reported_without_an_outage():
@@ -242,7 +242,7 @@ def test_short_result_names_a_kill_that_follows_several_other_steps():
         "{id: crash, at: 4s, kill: b1, for: 1s}",
     )
     run = Observed("request-time: 1ms", **REPLICATED, steps=", ".join(steps), duration="12s")
-    assert "b1 is killed" in terminal_text(run.result)
+    assert "kill b1" in terminal_text(run.result)
 
 
 def test_apache_kafka_rejects_a_stated_capacity():
@@ -257,5 +257,5 @@ def test_apache_kafka_rejects_a_stated_capacity():
 def test_capacity_and_limit_apply_to_real_processes():
     steps = "{id: a, when: acked(p1) > 0, limit: b1, request-time: 1m}"
     run = Observed("request-time: 1ms, bandwidth: 1MB/s", on="local", **REPLICATED, steps=steps, duration="6s")
-    assert "for b1's request handlers" in run.causes("p1")
+    assert "for b1's request handlers" in run.facts("p1")
     assert [run.timed(LoadMeasured, node)[0][1].bandwidth for node in ("b1", "b2")] == [1_000_000] * 2

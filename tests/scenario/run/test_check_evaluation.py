@@ -372,16 +372,17 @@ def test_report_ends_with_replay_command() -> None:
     assert lines[1] == "  2 of 9 acknowledged records were lost."
     assert closing_line([crash_result(checks)]) == "FAIL: check it held, but should have failed."
     assert "lost acked 2" in lines[2]
-    assert lines[-3].endswith("→ violated, as expected")
-    assert lines[-2].endswith("→ holds, expected violated")
+    assert lines[-4].endswith("→ violated, as expected")
+    assert lines[-3].endswith("→ holds, expected violated")
+    assert lines[-2] == "  why:    fencepost run crash.yaml --seed 42 --why"
     assert lines[-1] == "  replay: fencepost run crash.yaml --seed 42"
 
 
 def test_report_marks_check_that_accepts_any_verdict() -> None:
     lines = terminal_text(crash_result((check_result("violated", "any"), check_result("holds", "any")))).splitlines()
     assert lines[0].startswith("AS EXPECTED")
-    assert lines[-3].startswith("  · ") and lines[-3].endswith("→ violated; any verdict is accepted")
-    assert lines[-2].startswith("  · ") and lines[-2].endswith("→ holds; any verdict is accepted")
+    assert lines[-4].startswith("  · ") and lines[-4].endswith("→ violated; any verdict is accepted")
+    assert lines[-3].startswith("  · ") and lines[-3].endswith("→ holds; any verdict is accepted")
 
 
 def test_report_labels_expected_failure() -> None:

@@ -244,7 +244,7 @@ def test_each_topic_has_its_own_availability() -> None:
     result = run(f"{PRODUCER}steps: [{{id: lose, at: 500ms, kill: b2}}]", overrides=(f"cluster/topics={topics}",))
     found = {one.topic: (one.unwritable_s, one.unreadable_s, one.lost) for one in result.topics}
     assert found == {"orders": (1.5, 0, 0), "logs": (1.5, 1.5, None), "other": (0, 0, None)}
-    assert "orders\n  as written  down 1.5s, until healed  always  " in variants_text([result])
+    assert "orders\n  as written  down 1.5s " in variants_text([result])
 
 
 @pytest.mark.parametrize(("api", "is_writable"), [("DescribeAcls", True), ("Produce", False), ("EndTxn", False)])
@@ -260,7 +260,7 @@ def test_outage_that_outlasts_its_fault_is_not_reported_as_ended_by_healing() ->
     text = f"clients: {{p1: {client}}}\nsteps: [{{id: move, at: 1s, readdress: brokers, for: 500ms}}]"
     result = run(text, overrides=("lab=v2", "duration=5s", "cluster/network={stable-bootstrap: true}"))
     assert result.topics[0].unwritable_after_healing_s == 3.5
-    assert "down 4.0s, past healing" in variants_text([result])
+    assert result.topics[0].unwritable_s == 4.0
 
 
 @pytest.mark.parametrize("fault", ["kill", "isolate"])

@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.doubles.manual import LANES, TIMING
 
 PAGE = (Path(__file__).resolve().parents[3] / "docs" / "tutorial.md").read_text()
 
@@ -22,5 +23,5 @@ def test_example_prints_the_documented_output(tmp_path: Path) -> None:
     )
     assert done.returncode == 1, done.stderr
     # Times and the choice of leader change with any change to the simulated brokers.
-    assert re.sub(r"\d+\.\d+s|b\d", "", done.stdout) == re.sub(r"\d+\.\d+s|b\d", "", shown)
+    assert re.sub(f"{TIMING}|{LANES}", " ", done.stdout).split() == re.sub(f"{TIMING}|{LANES}", " ", shown).split()
     assert max(map(len, done.stdout.splitlines())) <= 80

@@ -1,5 +1,14 @@
-"""Who went without service, for how long, and which events led there.
+"""Who waited, and for how long. This package measures, and names no cause.
 
-`tracker` follows a trace, and measures periods without service in `cluster`, `producers` and `consumers`. Conditions
-read those. At the end of a run, `explanation` turns them into the `Outage` values of the result.
+`tracker` follows a trace. It measures periods without service in `cluster`, `producers` and `consumers`, and conditions
+read those. At the end of a run, `delays` and `explanation` turn them into the values of the result, by these rules:
+
+1. A record's delay runs from the call that sends it to its acknowledgement, or to its processing by a group.
+2. An outage is a period without service of at least a second. `thresholds` has the limits.
+3. An outage lists facts of its own time: the `active_steps`, and its subject's `related_events`.
+4. Its `ended` gives the order of events. Only an experiment can show what ended it.
+
+For example, step crash kills b2, the leader of orders-0, from 2 s to 20 s. b3 is elected at 11 s. Partition orders-0
+has an outage of 9 s, which lists the step and the state "the leader of orders-0, b2, is down". Producer shop has one
+too, which lists the step and its own failed connections. Both ended by `itself`, because no step ended before 11 s.
 """

@@ -68,7 +68,8 @@ class ClusterOutages:
         """While a broker serves no clients, for any reason."""
         self.failing_brokers: defaultdict[str, Track] = defaultdict(Track)
         """The part of that in which no step simply keeps it down."""
-        self.leaders: defaultdict[TopicPartition, list[tuple[int, str]]] = defaultdict(list)
+        self.leaders: defaultdict[TopicPartition, list[tuple[int, str, int, int]]] = defaultdict(list)
+        """Each change of a partition's leader or of the size of its ISR: time, leader, ISR size and replica count."""
         self._uncommitted: dict[TopicPartition, tuple[int, str, tuple[int, ...]]] = {}
         """Since when a leader has waited for its high watermark to advance, its name, and its ISR at that time."""
         self._commit_waits: defaultdict[TopicPartition, list[Period]] = defaultdict(list)
@@ -176,9 +177,10 @@ class ClusterOutages:
                 self.unreadable[key].update(now_us, reason)
                 self._unwritable[key].update(now_us, reason)
                 continue
-            if not self.leaders[key] or self.leaders[key][-1][1] != leader:
-                self.leaders[key].append((now_us, leader))
             isr = state.isr(key)
+            leadership = leader, len(isr), len(state.replicas(key))
+            if not self.leaders[key] or self.leaders[key][-1][1:] != leadership:
+                self.leaders[key].append((now_us, *leadership))
             recovery = f"{leader} leads {key}, with the ISR {', '.join(isr)}"
             self.unreadable[key].update(now_us, None, recovery, isr)
             self._unwritable[key].update(now_us, self._why_unwritable(key, leader, isr), recovery, isr)

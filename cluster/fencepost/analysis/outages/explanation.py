@@ -1,18 +1,22 @@
-"""Turns the periods that a tracker has measured into the outages of a result."""
+"""Turns the periods that a tracker has measured into the outages of a result.
+
+An outage lists facts of its own time: the steps that were active, and its subject's errors or states.
+It names no cause.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 
 from fencepost.analysis.cluster.wording import listed
-from fencepost.analysis.outages.clues import Clue, Clues, collapsed
-from fencepost.analysis.outages.links import Account, Linker
+from fencepost.analysis.outages.active_steps import Step, last_to_end, steps_of
 from fencepost.analysis.outages.obstacles import obstacle_of, obstacles
 from fencepost.analysis.outages.outage import (
     CLIENT_KINDS,
     OFFSETS_TOPIC,
+    Ending,
     Outage,
     OutageEvent,
     Problem,
@@ -23,9 +27,11 @@ from fencepost.analysis.outages.overload import Overloads
 from fencepost.analysis.outages.periods import Period, simultaneous
 from fencepost.analysis.outages.producers import ProducerWaits
 from fencepost.analysis.outages.reader import Reader
+from fencepost.analysis.outages.related_events import EventIndex, RelatedEvent, collapsed, step_event
 from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US
 from fencepost.analysis.outages.tracker import OutageTracker
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
+from fencepost.base.key_hash import key_hash
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import LoginFailed, RequestFailed
 from fencepost.base.trace.event import Traced
@@ -35,7 +41,7 @@ from fencepost.base.units import US_PER_SECOND
 
 _COMMITS = ("OffsetCommit", "TxnOffsetCommit", "ShareAcknowledge")
 _CLUSTER_HARMS: dict[Problem, str] = {
-    "unreadable": "could not be read or written",
+    "unreadable": "had no reachable leader",
     "unwritable": "could not be written with acks=all",
     "blocked": "was blocked by an open transaction",
     "inactive": "had no active controller",
@@ -48,204 +54,296 @@ class Explanation:
 
     def __init__(self, tracker: OutageTracker, trace: Sequence[Traced], since_us: int, now_us: int) -> None:
         self.obstacles = obstacles(trace, since_us, tracker.phases["faults"])
+        self.steps = steps_of(trace)
         self.tracker, self._trace, self.now_us = tracker, trace, now_us
+        self._unwritable_periods: dict[TopicPartition, list[Period]] = {}
 
     @cached_property
-    def _clues(self) -> Clues:
-        return Clues(self._trace, self.tracker.state)
+    def _index(self) -> EventIndex:
+        """Built on first use, because a run without outages does not need it."""
+        return EventIndex(self._trace, self.tracker.state, self.steps)
 
     @cached_property
-    def linker(self) -> Linker:
-        """Built on first use, because a run without outages does not need the index of its trace."""
-        return Linker(self.tracker, self._clues, Overloads(self._trace, self.tracker.state), self.now_us)
+    def _overloads(self) -> Overloads:
+        return Overloads(self._trace, self.tracker.state)
+
+    def outages(self) -> tuple[Outage, ...]:
+        """Return those of clients, of topics and controllers, of internal topics, and of brokers; longest first."""
+        outages = list(self._of_cluster())
+        for producer in self.tracker.sends.producers.values():
+            outages += (self._of_producer(producer, waits) for waits in simultaneous(producer.periods(self.now_us)))
+        for reader in self.tracker.reads.readers():
+            stalls = self.tracker.stalls(reader, self.now_us)
+            outages += (self._of_reader(reader, waits) for waits in simultaneous(stalls))
+        return tuple(sorted(outages, key=_rank))
 
     def rejected_clients(self) -> set[str]:
         """Return the clients that met an obstacle or could not commit, even if they kept working."""
         return {
-            getattr(one.event, "client", one.node)
-            for one in select(self._trace, RequestFailed, LoginFailed, WorkloadFailed)
-            if obstacle_of(one) or (isinstance(one.event, RequestFailed) and one.event.api in _COMMITS)
+            getattr(traced.event, "client", traced.node)
+            for traced in select(self._trace, RequestFailed, LoginFailed, WorkloadFailed)
+            if obstacle_of(traced) or (isinstance(traced.event, RequestFailed) and traced.event.api in _COMMITS)
         }
 
-    def outages(self) -> tuple[Outage, ...]:
-        """Return those of clients, of topics and controllers, of internal topics, and of brokers; longest first."""
-        found = list(self._of_cluster())
+    def seconds(self, time_us: int) -> float:
+        """Return a time of the trace in seconds since the faults began."""
+        return round((time_us - self.tracker.phases["faults"]) / US_PER_SECOND, 3)
+
+    def active_steps(self, period: Period) -> list[Step]:
+        """Return the steps that were active at any time in a period."""
+        return [step for step in self.steps if step.is_active_during(period)]
+
+    def coordinators(self) -> Iterator[TopicPartition]:
+        """Yield the partitions that store the run's groups and transactional IDs."""
         for producer in self.tracker.sends.producers.values():
-            found += (self._of_producer(producer, waits) for waits in simultaneous(producer.periods(self.now_us)))
+            yield from self._coordinator(TRANSACTION_TOPIC, producer.transactional_id)
         for reader in self.tracker.reads.readers():
-            found += (
-                self._of_reader(reader, waits) for waits in simultaneous(self.tracker.stalls(reader, self.now_us))
-            )
-        return tuple(sorted(found, key=_rank))
+            yield from self._coordinator(OFFSETS_TOPIC, reader.name if reader.kind == "group" else "")
+
+    def problems_of(self, key: TopicPartition) -> list[tuple[Problem, Period]]:
+        """Return a partition's interruptions. One without a leader is not listed as unwritable too."""
+        offline = self.tracker.cluster.unreadable[key].periods(self.now_us)
+        problems: list[tuple[Problem, Period]] = [("unreadable", period) for period in offline]
+        problems += [
+            ("unwritable", period)
+            for period in self._unwritable(key)
+            if all(period.overlap_us(other) < period.length_us - HANDOVER_US for other in offline)
+        ]
+        problems += [("blocked", period) for period in self.tracker.blocked(key, self.now_us)]
+        return [(problem, period) for problem, period in problems if self.tracker.is_of_experiment(period)]
+
+    def ending(self, period: Period, keys: Iterable[TopicPartition]) -> tuple[Ending, str]:
+        """Return what came last before an outage ended. `keys` are its partitions.
+
+        This is the order of events. It does not show that a step ended the outage.
+        """
+        period = period.until_resumed()
+        if period.is_interrupted:
+            return "step", "until it stopped running"
+        if period.is_open:
+            return "never", "until it was last observed"
+        heal_us = self.tracker.phases.get("heal")
+        if heal_us is not None and period.ended_us >= heal_us:
+            return "healing", _until(period.ended_us - heal_us, "the final healing began")
+        step = last_to_end(self.steps, period, self._absent_brokers(period, keys))
+        if step is None or step.ended_us is None:
+            return "itself", f"until {self.seconds(period.ended_us):.1f}s"
+        change = f"step {step.name}" if step.is_instantaneous else f"step {step.name} ended"
+        return "step", _until(period.ended_us - step.ended_us, change)
+
+    def events_at_peak(self, period: Period, names: Collection[str]) -> tuple[OutageEvent, ...]:
+        """Return the steps that were active at a client's peak, and its waits for a broker's capacity."""
+        return self._events([*map(step_event, self.active_steps(period)), *self._overloads.waits(names, period)])
+
+    # --- the cluster --------------------------------------------------------------------------------
 
     def _of_cluster(self) -> Iterator[Outage]:
         cluster, now_us = self.tracker.cluster, self.now_us
         periods: list[tuple[SubjectKind, TopicPartition | str, Problem, Period]] = []
-        for key, track in cluster.unreadable.items():
-            offline = track.periods(now_us)
-            periods += [("partition", key, "unreadable", one) for one in offline]
-            periods += [
-                ("partition", key, "unwritable", one)
-                for one in cluster.unwritable(key, now_us)
-                if all(one.overlap_us(other) < one.length_us - HANDOVER_US for other in offline)
-            ]
-            periods += [("partition", key, "blocked", one) for one in self.tracker.blocked(key, now_us)]
-        periods += [("controllers", "controllers", "inactive", one) for one in cluster.controllers.periods(now_us)]
+        for key in cluster.unreadable:
+            periods += [("partition", key, problem, period) for problem, period in self.problems_of(key)]
+        periods += [
+            ("controllers", "controllers", "inactive", period) for period in cluster.controllers.periods(now_us)
+        ]
         for name, track in cluster.brokers.items():
-            failing = cluster.failing_brokers[name].periods(now_us)
+            failures = cluster.failing_brokers[name].periods(now_us)
             periods += [
-                ("broker", name, "unavailable", one)
-                for one in track.periods(now_us)
-                if any(one.overlap_us(other) >= OUTAGE_US for other in failing)
+                ("broker", name, "unavailable", period)
+                for period in track.periods(now_us)
+                if any(period.overlap_us(failure) >= OUTAGE_US for failure in failures)
             ]
         for kind, subject, problem, period in periods:
             if period.length_us >= OUTAGE_US and self.tracker.is_of_experiment(period):
-                account = self.linker.of_cluster(period, subject if isinstance(subject, TopicPartition) else None)
-                harm = f"{_CLUSTER_HARMS[problem]} {_length_text([period])}"
-                yield replace(self._outage(kind, str(subject), [period], account), problem=problem, harm=harm)
+                keys = [subject] if isinstance(subject, TopicPartition) else []
+                outage = self._outage(kind, str(subject), [period], keys, self._states(period))
+                yield replace(
+                    outage,
+                    problem=problem,
+                    harm=f"{_CLUSTER_HARMS[problem]} for {_length_text(period)}",
+                    waited_for=tuple(name for name in self._missing_nodes(period) if name != subject),
+                )
 
-    def account_of_sends(self, producer: ProducerWaits, waits: Sequence[Period]) -> Account:
-        """Return what belongs to a producer's waits."""
-        cluster, now_us = self.tracker.cluster, self.now_us
-        needs_isr = self.tracker.state.setting.client(producer.name).acks == "all"
-        needed = [
-            (key, one)
-            for key in self._needed(waits)
-            for one in (cluster.unwritable(key, now_us) if needs_isr else cluster.unreadable[key].periods(now_us))
-        ]
-        coordinator = self.linker.coordinator(TRANSACTION_TOPIC, producer.transactional_id)
-        return self.linker.of_client(waits, sorted(producer.names), needed, coordinator)
+    def _states(self, period: Period) -> Iterator[RelatedEvent]:
+        """Yield the states of a partition, a broker or the controllers, and the events of the nodes that they name."""
+        ends_us = [*(time_us for time_us, _ in period.reasons[1:]), period.ended_us]
+        first_named_us: dict[str, int] = {}
+        for (time_us, reason), end_us in zip(period.reasons, ends_us, strict=True):
+            is_passing = end_us - time_us < OUTAGE_US / 2 and len(period.reasons) > 1
+            if reason.text and not is_passing:
+                yield RelatedEvent(time_us, "cluster", reason.text, lasted_us=end_us - time_us)
+            first_named_us = dict.fromkeys(reason.nodes, time_us) | first_named_us
+        for node, time_us in first_named_us.items():
+            yield from self._index.of_process(node, time_us, period.ended_us)
+        yield from self._overloads.waits(first_named_us, period)
+        if period.recovery:
+            yield RelatedEvent(period.ended_us, "recovery", period.recovery)
 
-    def _needed(self, waits: Sequence[Period]) -> list[TopicPartition]:
-        """Return the partitions of some waits. A send without a partition needed any of its topic's."""
-        keys = {one.partition for one in waits}
-        return [key for key in self.tracker.cluster.unreadable if key in keys or (key.topic, -1) in keys]
+    def _missing_nodes(self, period: Period) -> list[str]:
+        """Return the nodes that an outage's states name and that were out too, and `controllers` if those were."""
+        named = dict.fromkeys(node for _, reason in period.reasons for node in reason.nodes)
+        missing = [node for node in named if self._index.of_process(node, period.began_us, period.ended_us)]
+        needs_controller = any(reason.needs_controller for _, reason in period.reasons)
+        return [*missing, "controllers"] if needs_controller and self._lacked_controller(period) else missing
+
+    def _lacked_controller(self, period: Period) -> bool:
+        inactive = self.tracker.cluster.controllers.periods(self.now_us)
+        return any(other.overlap_us(period) >= OUTAGE_US for other in inactive)
+
+    def _unwritable(self, key: TopicPartition) -> list[Period]:
+        if key not in self._unwritable_periods:
+            self._unwritable_periods[key] = self.tracker.cluster.unwritable(key, self.now_us)
+        return self._unwritable_periods[key]
+
+    def _absent_brokers(self, period: Period, keys: Iterable[TopicPartition]) -> set[str]:
+        """Return the brokers without which all of some partitions resumed their service during a period."""
+        resumed = [other.isr for key in keys for other in self._unwritable(key) if other.overlap_us(period) > 0]
+        is_known = bool(resumed) and all(resumed) and not self._lacked_controller(period)  # a broker may be a voter
+        return set(self.tracker.state.brokers).difference(*resumed) if is_known else set()
+
+    # --- clients ------------------------------------------------------------------------------------
 
     def _of_producer(self, producer: ProducerWaits, waits: Sequence[Period]) -> Outage:
-        outage = self._outage("producer", producer.name, waits, self.account_of_sends(producer, waits))
-        if waits[0].excludes(producer.acked_us):
-            harm = f"could not write {_length_text(waits[:1])}"
-        else:
-            harm = f"could not write to {self._partitions_text(waits)} {_length_text(waits)}"
+        coordinator = self._coordinator(TRANSACTION_TOPIC, producer.transactional_id)
+        outage = self._of_client("producer", producer.name, waits, sorted(producer.names), coordinator)
         records, failed = producer.sends_during(waits)
-        return replace(outage, problem="unwritable", harm=harm, records=records, failed=failed)
+        return replace(outage, problem="unwritable", records=records, failed=failed)
 
     def _of_reader(self, reader: Reader, waits: Sequence[Period]) -> Outage:
-        period, keys = waits[0], self._needed(waits)
-        is_total = all(period.excludes(one.times_us) for one in reader.progress.values())
-        owners = sorted({name for one in waits for name in one.clients if name})
-        members = owners if owners and reader.is_built_in and not is_total else sorted(reader.names)
-        is_stopped = is_total and self._were_stopped(reader, period)
-        needed = [(key, one) for key in keys for one in self.tracker.cluster.unreadable[key].periods(self.now_us)]
-        if reader.reads_committed:
-            needed += [(key, one) for key in keys for one in self.tracker.blocked(key, self.now_us)]
-        needed += self._outages_of_output(reader, period)
-        group = reader.name if reader.kind == "group" else ""
-        coordinator = self.linker.coordinator(OFFSETS_TOPIC, group)
-        account = self.linker.of_client(waits, members, () if is_stopped else needed, coordinator)
-        self.linker.add_members(account, period, members, group)
-        if group and not account.explains(period):
-            self._add_membership(account, reader, waits, is_total=is_total)
-        harm = "processed nothing" if reader.witness == "processed" else "received nothing"
-        harm += "" if period.excludes(reader.repeated_us) else " new"
-        harm += (
-            f" {_length_text([period])}" if is_total else f" from {self._partitions_text(waits)} {_length_text(waits)}"
-        )
+        period, keys, members = waits[0], self._partitions(waits), sorted(reader.names)
+        since_us = period.began_us - OUTAGE_US
+        related = [event for name in members for event in self._index.of_process(name, since_us, period.ended_us)]
+        if reader.kind == "group":
+            related += self._membership(reader, waits)
+        coordinator = self._coordinator(OFFSETS_TOPIC, reader.name if reader.kind == "group" else "")
+        first_and_last_end_us = min(wait.ended_us for wait in waits), period.ended_us
         return replace(
-            self._outage(reader.kind, reader.name, waits, account),
-            problem="stopped" if is_stopped else "stalled",
-            harm=f"{harm}, because the scenario stopped it" if is_stopped else harm,
-            records=max(sum(reader.lag(key, end_us) for key in keys) for end_us in _first_and_last_end(waits)),
+            self._of_client(reader.kind, reader.name, waits, members, coordinator, related=related),
+            problem="stopped" if self._were_stopped(reader, period) else "stalled",
+            records=max(sum(reader.lag(key, end_us) for key in keys) for end_us in first_and_last_end_us),
         )
 
-    def _outages_of_output(self, reader: Reader, period: Period) -> list[tuple[TopicPartition, Period]]:
-        """A copier finishes its input by writing, so it also waits for the partitions that its sends wait for."""
-        copier = self.tracker.sends.producers.get(reader.name)
-        if copier is None or not reader.is_built_in or reader.name not in reader.members:
-            return []
-        sends = [one for one in copier.periods(self.now_us) if one.overlap_us(period) > 0]
-        return [(key, one) for key in self._needed(sends) for one in self.tracker.cluster.unwritable(key, self.now_us)]
+    def _of_client(
+        self,
+        kind: SubjectKind,
+        name: str,
+        waits: Sequence[Period],
+        names: Collection[str],
+        coordinator: Sequence[TopicPartition],
+        *,
+        related: Sequence[RelatedEvent] = (),
+    ) -> Outage:
+        period, keys = waits[0].until_resumed(), self._partitions(waits)
+        since_us = period.began_us - OUTAGE_US  # its errors may begin before a record is due
+        errors = [error for client in names for error in self._index.of_client(client, since_us, period.ended_us)]
+        if any(error.is_about_coordinator for error in errors):
+            keys += coordinator
+        waited_for: list[str] = []
+        for key in keys:
+            for _, other in self.problems_of(key):
+                if other.overlap_us(period) >= HANDOVER_US:
+                    waited_for += (str(key), *self._missing_nodes(other))
+        return replace(
+            self._outage(kind, name, waits, keys, [*related, *errors, *self._overloads.waits(names, period)]),
+            harm=f"had an outage of {_length_text(waits[0])} in {_partitions_text(waits)}",
+            waited_for=tuple(dict.fromkeys(waited_for)),
+        )
 
-    def _add_membership(self, account: Account, reader: Reader, waits: Sequence[Period], *, is_total: bool) -> None:
-        """Add the members that were joining during a stall, and the partitions that had no owner."""
+    def _partitions(self, waits: Sequence[Period]) -> list[TopicPartition]:
+        """Return the partitions of some waits. A send without a partition needed any of its topic's."""
+        keys = {wait.partition for wait in waits}
+        return [key for key in self.tracker.cluster.unreadable if key in keys or (key.topic, -1) in keys]
+
+    def _coordinator(self, topic: str, name: str) -> list[TopicPartition]:
+        """Return the partition that stores a group or a transactional ID, if it exists."""
+        partitions = self.tracker.state.partition_count(topic)
+        return [TopicPartition(topic, key_hash(name) % partitions)] if partitions and name else []
+
+    def _membership(self, reader: Reader, waits: Sequence[Period]) -> Iterator[RelatedEvent]:
+        """Yield a group's rebalances, the members that were joining, and the partitions that had no owner."""
         period, group = waits[0], shown(reader.name)
+        yield from self._index.of_group(reader.name, period.began_us - OUTAGE_US, period.ended_us)
         for name, started_us in reader.members.items():
             assigned_us = reader.assigned_us.get(name, started_us + OUTAGE_US)
             if started_us <= period.began_us + OUTAGE_US and period.began_us <= assigned_us:
-                account.clues.append(Clue(started_us, "client", f"a new member of {group} starts"))
-        if reader.is_built_in and not is_total and not any(one.clients for one in waits):
-            text = f"no member of {group} is assigned {self._partitions_text(waits)}"
-            account.clues.append(Clue(period.began_us, "cluster", text, lasted_us=period.length_us))
-        if period.partition is not None and period.began_us < min(
-            reader.positions[period.partition].times_us[:1], default=period.ended_us
-        ):
-            self.linker.add_creation(account, period)
+                yield RelatedEvent(started_us, "client", f"a new member of {group} starts")
+        was_working = any(not period.excludes(progress.times_us) for progress in reader.progress.values())
+        if reader.is_built_in and was_working and not any(wait.clients for wait in waits):
+            text = f"no member of {group} is assigned {_partitions_text(waits)}"
+            yield RelatedEvent(period.began_us, "cluster", text, lasted_us=period.length_us)
 
     def _were_stopped(self, reader: Reader, period: Period) -> bool:
-        """Whether steps kept every member from running, from the start of a stall and for most of it."""
+        """Whether steps kept every member from running, from the start of a stall and for two thirds of it."""
         members = reader.members if reader.is_built_in else filter(None, reader.progress)
-        middle_us = period.began_us + period.length_us * 2 // 3
-        histories = [self._clues.of_process(name, period.began_us, middle_us) for name in members]
-        return bool(histories) and all(
-            clues and clues[0].time_us <= period.began_us + OUTAGE_US and all(one.kind == "fault" for one in clues)
-            for clues in histories
-        )
+        until_us = period.began_us + period.length_us * 2 // 3
 
-    def _partitions_text(self, waits: Sequence[Period]) -> str:
-        keys = sorted({one.partition for one in waits if one.partition is not None})
-        topics = listed(sorted({key.topic for key in keys if key.topic}) or ["its topics"])
-        if any(key.partition < 0 for key in keys):
-            return f"part of {topics}"
-        return listed([str(key) for key in keys]) if len(keys) <= 2 else f"{len(keys)} partitions of {topics}"
+        def was_stopped(name: str) -> bool:
+            events = self._index.of_process(name, period.began_us, until_us)
+            is_from_the_start = bool(events) and events[0].time_us <= period.began_us + OUTAGE_US
+            return is_from_the_start and all(event.kind == "fault" for event in events)
 
-    def _outage(self, kind: SubjectKind, name: str, periods: Sequence[Period], account: Account) -> Outage:
+        stopped = [was_stopped(name) for name in members]
+        return bool(stopped) and all(stopped)
+
+    # --- all outages --------------------------------------------------------------------------------
+
+    def _outage(
+        self,
+        kind: SubjectKind,
+        name: str,
+        periods: Sequence[Period],
+        keys: Sequence[TopicPartition],
+        related: Iterable[RelatedEvent],
+    ) -> Outage:
+        """Return the outage of the first of some simultaneous periods. The caller sets its problem and harm."""
         period = periods[0]
-        account.clues = [one for one in account.clues if one.time_us <= period.until_resumed().ended_us]
-        ended, until = self.linker.ending(period, account)
-        keys = sorted({one.partition for one in periods if one.partition is not None})
+        ended, until = self.ending(period, keys)
+        own_keys = sorted({other.partition for other in periods if other.partition is not None})
         return Outage(
             kind,
             name,
             problem="stalled",
-            start_s=self._seconds(period.began_us),
-            end_s=self._seconds(period.ended_us),
+            start_s=self.seconds(period.began_us),
+            end_s=self.seconds(period.ended_us),
             duration_s=round(period.length_us / US_PER_SECOND, 3),
             harm="",
             ended=ended,
             until=until,
-            partitions=tuple(str(key) for key in keys if key.partition >= 0),
-            waited_for=tuple(one for one in account.waited_for if one != name),
-            events=self.events(account),
+            partitions=tuple(str(key) for key in own_keys if key.partition >= 0),
+            events=self._events([*map(step_event, self.active_steps(period.until_resumed())), *related]),
         )
 
-    def events(self, account: Account) -> tuple[OutageEvent, ...]:
-        """Return the events of an account, in order."""
-        indexes = {key: index for index, key in enumerate(self.obstacles)}
+    def _events(self, related: Iterable[RelatedEvent]) -> tuple[OutageEvent, ...]:
+        obstacle_indexes = {key: index for index, key in enumerate(self.obstacles)}
         return tuple(
             OutageEvent(
-                self._seconds(one.time_us),
-                one.kind,
-                one.text,
-                one.times,
-                indexes.get(one.obstacle),
-                round(one.lasted_us / US_PER_SECOND, 3),
+                self.seconds(event.time_us),
+                event.kind,
+                event.text,
+                event.times,
+                obstacle_indexes.get(event.obstacle),
+                round(event.lasted_us / US_PER_SECOND, 3),
+                event.is_failed_send,
             )
-            for one in collapsed(account.clues)
+            for event in collapsed(related)
         )
 
-    def _seconds(self, time_us: int) -> float:
-        return round((time_us - self.tracker.phases["faults"]) / US_PER_SECOND, 3)
+
+def _until(delay_us: int, change: str) -> str:
+    if delay_us < OUTAGE_US:
+        return f"until {change}"
+    return f"until {duration_text(delay_us / US_PER_SECOND)} after {change}"
 
 
-def _first_and_last_end(waits: Sequence[Period]) -> tuple[int, int]:
-    return min(one.ended_us for one in waits), waits[0].ended_us
+def _partitions_text(waits: Sequence[Period]) -> str:
+    keys = sorted({wait.partition for wait in waits if wait.partition is not None})
+    topics = listed(sorted({key.topic for key in keys if key.topic}) or ["its topics"])
+    if not keys or any(key.partition < 0 for key in keys):
+        return topics
+    return listed([str(key) for key in keys]) if len(keys) <= 2 else f"{len(keys)} partitions of {topics}"
 
 
-def _length_text(periods: Sequence[Period]) -> str:
-    longest = periods[0]
-    is_uneven = longest.length_us - periods[-1].length_us >= OUTAGE_US
-    qualifier = "up to " if is_uneven else "at least " if longest.is_open else ""
-    return f"for {qualifier}{duration_text(longest.length_us / US_PER_SECOND)}"
+def _length_text(period: Period) -> str:
+    return f"{'at least ' if period.is_open else ''}{duration_text(period.length_us / US_PER_SECOND)}"
 
 
 def _rank(outage: Outage) -> tuple[int, float]:

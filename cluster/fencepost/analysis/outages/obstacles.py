@@ -48,19 +48,18 @@ def obstacles(trace: Sequence[Traced], since_us: int, start_us: int) -> dict[str
         start_us,
     )
     states = (*saturations(trace, since_us, start_us), *_without_coordinator(trace, since_us))
-    return dict((*exits, *((one, one) for one in states), *others[:_LISTED_MAX]))
+    return dict((*exits, *((text, text) for text in states), *others[:_LISTED_MAX]))
 
 
 def _without_coordinator(trace: Sequence[Traced], since_us: int) -> list[str]:
     """Name the clients that kept looking for a coordinator in a cluster that could not create any internal topic."""
     failures = Counter(
         (event.client, event.error)
-        for one in select(trace, RequestFailed)
-        if isinstance(event := one.event, RequestFailed) and event.api == "FindCoordinator" and not event.injected
-        if one.time_us >= since_us and event.client not in OWN_CLIENTS
+        for traced in select(trace, RequestFailed)
+        if (event := traced.event).api == "FindCoordinator" and not event.injected
+        if traced.time_us >= since_us and event.client not in OWN_CLIENTS
     )
-    created = (one.event for one in select(trace, PartitionMetadataApplied))
-    if not failures or any(isinstance(one, PartitionMetadataApplied) and one.topic.startswith("__") for one in created):
+    if not failures or any(traced.event.topic.startswith("__") for traced in select(trace, PartitionMetadataApplied)):
         return []
     return [
         f"{shown(client)} got {error} from FindCoordinator ({times:,} times), and no coordinator's topic was created"

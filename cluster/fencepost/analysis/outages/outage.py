@@ -21,7 +21,7 @@ COORDINATOR_TOPICS = (OFFSETS_TOPIC, TRANSACTION_TOPIC, "__share_group_state")
 
 @dataclass(frozen=True, slots=True)
 class OutageEvent:
-    """An event that led to an outage, or ended it. `kind` is fault, cluster, client or recovery."""
+    """A fact of an outage's time. `kind` is fault (a step), cluster, client (an error that it got) or recovery."""
 
     at_s: float
     kind: str
@@ -31,6 +31,8 @@ class OutageEvent:
     """The index of the same failure in the result's `obstacles`."""
     lasted_s: float = 0.0
     """How long the state lasted, if the event is a state of the cluster."""
+    is_failed_send: bool = False
+    """Whether the result's `given_up` counts it too."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,17 +46,17 @@ class Outage:
     end_s: float
     duration_s: float
     harm: str
-    """What happened to the subject, such as `processed nothing for 60 s`."""
+    """What happened to the subject, such as `had no reachable leader for 60 s`."""
     ended: Ending
     until: str
-    """How it ended, such as `until b2 was started`."""
+    """What came last before its end, such as `until step crash ended`. That need not be why it ended."""
     records: int = 0
     """A producer's sends that waited or failed, or the most records that waited for a consumer."""
     failed: int = 0
     """The sends among them that were not acknowledged."""
     partitions: tuple[str, ...] = ()
     waited_for: tuple[str, ...] = ()
-    """The names of the partitions, brokers or controllers whose outages this one is linked to."""
+    """The partitions, nodes or `controllers` that the subject needed, and that were out at the same time."""
     events: tuple[OutageEvent, ...] = ()
 
     @property
@@ -87,7 +89,7 @@ class Outage:
 class ClientService:
     """A producer's peak latency in ms, or a consumer's peak lag in records, before the first fault and since.
 
-    `before` is None if nothing was measured by then. `is_affected` also covers outages of the client's partitions.
+    `before` is None if nothing was measured by then. `is_affected` is false only if it had usual delays and no error.
     """
 
     kind: SubjectKind
@@ -99,7 +101,7 @@ class ClientService:
     is_degraded: bool = False
     is_affected: bool = False
     events: tuple[OutageEvent, ...] = ()
-    """If it is degraded: the steps that acted on it or on the replicas of its partitions at the time of the peak."""
+    """If it is degraded: the steps that were active at the time of the peak, and its waits for capacity."""
 
     @property
     def sentence(self) -> str:
@@ -113,7 +115,7 @@ class ClientService:
 
     @property
     def text(self) -> str:
-        """The two peaks, such as `peak latency 9.2 s (12 ms before the first fault)`."""
+        """The two peaks, such as `peak latency of 9.2 s (12 ms before the first fault)`."""
         before = "" if self.before is None else f" ({self.amount(self.before)} before the first fault)"
         return f"peak {self.measure} of {self.amount(self.peak)}{before}"
 

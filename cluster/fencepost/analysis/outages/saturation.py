@@ -26,12 +26,12 @@ def busy_percent(load: LoadMeasured, resource: str) -> int:
 
 def saturations(trace: Sequence[Traced], since_us: int, start_us: int) -> Iterator[str]:
     """Yield a sentence for each resource that was fully used. Times count from `start_us`."""
-    found: dict[tuple[str, str], list[Traced[CapacityAwaited]]] = {}
-    for one in _saturated(trace):
-        if one.time_us >= since_us:
-            found.setdefault((one.node, one.event.resource), []).append(one)
-    for (broker, resource), samples in found.items():
-        total = duration_text(sum(one.event.interval_us for one in samples) / US_PER_SECOND)
+    by_resource: dict[tuple[str, str], list[Traced[CapacityAwaited]]] = {}
+    for sample in _saturated(trace):
+        if sample.time_us >= since_us:
+            by_resource.setdefault((sample.node, sample.event.resource), []).append(sample)
+    for (broker, resource), samples in by_resource.items():
+        total = duration_text(sum(sample.event.interval_us for sample in samples) / US_PER_SECOND)
         first_s = max(0, samples[0].time_us - samples[0].event.interval_us - start_us) / US_PER_SECOND
         last_s = (samples[-1].time_us - start_us) / US_PER_SECOND
         yield f"{broker} used all of its {_RESOURCES[resource]} for {total} (between {first_s:.1f}s and {last_s:.1f}s)"
@@ -39,16 +39,16 @@ def saturations(trace: Sequence[Traced], since_us: int, start_us: int) -> Iterat
 
 def load_at_healing(trace: Sequence[Traced], outages: Sequence[Outage], start_us: int, heal_us: int) -> str:
     """Return a sign that the cluster had not caught up when the final healing began, or an empty string."""
-    for one in _saturated(trace):
-        if one.time_us > heal_us - OUTAGE_US:
-            return f"{one.node} was still using all of its {_RESOURCES[one.event.resource]}"
+    for sample in _saturated(trace):
+        if sample.time_us > heal_us - OUTAGE_US:
+            return f"{sample.node} was still using all of its {_RESOURCES[sample.event.resource]}"
+    heal_s = round((heal_us - start_us) / US_PER_SECOND, 3)
     for outage in outages:
-        if (
-            outage.kind in CLIENT_KINDS
-            and outage.start_s < round((heal_us - start_us) / US_PER_SECOND, 3) <= outage.end_s
-        ):
+        if outage.kind in CLIENT_KINDS and outage.start_s < heal_s <= outage.end_s:
             return f"{outage.kind} {outage.name} was still waiting"
-    waiting = {(one.node, one.event.value) for one in select(trace, RecordSent) if one.time_us < heal_us - OUTAGE_US}
+    waiting = {
+        (sent.node, sent.event.value) for sent in select(trace, RecordSent) if sent.time_us < heal_us - OUTAGE_US
+    }
     for ended in select(trace, RecordAcknowledged, RecordFailed, RecordUnknown):
         assert isinstance(ended.event, RecordAcknowledged | RecordFailed | RecordUnknown)
         if ended.time_us >= heal_us and (ended.node, ended.event.value) in waiting:

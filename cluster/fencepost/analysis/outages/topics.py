@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import partial
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from fencepost.analysis.outages.explanation import Explanation
-from fencepost.analysis.outages.links import Account
 from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Period, union
 from fencepost.analysis.outages.thresholds import HANDOVER_US
+from fencepost.base.ids import TopicPartition
 
-_Explained = tuple[Period, Callable[[], Account]]
+_OfPartition = tuple[Period, TopicPartition]
 
 
 class Downtime(NamedTuple):
@@ -27,31 +26,31 @@ class Downtime(NamedTuple):
 def downtimes(explanation: Explanation, end_us: int) -> Iterator[tuple[str, Downtime, Downtime]]:
     """Yield each topic with its downtime for writes and for reads. A producer's waits count as unwritable too."""
     tracker, now_us = explanation.tracker, explanation.now_us
-    writes: defaultdict[str, list[_Explained]] = defaultdict(list)
-    reads: defaultdict[str, list[_Explained]] = defaultdict(list)
+    writes: defaultdict[str, list[_OfPartition]] = defaultdict(list)
+    reads: defaultdict[str, list[_OfPartition]] = defaultdict(list)
     for key, track in tracker.cluster.unreadable.items():
         if key.topic not in COORDINATOR_TOPICS:
             for found, periods in ((writes, tracker.cluster.unwritable(key, now_us)), (reads, track.periods(now_us))):
-                found[key.topic] += [(one, partial(explanation.linker.of_cluster, one, key)) for one in periods]
-    for producer, outage in tracker.unserved_writes(now_us):
+                found[key.topic] += [(period, key) for period in periods]
+    for _, outage in tracker.unserved_writes(now_us):
         assert outage.partition is not None
-        writes[outage.partition.topic].append((outage, partial(explanation.account_of_sends, producer, [outage])))
+        writes[outage.partition.topic].append((outage, outage.partition))
     for topic, unreadable in reads.items():
         yield topic, _downtime(explanation, writes[topic], end_us), _downtime(explanation, unreadable, end_us)
 
 
-def _downtime(explanation: Explanation, outages: Sequence[_Explained], end_us: int) -> Downtime:
+def _downtime(explanation: Explanation, outages: Sequence[_OfPartition], end_us: int) -> Downtime:
     periods, lingering, until_healed = [], [], False
-    for period, explain in outages:
+    for period, key in outages:
         if min(period.ended_us, end_us) - period.began_us < HANDOVER_US:
             continue
-        account = explain()
         periods.append(period)
-        until_healed |= period.ended_us >= end_us or explanation.linker.ending(period, account)[0] != "itself"
-        healed_us = max((one.ended_us or end_us for one in account.steps.values()), default=end_us)
+        until_healed |= period.ended_us >= end_us or explanation.ending(period, [key])[0] != "itself"
+        ends_us = (None if step.is_instantaneous else step.ended_us for step in explanation.active_steps(period))
+        healed_us = max((ended_us or end_us for ended_us in ends_us), default=end_us)
         lingering.append(Period(max(healed_us, period.began_us), period.ended_us))
     return Downtime(_covered_us(periods, end_us), until_healed, _covered_us(lingering, end_us))
 
 
 def _covered_us(periods: Iterable[Period], end_us: int) -> int:
-    return sum(max(0, min(one.ended_us, end_us) - one.began_us) for one in union(periods))
+    return sum(max(0, min(period.ended_us, end_us) - period.began_us) for period in union(periods))

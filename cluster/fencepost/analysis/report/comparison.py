@@ -11,8 +11,8 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from fencepost.analysis.outages.outage import CLIENT_KINDS
+from fencepost.analysis.report.layout import aligned
 from fencepost.analysis.report.result import CheckResult, RunResult
-from fencepost.analysis.report.terminal import aligned
 from fencepost.base.plain_text import shown
 
 _UNSEEN = "not seen"
@@ -70,7 +70,7 @@ def check_differences(results: Sequence[RunResult]) -> list[Difference]:
 
 def comparison_text(results: Sequence[RunResult]) -> str:
     """Return the table of one variant, and a line for each difference."""
-    return "\n".join([*comparison_table(results), *(f"≠ {one.sentence}" for one in differences(results))])
+    return "\n".join([*comparison_table(results), *(f"≠ {difference.sentence}" for difference in differences(results))])
 
 
 def comparison_table(results: Sequence[RunResult]) -> list[str]:
@@ -85,14 +85,14 @@ def comparison_table(results: Sequence[RunResult]) -> list[str]:
     if any(blocked):
         rows.append(["blocked", *map(str, blocked)])
     rows.append(["without a leader", *(f"{result.leaderless_s:.1f} s" for result in results)])
-    for subject in dict.fromkeys((one.kind, one.name) for result in results for one in result.outages):
+    for subject in dict.fromkeys((outage.kind, outage.name) for result in results for outage in result.outages):
         if subject[0] in CLIENT_KINDS:
-            rows.append([f"longest outage of {shown(subject[1])}", *(_longest(one, subject) for one in results)])
+            rows.append([f"longest outage of {shown(subject[1])}", *(_longest(run, subject) for run in results)])
     return list(aligned(rows))
 
 
 def _longest(result: RunResult, subject: tuple[str, str]) -> str:
-    lengths_s = [one.duration_s for one in result.outages if (one.kind, one.name) == subject]
+    lengths_s = [outage.duration_s for outage in result.outages if (outage.kind, outage.name) == subject]
     return f"{max(lengths_s):.1f} s" if lengths_s else "none seen"
 
 
@@ -123,7 +123,7 @@ def _reason(check_id: str, results: Sequence[RunResult]) -> str:
 
 def _permission(results: Sequence[RunResult], anomalies: Sequence[str]) -> str:
     """Return the reason that the anomalies are permitted, or an empty string unless all of them are."""
-    found = [one for result in results for one in result.anomalies if one.name in anomalies]
-    if not found or not all(one.permitted for one in found):
+    found = [anomaly for result in results for anomaly in result.anomalies if anomaly.name in anomalies]
+    if not found or not all(anomaly.permitted for anomaly in found):
         return ""
     return f"the configuration permits it: {found[0].reason}"

@@ -83,7 +83,7 @@ def workloads_of(scenario: Mapping[str, Any]) -> dict[str, Any]:
 def head_of(scenario: Mapping[str, Any], *, variant: str | None, seed: int, target: str) -> dict[str, Any]:
     """Return the run's metadata, which precedes its frames. `scenario` is the resolved document."""
     brokers = (scenario.get("cluster") or {}).get("brokers")
-    named = [one for one in brokers if isinstance(one, dict)] if isinstance(brokers, list) else []
+    named = [broker for broker in brokers if isinstance(broker, dict)] if isinstance(brokers, list) else []
     return {
         "name": scenario.get("name", ""),
         "variant": variant or "",

@@ -8,6 +8,7 @@ from typing import Any, Literal
 from fencepost.analysis.outages.delay import Delay, SendErrors
 from fencepost.analysis.outages.outage import ClientService, Outage, OutageEvent
 from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords, TopicRecords
+from fencepost.analysis.report.timeline import Timeline
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.base.json_objects import JsonFields
 
@@ -201,6 +202,9 @@ class RunResult:
     clients: tuple[ClientService, ...] = ()
     delays: tuple[Delay, ...] = ()
     """The producers with failed sends first, and then the longest."""
+    timeline: Timeline = field(default_factory=Timeline)
+    varied: tuple[tuple[str, str], ...] = ()
+    """The path and this run's value of each setting that is the only change of one of the scenario's variants."""
 
     @property
     def is_read_back(self) -> bool:

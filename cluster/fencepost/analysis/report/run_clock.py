@@ -21,7 +21,7 @@ class RunClock(Struct, frozen=True):
     @classmethod
     def of(cls, trace: Sequence[Traced]) -> RunClock:
         """Read the phase times from a trace. An aborted run ends at its last event."""
-        phases = {one.event.phase: one.time_us for one in select(trace, PhaseBegan) if type(one.event) is PhaseBegan}
+        phases = {began.event.phase: began.time_us for began in select(trace, PhaseBegan)}
         last_us = trace[-1].time_us if trace else 0
         start_us = phases.get("faults", trace[0].time_us if trace else 0)
         return cls(start_us, phases.get("heal", last_us), phases.get("end", last_us))

@@ -156,8 +156,10 @@ class _HistoryBuilder:
     def entries(self) -> tuple[HistoryEntry, ...]:
         """Return the history, without the faults that came after the last change to the record."""
         passive = (*_CIRCUMSTANCES, "replicated", "consumed")
-        last = max((index for index, one in enumerate(self._entries) if one.kind not in passive), default=0)
-        return tuple(one for index, one in enumerate(self._entries) if index <= last or one.kind not in _CIRCUMSTANCES)
+        last = max((index for index, entry in enumerate(self._entries) if entry.kind not in passive), default=0)
+        return tuple(
+            entry for index, entry in enumerate(self._entries) if index <= last or entry.kind not in _CIRCUMSTANCES
+        )
 
     def on_event(self, traced: Traced) -> None:
         event = traced.event

@@ -1,111 +1,139 @@
-"""Format results for a terminal: the harm first, then what needs attention, and the command that replays the run.
+"""Formats a result for a terminal: the harm, the lanes, what was observed, and the command that replays the run.
 
 The text is plain, so that a name such as `[acks-1]` is never markup and a pipe gets what a screen gets.
 """
 
 from __future__ import annotations
 
-import re
-import textwrap
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from itertools import repeat
+from itertools import dropwhile
 
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.outage import OutageEvent
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import harm
+from fencepost.analysis.report.lanes import lane_lines
+from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
+from fencepost.analysis.report.observations import in_order, ranked_events
 from fencepost.analysis.report.result import Anomaly, CheckResult, HistoryEntry, RunResult
 from fencepost.analysis.verdicts import BY_NAME, FAIL, FAILS_AS_EXPECTED, PASS, worst
-from fencepost.base.plain_text import shown
+from fencepost.base.own_clients import READER
 
-WIDTH = 80
 REPLAY_PREFIX = "  replay: "
+WHY_PREFIX = "  why:    "
+
+_LINES_MAX = 22
+"""With the path of the report and the closing line, a result fills a screen of 24 lines."""
 
 _UNEXPECTED = {"violated": "failed", "holds": "held, but should have failed", "unknown": "could not be decided"}
-_BEFORE_UNIT = re.compile(r"(?<=\d) (?=(m?s|times)\b)")
 _MARKS = {"holds": "✔", "violated": "✖", "unknown": "?"}
 _VIOLATIONS_SHOWN_MAX = 3
 _HISTORY_SHOWN_MAX = 16
-_EVENTS_SHOWN_MAX = (7, 3, 2, 0, 0)
-"""For each party whose outage is shown."""
-_EVENTS_BESIDE_LOSS_MAX = (2, 2, 0, 0, 0)
+_EVENTS_SHOWN_MAX = 4
 _MISSING = (*harm.LOSSES, "lost-write", "removed", "group-skip", "share-skip", "share-archived")
 
 
 def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
-    """Return the report of one run, without a final newline and without `closing_line`."""
-    head = [*wrapped(heading(result), 0), *wrapped(summary(result), 2, 2)]
-    if result.changes:
-        head += wrapped(f"with {' · '.join(result.changes)}")
+    """Return the report of one run, without a final newline and without `closing_line`.
+
+    Events and blank lines are added only while the result fits on a screen.
+    """
+    head = [*wrapped(heading(result), 0), *wrapped(summary(result), 2, 2), *_change_lines(result, verbose)]
     head += wrapped(counts_line(result))
-    anomalies = result.anomalies if verbose else harm.shown_anomalies(result.anomalies)
-    losses = [one for one in anomalies if harm.has_loss(result) and one.name in _MISSING]
-    body = [*_loss_lines(result, losses, verbose), *_outage_lines(result, verbose)]
-    body += _anomaly_lines([one for one in anomalies if one not in losses])
-    body += [*_history_lines(result, verbose), *_record_lines(result, verbose)]
-    if result.outages and (spared := harm.unaffected(result)):
-        body += wrapped(f"Not affected: {spared}")
-    end = list(_check_lines(result, verbose))
+    lanes = lane_lines(result, verbose=verbose)
+    body = [*_anomaly_lines(result, verbose), *_history_lines(result, verbose), *_record_lines(result, verbose)]
+    end = [*_check_lines(result, verbose), *_note_lines(result)]
+    if verbose:
+        return _joined([head, lanes, [*_outage_lines(result), *body], end], blank_lines=3)
+    body += [line for obstacle in result.obstacles for line in wrapped(obstacle)]
+    room = _LINES_MAX - sum(map(len, (head, lanes, body, end)))
+    event_room = room - 3 if result.history else max(room - 3, 2)
+    events = [] if result.lost and result.history else _event_lines(_fitting(ranked_events(result), event_room))
+    return _joined([head, lanes, [*events, *body], end], blank_lines=room - len(events))
+
+
+def _joined(parts: Sequence[Sequence[str]], *, blank_lines: int) -> str:
+    """Join the parts with up to `blank_lines` between them. The one after the lanes is always there."""
+    head, lanes, body, end = parts
+    lines = [*head, *([""] if lanes and blank_lines >= 2 else []), *lanes]
+    lines += ["", *body] if body else []
+    lines += [*([""] if blank_lines >= 3 or not body else []), *end] if end else []
+    return "\n".join(lines)
+
+
+def _change_lines(result: RunResult, verbose: bool) -> list[str]:
+    """Return the variant's changes, on one line unless `verbose`."""
+    changes = " · ".join(result.changes)
+    if not changes or verbose:
+        return wrapped(changes and f"with {changes}")
+    line = f"  with {changes}"
+    total = f" ({len(result.changes)} changes)" if len(line) > WIDTH and len(result.changes) > 1 else ""
+    return [shortened(line, WIDTH - len(total)) + total]
+
+
+def _note_lines(result: RunResult) -> Iterator[str]:
     for note in (*result.unfired, *result.warnings):
-        end += wrapped(f"○ {note}")
+        yield from wrapped(f"○ {note}")
+    if command := why_command(result):
+        yield WHY_PREFIX + command
     if result.replay:
-        end.append(REPLAY_PREFIX + result.replay)  # on one line, for scripts
-    return "\n\n".join("\n".join(part) for part in (head, body, end) if part)
+        yield REPLAY_PREFIX + result.replay  # on one line, for scripts
 
 
-def _loss_lines(result: RunResult, losses: Sequence[Anomaly], verbose: bool) -> Iterator[str]:
-    """The summary has the number of lost records. If they all have one reason, give only that."""
-    lost = [one for one in losses if one.name in harm.LOSSES and one.permitted]
-    has_one_reason = len({one.reason for one in lost}) == 1 and sum(one.count for one in lost) == result.lost
+def why_command(result: RunResult) -> str:
+    """Return the command that tests the cause of a simulated run's harm, or an empty string."""
+    is_repeatable = result.target == "sim" and result.replay.startswith("fencepost run ")
+    return f"{result.replay.replace(' --on sim ', ' ')} --why" if is_repeatable and harm.has_harm(result) else ""
+
+
+def _anomaly_lines(result: RunResult, verbose: bool) -> Iterator[str]:
+    """Losses come first. The summary has their number, so if they all have one reason, give only that."""
+    anomalies = list(result.anomalies) if verbose else harm.shown_anomalies(result.anomalies)
+    anomalies.sort(key=lambda anomaly: anomaly.name not in _MISSING)
+    losses = [anomaly for anomaly in anomalies if anomaly.name in harm.LOSSES and anomaly.permitted]
+    has_one_reason = len({loss.reason for loss in losses}) == 1 and sum(loss.count for loss in losses) == result.lost
     if has_one_reason and not verbose:
-        merged = replace(lost[0], sentence=f"Records lost: permitted, {lost[0].reason}")
-        losses = [merged, *(one for one in losses if one not in lost)]
-    return _anomaly_lines(losses)
+        merged = replace(losses[0], sentence=f"Records lost: permitted, {losses[0].reason}")
+        others = [anomaly for anomaly in anomalies if anomaly not in losses]
+        anomalies = [replace(merged, event="") if _is_told_by_history(merged, result) else merged, *others]
+    for anomaly in anomalies:
+        yield from wrapped(anomaly.sentence)
+        if anomaly.event:
+            yield from wrapped(f"{anomaly.label}: {anomaly.event}", 4, 6)
 
 
-def _anomaly_lines(anomalies: Sequence[Anomaly]) -> Iterator[str]:
-    for one in anomalies:
-        yield from wrapped(one.sentence)
-        yield from wrapped(f"{one.label}: {one.event}", 4, 6) if one.event else ()
+def _is_told_by_history(loss: Anomaly, result: RunResult) -> bool:
+    """Whether the only fact behind a loss is an election that the record's history lists too."""
+    entries = result.history.entries if result.history and result.replay else ()
+    elections_s = [entry.at_s for entry in entries if entry.kind == "elected"]
+    return len(loss.proof) == 1 and any(abs(loss.proof[0].at_s - at_s) < 0.001 for at_s in elections_s)
 
 
-def _outage_lines(result: RunResult, verbose: bool) -> Iterator[str]:
-    """Describe the outages, and then the degradation and the obstacles that they do not show."""
-    parties = [harm.Party([one]) for one in result.outages] if verbose else harm.main_parties(result)
-    harms = harm.harms(result)
-    told: list[OutageEvent] = []
-    limits = _EVENTS_BESIDE_LOSS_MAX if result.lost else _EVENTS_SHOWN_MAX
-    for party, most in zip(parties, repeat(0) if verbose else limits, strict=False):
-        one = party.longest
-        extent = f"; {party.extent}" if party.extent else ""
-        whole = f"{one.subject} {one.harm}, from {one.start_s:.1f}s, {one.until}{extent}"
-        yield from wrapped(party.period if {one.sentence, party.sentence} & set(harms) else whole)
-        is_minor = party is not parties[0] and one.is_internal
-        events = one.events if verbose else harm.main_events(one, 0 if is_minor else most, told)
-        told += events
-        yield from _event_lines(events)
-        if not one.events:
-            yield "    Fencepost found no cause."
-    if not verbose and (others := parties[len(_EVENTS_SHOWN_MAX) :]):
-        yield f"  {len(others)} more had outages; --verbose lists them"
-    for client in result.clients if verbose else harm.degraded(result):
-        events = [one for one in client.events if one not in told][: None if verbose else _EVENTS_SHOWN_MAX[1]]
-        told += events
-        if client.sentence not in harms:
-            yield from wrapped(f"{client.subject} had a {client.text}")
-        elif events:
-            yield from wrapped(f"At that peak, these steps acted on {shown(client.name)} or on its brokers:")
-        yield from _event_lines(events)
-    for index, obstacle in enumerate(result.obstacles):
-        if all(event.obstacle != index for event in told):
-            yield from wrapped(obstacle)
+def _fitting(events: Sequence[OutageEvent], lines: int) -> list[OutageEvent]:
+    """Return the first events that fit in some lines."""
+    chosen: list[OutageEvent] = []
+    for event in events[:_EVENTS_SHOWN_MAX]:
+        if len(_event_lines([*chosen, event])) <= lines:
+            chosen.append(event)
+    return in_order(chosen)
 
 
-def _event_lines(events: Sequence[OutageEvent]) -> Iterator[str]:
-    for event in events:
-        yield from wrapped(f"{event.at_s:5.1f}s  {event.text}", 3, 11)
+def _event_lines(events: Sequence[OutageEvent]) -> list[str]:
+    return [line for event in events for line in wrapped(f"{event.at_s:5.1f}s  {event.text}", 3, 11)]
+
+
+def _outage_lines(result: RunResult) -> Iterator[str]:
+    """Describe every outage, peak and obstacle."""
+    for outage in result.outages:
+        yield from wrapped(f"{outage.subject} {outage.harm}, from {outage.start_s:.1f}s {outage.until}")
+        yield from _event_lines(outage.events)
+    for client in result.clients:
+        yield from wrapped(client.sentence)
+        yield from _event_lines(client.events)
+    for obstacle in result.obstacles:
+        yield from wrapped(obstacle)
 
 
 def _record_lines(result: RunResult, verbose: bool) -> Iterator[str]:
@@ -117,32 +145,43 @@ def _record_lines(result: RunResult, verbose: bool) -> Iterator[str]:
     for group in result.groups:
         if verbose or isinstance(group, ShareGroupRecords) or group.processed != group.total or group.aborted:
             yield from wrapped(str(group))
-    for one in result.given_up:
-        yield from wrapped(one.sentence)
+    for records in result.given_up:
+        yield from wrapped(records.sentence)
     if verbose and result.leaderless_s:
         yield f"  no leader for {result.leaderless_s:.1f}s"
 
 
 def closing_line(results: Sequence[RunResult]) -> str:
     """Return the last line of a command that showed one or more runs."""
-    verdict = worst(BY_NAME[one.verdict] for one in results)
+    verdict = worst(BY_NAME[result.verdict] for result in results)
     if len(results) != 1:
-        number = sum(one.verdict == verdict.run for one in results)
+        number = sum(result.verdict == verdict.run for result in results)
         outcome = {PASS: "went as expected", FAIL: "did not go as expected"}.get(verdict, "could not be decided")
         return verdict.closing_line(f"{number} of {count(len(results), 'run')} {outcome}.")
     (result,) = results
-    is_unlimited = verdict is PASS and result.outages and not any(one.may_limit_outage for one in result.checks)
-    return verdict.closing_line(f"{checks_text(result)}.{' None of them limits outages.' if is_unlimited else ''}")
+    is_unlimited = verdict is PASS and result.outages and not any(check.may_limit_outage for check in result.checks)
+    notes = [unchecked_loss(result), "None of them limits outages." if is_unlimited else ""]
+    return verdict.closing_line(f"{checks_text(result)}. {next(filter(None, notes), '')}".rstrip())
+
+
+def unchecked_loss(result: RunResult) -> str:
+    """Return the sentence that must accompany the PASS of a run that lost records, unless a check failed on purpose."""
+    is_plain_pass = result.verdict == PASS.run and not _fails_on_purpose(result)
+    return harm.harms(result)[0] if is_plain_pass and harm.has_loss(result) else ""
+
+
+def _fails_on_purpose(result: RunResult) -> bool:
+    return any(check.outcome == check.expected == "violated" for check in result.checks)
 
 
 def checks_text(result: RunResult) -> str:
     """Return the reason for a run's verdict, such as `4 checks hold`."""
     unexpected = [check for check in result.checks if not check.is_as_expected]
     for outcome, predicate in _UNEXPECTED.items():
-        if names := [one.id for one in unexpected if one.outcome == outcome]:
+        if names := [check.id for check in unexpected if check.outcome == outcome]:
             return f"{noun_for(len(names), 'check')} {listed(names)} {predicate}"
-    held = sum(one.outcome == "holds" for one in result.checks)
-    failed = [one.id for one in result.checks if one.outcome == one.expected == "violated"]
+    held = sum(check.outcome == "holds" for check in result.checks)
+    failed = [check.id for check in result.checks if check.outcome == check.expected == "violated"]
     holding = f"{count(held, 'check')} {'holds' if held == 1 else 'hold'}"
     return f"{noun_for(len(failed), 'check')} {listed(failed)} failed as expected, and {holding}" if failed else holding
 
@@ -158,8 +197,7 @@ def headline(result: RunResult) -> list[str]:
     """Return the sentences of `summary`."""
     if result.verdict == "inconclusive":
         return [*harm.harms(result), _capitalized(checks_text(result))]
-    is_violated = any(one.outcome == one.expected == "violated" for one in result.checks)
-    if harm.harms(result) or (result.verdict == "as-expected" and not is_violated):
+    if harm.harms(result) or (result.verdict == "as-expected" and not _fails_on_purpose(result)):
         return harm.summary(result)
     return [_capitalized(checks_text(result)), *harm.summary(result)]
 
@@ -168,28 +206,10 @@ def _capitalized(text: str) -> str:
     return f"{text[0].upper()}{text[1:]}."
 
 
-def wrapped(text: str, indent: int = 2, hanging: int = 4) -> list[str]:
-    """Wrap text to the terminal width. A number stays with its unit."""
-    first, rest = " " * indent, " " * hanging
-    text = _BEFORE_UNIT.sub("\0", text)
-    lines = textwrap.wrap(
-        text, WIDTH, initial_indent=first, subsequent_indent=rest, break_long_words=False, break_on_hyphens=False
-    )
-    return [line.replace("\0", " ") for line in lines]
-
-
-def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
-    """Return the lines of a table with left-aligned columns."""
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
-
-
 def title(result: RunResult) -> str:
     """Return the verdict label that starts a report."""
-    fails_on_purpose = result.verdict == "as-expected" and any(
-        one.expected == one.outcome == "violated" for one in result.checks
-    )
-    return FAILS_AS_EXPECTED if fails_on_purpose else BY_NAME[result.verdict].run_title
+    is_expected_failure = result.verdict == "as-expected" and _fails_on_purpose(result)
+    return FAILS_AS_EXPECTED if is_expected_failure else BY_NAME[result.verdict].run_title
 
 
 def heading(result: RunResult) -> str:
@@ -212,12 +232,12 @@ def _check_lines(result: RunResult, verbose: bool) -> Iterator[str]:
     for check in result.checks:
         is_the_loss = check.statement == "no-lost-acks" and check.violation_count == result.lost > 0
         if is_the_loss and result.history and result.replay and not verbose:  # a test's message has no --verbose
-            yield from _one_check(replace(check, detail="", violations=(), evidence_count=0), verbose)
+            yield from _lines_of_check(replace(check, detail="", violations=(), evidence_count=0), verbose)
         elif verbose or check.caveat or not check.outcome == check.expected == "holds":
-            yield from _one_check(check, verbose)
+            yield from _lines_of_check(check, verbose)
 
 
-def _one_check(check: CheckResult, verbose: bool) -> Iterator[str]:
+def _lines_of_check(check: CheckResult, verbose: bool) -> Iterator[str]:
     mark, outcome = _MARKS[check.outcome], ""
     if check.expected == "any":
         mark, outcome = "·", f"→ {check.outcome}; any verdict is accepted"
@@ -238,19 +258,26 @@ def _one_check(check: CheckResult, verbose: bool) -> Iterator[str]:
 
 
 def _steps_of_loss(entries: Sequence[HistoryEntry]) -> list[HistoryEntry]:
-    """Leave out the repairs, and the entries that another one implies."""
-    kinds = {one.kind for one in entries}
+    """Leave out the repairs, the entries that another one implies, and earlier faults, which have lanes."""
+    entries = list(dropwhile(lambda entry: entry.kind == "fault", entries))
+    kinds = {entry.kind for entry in entries}
     omitted = {"healed", "overwritten"} if "truncated" in kinds else {"healed"}
     if {"appended", "acknowledged"} <= kinds:
         omitted |= {"sent", "appended"}
-    return [one for one in entries if one.kind not in omitted]
+    return [entry for entry in entries if entry.kind not in omitted]
+
+
+def _without_routine(entries: Sequence[HistoryEntry]) -> list[HistoryEntry]:
+    """Leave out replication, and the read at the end of the run."""
+    return [entry for entry in entries if entry.kind != "replicated" and entry.node != READER]
 
 
 def _history_lines(result: RunResult, verbose: bool) -> list[str]:
     if result.history is None:
         return wrapped(result.story)  # runs saved by earlier releases have only `story`
-    is_brief = result.lost and result.replay and not verbose  # a test's message has no --verbose
-    chosen = _steps_of_loss(result.history.entries) if is_brief else result.history.entries
+    chosen: Sequence[HistoryEntry] = result.history.entries
+    if result.replay and not verbose:  # a test's message has no --verbose
+        chosen = _steps_of_loss(chosen) if result.lost else _without_routine(chosen)
     entries = [wrapped(f"{entry.at_s:7.3f}s  {entry.text}", 3, 13) for entry in chosen]
     if not verbose and len(entries) > _HISTORY_SHOWN_MAX + 1:
         half = _HISTORY_SHOWN_MAX // 2

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import RunResult
-from fencepost.analysis.report.terminal import REPLAY_PREFIX, counts_line, heading, summary, wrapped
+from fencepost.analysis.report.layout import wrapped
+from fencepost.analysis.report.terminal import REPLAY_PREFIX, counts_line, heading, summary
 from fencepost.analysis.verdicts import PASS
 from fencepost.cli.runs.result_output import ResultOutput
 from fencepost.cli.runs.saved_runs import SavedRuns

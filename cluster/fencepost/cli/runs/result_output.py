@@ -14,7 +14,7 @@ from fencepost.cli.runs.variant_pool import Finished
 
 @dataclass(kw_only=True)
 class ResultOutput:
-    """Prints each run as it ends, and then a table of the variants."""
+    """Prints each run as it ends, and then the comparison of the variants."""
 
     runs: int
     as_json: bool
@@ -33,7 +33,7 @@ class ResultOutput:
     def finish(self, saved: SavedRuns | None) -> None:
         """Print what the runs show together. After an interrupt or an error, some are missing."""
         if self.compares_variants and not self.as_json and len(self.results) == self.runs:
-            print(variants_text(self.results), flush=True)
+            print(shown(variants_text(self.results)), flush=True)
 
     def closing_line(self) -> str:
         """Return the command's last line."""

@@ -11,7 +11,7 @@ from dataclasses import asdict, fields
 from statistics import median
 from typing import TYPE_CHECKING
 
-from fencepost.analysis.report.terminal import aligned
+from fencepost.analysis.report.layout import aligned
 from fencepost.base.plain_text import spreadsheet_text
 
 if TYPE_CHECKING:

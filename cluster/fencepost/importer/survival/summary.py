@@ -8,7 +8,7 @@ from math import ceil
 
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.plurals import noun_for
-from fencepost.analysis.report.terminal import wrapped
+from fencepost.analysis.report.layout import wrapped
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
 from fencepost.importer.survival.cures import weakness_of
 from fencepost.importer.survival.findings import Finding, Survey

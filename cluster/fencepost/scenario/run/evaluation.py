@@ -24,6 +24,7 @@ from fencepost.analysis.outages.tracker import OutageTracker
 from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
 from fencepost.analysis.outcomes.history import HistoryOperation
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, given_up, verdict_of
+from fencepost.analysis.report.timeline import timeline_of
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import READER
 from fencepost.base.trace.events import NodeFaulted, NodeReady, PhaseBegan, RecordAcknowledged, StepFired, Traced
@@ -225,6 +226,7 @@ class Evaluation:
         idle = [describe_miss(miss) for step, miss in misses.items() if step not in optional]
         missed = [step for step in missed_steps(self._steps, observer.moments) if step not in optional]
         final = checks_without_steps(missed, checks, idle)
+        delays = delays_of(self.outages, evidence.time_us)
         story = story_of(invariants, start_us)
         counts = {name: total(observer.view, name) for name in ("sent", "acked", "failed", "unknown", "consumed")}
         return RunResult(
@@ -254,8 +256,9 @@ class Evaluation:
             groups=tuple(evidence.groups),
             obstacles=tuple(explanation.obstacles.values()),
             outages=outages,
-            clients=tuple(client_services(explanation, outages)),
-            delays=delays_of(self.outages, evidence.time_us),
+            clients=tuple(client_services(explanation, outages, delays)),
+            delays=delays,
+            timeline=timeline_of(explanation, outages, delays, end_us),
             warnings=(
                 *(f"optional step {describe_miss(miss)}" for step, miss in misses.items() if step in optional),
                 *self._short_repeats(),

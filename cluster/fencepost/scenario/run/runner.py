@@ -232,6 +232,7 @@ class _Runner:
             scenario=self._plan.scenario.name,
             variant=self._plan.variant,
             changes=self._plan.changes,
+            varied=self._plan.varied,
             target=self._target.kind,
             seed=self._seed,
             replay=self._replay,

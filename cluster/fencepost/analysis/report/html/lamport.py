@@ -119,7 +119,7 @@ def draw_second(
     chosen = _Chooser(subject, names)
     end_us = subject.time_us + HALF_US
     window = takewhile(
-        lambda one: one.time_us <= end_us, select_since(trace, subject.time_us - HALF_US, event_classes())
+        lambda traced: traced.time_us <= end_us, select_since(trace, subject.time_us - HALF_US, event_classes())
     )
     for traced in chain(window, _later(trace, subject, end_us)):
         if not chosen.take(traced, is_later=traced.time_us > end_us):
@@ -135,9 +135,9 @@ def _later(trace: Sequence[Traced], subject: DiagramFocus, after_us: int) -> Ite
         return iter(())
     value, offset = subject.value, subject.offset
     return (
-        one
-        for one in select_since(trace, after_us + 1, _LATER)
-        if getattr(one.event, "value", value) == value or getattr(one.event, "offset", None) == offset
+        traced
+        for traced in select_since(trace, after_us + 1, _LATER)
+        if getattr(traced.event, "value", value) == value or getattr(traced.event, "offset", None) == offset
     )
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from importlib.resources import files
 from typing import TYPE_CHECKING, Any
 
 from markupsafe import Markup
@@ -15,6 +14,7 @@ from markupsafe import Markup
 from fencepost.analysis.cluster.leader_gaps import LeaderGap
 from fencepost.analysis.cluster.metrics.series import Sample
 from fencepost.analysis.report.harm import shown_anomalies
+from fencepost.analysis.report.html import templates
 from fencepost.analysis.report.html.chart_page import (
     ClientPanel,
     MetricChart,
@@ -26,7 +26,7 @@ from fencepost.analysis.report.html.chart_page import (
 from fencepost.analysis.report.html.fault_bands import FaultBand, fault_bands
 from fencepost.analysis.report.html.lamport import DiagramFocus, draw_second
 from fencepost.analysis.report.html.lamport_page import PlacedDiagram, place_diagram
-from fencepost.analysis.report.html.overview import Overview, overview
+from fencepost.analysis.report.html.overview import Overview, comparison_view, overview
 from fencepost.analysis.report.html.replay import PARTITIONS_MAX, Replay, ranked_partitions, replay_of
 from fencepost.analysis.report.html.snapshots import PartitionSnapshot
 from fencepost.analysis.report.player import (
@@ -37,7 +37,6 @@ from fencepost.analysis.report.player import (
 )
 from fencepost.analysis.report.result import Anomaly, RunResult, ViolationLocation
 from fencepost.analysis.report.run_clock import RunClock
-from fencepost.analysis.report.variants import columns
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
@@ -86,6 +85,8 @@ class RunPage:
     anomalies: tuple[Anomaly, ...]
     packed: str
     """The run in the player's packed format, or empty if the run is too long to embed."""
+    why: str = ""
+    """Trusted HTML with the results of experiments on this run, if there were any."""
 
     def percent(self, at_s: float) -> float:
         """Return a time's position on the run's time axis, as a percentage."""
@@ -104,24 +105,24 @@ def summarize_run(
     topics: Mapping[str, Any] = scenario.get("cluster", {}).get("topics", {})
     notes = {step["id"]: step.get("note", "") for step in scenario.get("steps", ())}
     bands = fault_bands(trace, clock, notes)
-    names = {one.event.node_id: one.node for one in select(trace, NodeStarted)}
+    names = {started.event.node_id: started.node for started in select(trace, NodeStarted)}
     partitions = ranked_partitions(scenario, result)
     replay = replay or replay_of(result, scenario, trace, messages)
     subjects = _subjects(result, bands)
     diagrams = [
         place_diagram(
             draw_second(
-                trace, clock, _subject(trace, clock, sighting, partitions), tuple(scenario.get("clients", ())), names
+                trace, clock, _subject(trace, clock, location, partitions), tuple(scenario.get("clients", ())), names
             ),
             heading,
             about,
         )
-        for heading, about, sighting in subjects[:DIAGRAMS_MAX]
+        for heading, about, location in subjects[:DIAGRAMS_MAX]
     ]
     return RunPage(
         name=result.variant or "as written",
         result=result,
-        overview=overview(result, bands),
+        overview=overview(result),
         end_s=clock.end_s,
         heal_s=clock.seconds(clock.heal_us),
         bands=bands,
@@ -161,9 +162,9 @@ def render_page(
         scenario=scenario,
         lesson=_lesson(scenario),
         runs=runs,
-        columns=columns([run.result for run in runs]),
+        compared=comparison_view([run.result for run in runs]) if len(runs) > 1 else None,
         findings=Markup(findings),
-        style=Markup(_template("report.css")),
+        style=Markup(templates.source("report.css")),
         drawing_style=Markup(asset("drawing.css")),
         modules=Markup(import_map()),
         player=Markup(script_json(page_shell())),
@@ -173,13 +174,7 @@ def render_page(
 def _compiled_template(cache: _MemcachedClient | None) -> Template:
     import jinja2  # noqa: PLC0415 - most importers render nothing
 
-    environment = jinja2.Environment(
-        loader=jinja2.FunctionLoader(_template),
-        autoescape=True,
-        undefined=jinja2.StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-    )
+    environment = templates.environment()
     environment.filters.update(seconds=_seconds)
     if cache is not None:
         prefix = f"report-{jinja2.__version__}-"  # Jinja checks only the source and Python's version
@@ -194,10 +189,6 @@ def _lesson(scenario: Mapping[str, Any]) -> Mapping[str, Any] | None:
     return {key: lesson.get(key) for key in keys} if lesson else None
 
 
-def _template(name: str) -> str:
-    return files("fencepost.analysis.report").joinpath("templates", name).read_text(encoding="utf-8")
-
-
 def _seconds(value: float) -> str:
     return f"{value:.3f} s"
 
@@ -207,11 +198,11 @@ def _subjects(result: RunResult, bands: Sequence[FaultBand]) -> list[tuple[str, 
     found: list[tuple[str, str, ViolationLocation]] = []
     for check in result.checks:
         groups: list[list[ViolationLocation]] = []
-        for sighting in sorted(check.sightings, key=lambda sighting: sighting.at_s):
-            if groups and sighting.at_s - groups[-1][0].at_s < 1.0:
-                groups[-1].append(sighting)
+        for location in sorted(check.sightings, key=lambda location: location.at_s):
+            if groups and location.at_s - groups[-1][0].at_s < 1.0:
+                groups[-1].append(location)
             else:
-                groups.append([sighting])
+                groups.append([location])
         for group in groups:
             others = f", and {len(group) - 1} more in this second" if len(group) > 1 else ""
             record = f" by {group[0].value}" if group[0].value else ""
@@ -226,13 +217,13 @@ def _subjects(result: RunResult, bands: Sequence[FaultBand]) -> list[tuple[str, 
 
 
 def _subject(
-    trace: Sequence[Traced], clock: RunClock, sighting: ViolationLocation, partitions: Sequence[TopicPartition]
+    trace: Sequence[Traced], clock: RunClock, location: ViolationLocation, partitions: Sequence[TopicPartition]
 ) -> DiagramFocus:
     """Return a violation's time and record. If it names no record, use the last one acknowledged before it."""
-    at_us = clock.start_us + round(sighting.at_s * US_PER_SECOND)
-    if sighting.partition and sighting.offset >= 0:
-        return DiagramFocus(at_us, TopicPartition.parse(sighting.partition), sighting.offset, sighting.value)
-    wanted = [TopicPartition.parse(sighting.partition)] if sighting.partition else list(partitions[:1])
+    at_us = clock.start_us + round(location.at_s * US_PER_SECOND)
+    if location.partition and location.offset >= 0:
+        return DiagramFocus(at_us, TopicPartition.parse(location.partition), location.offset, location.value)
+    wanted = [TopicPartition.parse(location.partition)] if location.partition else list(partitions[:1])
     last: RecordAcknowledged | None = None
     for traced in select(trace, RecordAcknowledged):
         if traced.time_us > at_us:

@@ -28,7 +28,7 @@ _MERGE_S = 0.25
 _ISR, _NODE, _LEADER, _REMOVAL, _END = range(5)
 """Snapshot priorities. Snapshots with the lowest priority are dropped first."""
 
-_KINDS = frozenset(one.kind for one in (LogTruncated, PartitionRoleChanged, PartitionMetadataApplied, NodeFaulted))
+_KINDS = frozenset(event.kind for event in (LogTruncated, PartitionRoleChanged, PartitionMetadataApplied, NodeFaulted))
 
 _Cut = tuple[str, list[Any]]
 """A node, and the value of its replica's key `cut`."""
@@ -78,7 +78,7 @@ class Snapshots:
         if not self._has_begun:
             return []
         self._take(key, end_us, "end of the run", _END, None)
-        return [one.expanded() for one in self._taken[key]]
+        return [snapshot.expanded() for snapshot in self._taken[key]]
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         self._drop_earlier(traced.time_us)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import Any
 
 from fencepost.analysis.outcomes.scope import CheckScope
@@ -129,3 +130,12 @@ class Plan:
     def changes(self) -> tuple[str, ...]:
         """The variant's changes to the base scenario, in the syntax of `--set`."""
         return () if self.variant is None else tuple(told_patch(self.scenario.variants[self.variant].patch))
+
+    @property
+    def varied(self) -> tuple[tuple[str, str], ...]:
+        """The path and this plan's value of each setting that is a variant's only change. Defaults are left out."""
+        patches = (list(islice(told_patch(variant.patch), 2)) for variant in self.scenario.variants.values())
+        paths = {changes[0].partition("=")[0] for changes in patches if len(changes) == 1}
+        settings = {key: value for key, value in self.document.items() if key != "variants"} if paths else {}
+        own = (change.partition("=") for change in told_patch(settings))
+        return tuple((path, value) for path, _, value in own if path in paths)

@@ -1,0 +1,92 @@
+"""The steps of a run as periods: which were active during an outage, and which ended or fired while it lasted."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
+
+from fencepost.analysis.cluster.event_text import step_text
+from fencepost.analysis.cluster.steps import Firing, Steps
+from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US
+from fencepost.base.fault_catalogue import BY_VERB, kind_of
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.event import Traced
+from fencepost.base.trace.events import base_step
+from fencepost.base.trace.selection import select
+from fencepost.base.trace.waits import OperationRequested
+
+_TEXT_LENGTH_MAX = 200
+_LASTING_OPERATIONS = (
+    "config",
+    "reassign",
+    "quota",
+    "revoke",
+    "password",
+    "delete-topic",
+    "remove-controller",
+    "reconfigure",
+)
+"""Steps that take an instant, and whose change stays."""
+
+
+class Step(NamedTuple):
+    """One firing of a step. An instantaneous one ends when it fires. One that is still active has no end."""
+
+    name: str
+    action: str
+    targets: tuple[str, ...]
+    text: str
+    fired_us: int
+    ended_us: int | None
+    is_rejected: bool
+
+    @property
+    def is_instantaneous(self) -> bool:
+        """Whether it has no duration."""
+        return self.ended_us == self.fired_us
+
+    def is_active_during(self, period: Period) -> bool:
+        """Whether it had an effect at any time in a period. An instant counts for a second, as for a restart."""
+        if self.is_rejected or self.fired_us > period.ended_us:
+            return False
+        if self.is_instantaneous:
+            return self.action in _LASTING_OPERATIONS or self.fired_us >= period.began_us - OUTAGE_US
+        return self.ended_us is None or self.ended_us >= period.began_us
+
+
+def steps_of(trace: Sequence[Traced]) -> list[Step]:
+    """Return the steps that act on the cluster or on a client, in the order in which they fired."""
+    record = Steps.of(trace)
+    arguments = {traced.event.step: traced.event.arguments for traced in select(trace, OperationRequested)}
+    steps = []
+    for firing in record.firings.values():
+        event, name = firing.event, base_step(firing.event.step)
+        if event.action in (*BY_VERB, "reconfigure"):
+            text = shown(f"{step_text(event)} {arguments.get(event.step, event.options)}".strip(" →"), _TEXT_LENGTH_MAX)
+            is_rejected = name in record.refused
+            text = f"rejected: {text}" if is_rejected else text
+            ended_us = firing.ended_us if _has_duration(firing) else firing.fired_us
+            steps.append(Step(name, event.action, event.targets, text, firing.fired_us, ended_us, is_rejected))
+    return steps
+
+
+def _has_duration(firing: Firing) -> bool:
+    is_temporary_change = firing.event.action == "reconfigure" and firing.ended_us is not None
+    return is_temporary_change or kind_of(firing.event.action).is_lasting
+
+
+def last_to_end(steps: Sequence[Step], period: Period, absent_brokers: Collection[str]) -> Step | None:
+    """Return the last step that ended during an outage, and not in its first moments.
+
+    A step on `absent_brokers`, without which service resumed, does not count. Neither does a rolling restart, whose
+    nodes return without help.
+    """
+    first_us, last_us = period.began_us + min(OUTAGE_US, period.length_us) // 2, period.ended_us + HANDOVER_US
+
+    def counts(step: Step) -> bool:
+        has_ended_inside = step.ended_us is not None and first_us < step.ended_us <= last_us
+        is_on_absent_brokers = bool(step.targets) and all(name in absent_brokers for name in step.targets)
+        return has_ended_inside and not (is_on_absent_brokers or step.is_rejected or step.action == "rolling-restart")
+
+    return max(filter(counts, steps), key=lambda step: step.ended_us or 0, default=None)

@@ -1,0 +1,232 @@
+"""Indexes the events of a trace by the node, client or group that they are about."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right, insort
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from operator import attrgetter
+from typing import NamedTuple
+
+from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.event_text import is_routine_error, phrase
+from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.outages.active_steps import Step
+from fencepost.analysis.outages.obstacles import REASON_LENGTH_MAX, obstacle_of
+from fencepost.analysis.outages.thresholds import HANDOVER_US
+from fencepost.base.plain_text import shown
+from fencepost.base.trace import clients, events, groups, histories, restarts, shares, waits
+from fencepost.base.trace.event import Traced
+from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.log_dirs import LogDirectoryChanged
+from fencepost.base.trace.selection import select
+
+_NO_ERRORS = ("", "cancelled", events.ABORTED, *events.CLIENT_EXITS)
+_COORDINATOR_ERRORS = ("COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR", "COORDINATOR_LOAD_IN_PROGRESS")
+_AT_REST = ("Stable", "Empty", "Dead")
+_WAITS = {
+    waits.METADATA: "waits for metadata",
+    waits.TRANSACTIONS: "waits to initialize transactions",
+    waits.COMMIT: "waits for a commit of its offsets",
+}
+_time_of = attrgetter("time_us")
+
+
+class RelatedEvent(NamedTuple):
+    """An event of an outage's subject, and its text. See `OutageEvent` for `kind`."""
+
+    time_us: int
+    kind: str
+    text: str
+    source: object = None
+    is_about_coordinator: bool = False
+    is_failed_send: bool = False
+    obstacle: str = ""
+    times: int = 1
+    lasted_us: int = 0
+    process: tuple[str, str] | None = None
+    """The name and the new state of a process that a step has changed."""
+
+
+def step_event(step: Step) -> RelatedEvent:
+    """Return the event of a step's firing."""
+    return RelatedEvent(step.fired_us, "fault", f"step {step.name}: {step.text}")
+
+
+class EventIndex:
+    """The related events of one trace. Each list is in the order of time."""
+
+    def __init__(self, trace: Sequence[Traced], state: ClusterView, steps: Sequence[Step]) -> None:
+        self._state, self._steps = state, steps
+        self._processes: defaultdict[str, list[RelatedEvent]] = defaultdict(list)
+        self._errors: defaultdict[str, list[RelatedEvent]] = defaultdict(list)
+        self._groups: defaultdict[str, list[RelatedEvent]] = defaultdict(list)
+        self._healthy_us: defaultdict[str, list[int]] = defaultdict(list)
+        self._index_processes(trace)
+        self._index_errors(trace)
+        self._index_rebalances(trace)
+        self._index_expiries(trace)
+
+    def of_process(self, name: str, missing_us: int, until_us: int) -> list[RelatedEvent]:
+        """Return what happened to a node or client that was missing at a time, since it last became healthy."""
+        healthy_us = self._healthy_us[name]
+        index = bisect_left(healthy_us, missing_us)
+        return _between(self._processes[name], healthy_us[index - 1] + 1 if index else 0, until_us)
+
+    def of_client(self, name: str, since_us: int, until_us: int) -> list[RelatedEvent]:
+        """Return the errors that a client got, and the calls in which it was blocked."""
+        return _between(self._errors[name], since_us, until_us)
+
+    def of_group(self, name: str, since_us: int, until_us: int) -> list[RelatedEvent]:
+        """Return a group's rebalances, and the members that it stopped waiting for."""
+        return _between(self._groups[name], since_us, until_us)
+
+    def _index_processes(self, trace: Sequence[Traced]) -> None:
+        of_restarts = restarts.BrokerPhaseBegan, restarts.RegistrationRejected, restarts.GracePeriodExpired
+        of_disks = events.DiskFailed, LogDirectoryChanged
+        for traced in select(trace, events.NodeFaulted, ClientFaulted, events.NodeReady, *of_restarts, *of_disks):
+            event, described = traced.event, phrase(traced.event, self._state.name)
+            name, kind = (described and described.subject) or traced.node, "cluster"
+            match event:
+                case events.NodeReady():
+                    self._healthy_us[name].append(traced.time_us)
+                    continue
+                case LogDirectoryChanged(is_online=True):
+                    continue
+                case events.NodeFaulted() | ClientFaulted() if event.state in ("started", "resumed"):
+                    kind = "recovery"
+                    if event.state == "resumed" or name not in self._state.brokers:
+                        self._healthy_us[name].append(traced.time_us)
+                case events.NodeFaulted(reason="") | ClientFaulted():
+                    kind = "fault"
+            is_stopped = getattr(event, "state", "") == "stopped"
+            time_us = self._stop_us(name, traced.time_us) if is_stopped else traced.time_us
+            text = shown(f"{name} {described}" if described else obstacle_of(traced), REASON_LENGTH_MAX)
+            related = RelatedEvent(time_us, kind, text, event, obstacle=obstacle_of(traced))
+            if isinstance(event, events.NodeFaulted) and not event.reason:
+                related = related._replace(process=(name, event.state))
+            insort(self._processes[name], related, key=_time_of)
+
+    def _stop_us(self, name: str, exited_us: int) -> int:
+        """Return when a step began a graceful shutdown, whose effects precede the exit."""
+        started_us = max((event.time_us for event in self._processes[name] if event.kind == "recovery"), default=0)
+        stops = (step for step in self._steps if step.action in ("stop", "restart") and name in step.targets)
+        return next((step.fired_us for step in stops if started_us <= step.fired_us <= exited_us), exited_us)
+
+    def _index_errors(self, trace: Sequence[Traced]) -> None:
+        reported = waits.WorkloadBlocked, waits.WorkloadFailed, histories.CallFailed, histories.CommitEnded
+        outcomes = events.RecordFailed, events.RecordUnknown, histories.SendEnded
+        failures = clients.RequestFailed, clients.LoginFailed, waits.ConnectionFailed
+        for traced in select(trace, *failures, *reported, *outcomes):
+            if (error := self._client_error(traced)) is not None:
+                name = getattr(traced.event, "client", traced.node)
+                self._errors[name].append(error._replace(text=_with_subject(name, error.text), source=traced.event))
+
+    def _client_error(self, traced: Traced) -> RelatedEvent | None:
+        """Return an error without its subject, or None if the event is routine."""
+        error = RelatedEvent(traced.time_us, "client", "", obstacle=obstacle_of(traced))
+        match event := traced.event:
+            case clients.RequestFailed(error="SASL_AUTHENTICATION_FAILED", injected=False):
+                return None  # LoginFailed has the reason
+            case clients.RequestFailed() if not is_routine_error(event):
+                is_group_timeout = bool(event.group) and event.error == "REQUEST_TIMED_OUT"
+                is_about_coordinator = not event.injected and (event.error in _COORDINATOR_ERRORS or is_group_timeout)
+                text = f"gets {event.error} from {event.api}"
+                return error._replace(text=text, is_about_coordinator=is_about_coordinator)
+            case clients.LoginFailed():
+                text = f"cannot log in: {shown(event.reason or event.error)}"
+            case waits.ConnectionFailed():
+                broker = self._state.name(event.broker) if event.broker >= 0 else "a bootstrap server"
+                text = f"'s connection to {broker} fails: {shown(event.reason)}"
+            case waits.WorkloadBlocked():
+                return error._replace(text=_WAITS[event.what], is_about_coordinator=event.what != waits.METADATA)
+            case waits.WorkloadFailed():
+                text = shown(event.problem)
+            case histories.CallFailed():
+                text = f"gets {shown(event.error)} from {shown(event.call)}"
+            case histories.CommitEnded() if event.error:
+                text = f"cannot commit: {shown(event.error)}"
+            case events.RecordFailed() | events.RecordUnknown() | histories.SendEnded() if (
+                event.error not in _NO_ERRORS
+            ):
+                return error._replace(text=f"gives up a send with {shown(event.error)}", is_failed_send=True)
+            case _:
+                return None
+        return error._replace(text=text)
+
+    def _index_rebalances(self, trace: Sequence[Traced]) -> None:
+        latest: dict[str, groups.GroupStateChanged] = {}
+        for traced in select(trace, groups.GroupStateChanged):
+            event, before = traced.event, latest.get(traced.event.group)
+            latest[event.group] = event
+            if before is not None and before.members and not event.members:
+                text = "has no members left"
+            elif event.state not in _AT_REST and (before is None or before.state in _AT_REST):
+                text = "begins to rebalance"
+            else:
+                continue
+            self._groups[event.group].append(RelatedEvent(traced.time_us, "cluster", f"{shown(event.group)} {text}"))
+
+    def _index_expiries(self, trace: Sequence[Traced]) -> None:
+        members: dict[str, tuple[str, ...]] = {}
+        latest_membership: dict[str, tuple[str, str]] = {}
+        timeouts_ms: dict[str, int] = {}
+        killed: dict[tuple[str, str], tuple[str, int]] = {}
+        assignments = groups.GroupAssigned, groups.ConsumerAssigned, shares.ShareMemberAssigned
+        for traced in select(trace, groups.GroupStateChanged, groups.JoinRequested, ClientFaulted, *assignments):
+            match event := traced.event:
+                case groups.JoinRequested():
+                    timeouts_ms[event.client] = event.session_timeout_ms
+                case groups.GroupAssigned() | groups.ConsumerAssigned() | shares.ShareMemberAssigned():
+                    latest_membership[event.client] = event.group, event.member
+                case ClientFaulted(state="killed") if event.client in latest_membership:
+                    killed[latest_membership.pop(event.client)] = event.client, traced.time_us
+                case groups.GroupStateChanged():
+                    for member in members.get(event.group, ()):
+                        if (event.group, member) in killed and member not in event.members:
+                            client, killed_us = killed.pop((event.group, member))
+                            text = f"{shown(event.group)} stops waiting for the killed process of {shown(client)}"
+                            text += f" (session.timeout.ms={timeouts_ms[client]})" if timeouts_ms.get(client) else ""
+                            expiry = RelatedEvent(
+                                traced.time_us, "recovery", text, lasted_us=traced.time_us - killed_us
+                            )
+                            insort(self._groups[event.group], expiry, key=_time_of)
+                    members[event.group] = event.members
+
+
+def _with_subject(name: str, text: str) -> str:
+    return shown(name) + (text if text.startswith("'s ") else f" {text}")
+
+
+def _between(related: Sequence[RelatedEvent], since_us: int, until_us: int) -> list[RelatedEvent]:
+    """Return the events of a period, including both ends."""
+    return list(related[bisect_left(related, since_us, key=_time_of) : bisect_right(related, until_us, key=_time_of)])
+
+
+def _merged(related: Iterable[RelatedEvent]) -> Iterator[RelatedEvent]:
+    """Join the events of processes that changed together."""
+    together: dict[tuple[int, str], dict[str, RelatedEvent]] = {}
+    for event in related:
+        if event.process is None:
+            yield event
+        else:
+            name, state = event.process
+            together.setdefault((event.time_us // HANDOVER_US, state), {})[name] = event
+    for (_, state), by_name in together.items():
+        first = min(by_name.values(), key=_time_of)
+        text = f"{listed(sorted(by_name))} are {state.replace('-', ' ')}"
+        yield first._replace(text=text) if len(by_name) > 1 else first
+
+
+def collapsed(related: Iterable[RelatedEvent]) -> list[RelatedEvent]:
+    """Sort events, and replace repeats with a count on the first."""
+    by_text: dict[str, dict[tuple[int, int], RelatedEvent]] = {}
+    for event in sorted(_merged(related), key=lambda event: (event.time_us, event.kind != "fault")):
+        identity = event.time_us, id(event.source) if event.kind == "client" else 0
+        by_text.setdefault(event.text, {})[identity] = event
+    return [
+        next(iter(repeats.values()))._replace(
+            text=text if len(repeats) == 1 else f"{text} ({len(repeats):,} times)", times=len(repeats)
+        )
+        for text, repeats in by_text.items()
+    ]

@@ -1,0 +1,165 @@
+"""The geometry of the report's lanes, which draw the terminal's values. Places are percentages of the axis."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from fencepost.analysis.outages.delay import Delay, Lane
+from fencepost.analysis.report.harm import NOTABLE_WAIT_S, arrival_text, wait_text
+from fencepost.analysis.report.html.chart_page import Tick, time_ticks
+from fencepost.analysis.report.lanes import PROBLEM_NAMES
+from fencepost.analysis.report.result import RunResult
+from fencepost.analysis.report.timeline import StateLane, StepLane
+from fencepost.analysis.report.variants import Comparison, delay_of
+
+OVERLAID_RUNS_MAX = 4
+
+_STEPS_MAX, _STATES_MAX, _CLIENTS_MAX = 12, 6, 12
+_HEIGHT_PX_MIN, _HEIGHT_PX_MAX = 26, 96
+
+
+class Box(NamedTuple):
+    """A labelled period. `tone` is step, calm, reduced or harm."""
+
+    left: float
+    width: float
+    tone: str
+    text: str
+
+
+class BoxRow(NamedTuple):
+    """A step, whose `caption` may be wider than its boxes, or a partition, a broker or the controllers."""
+
+    name: str
+    boxes: Sequence[Box]
+    caption: str = ""
+    longest: str = ""
+
+
+class Curve(NamedTuple):
+    """One run's waits and failed sends, as SVG paths. The baseline is at y = 0, and y counts pixels upwards."""
+
+    waits: str
+    failures: str
+    longest: str
+    failed: str
+    is_harm: bool
+    run: int
+
+
+class ClientRow(NamedTuple):
+    """A client with a curve for each run. All rows of a chart have the same scale."""
+
+    name: str
+    verb: str
+    note: str
+    height_px: int
+    curves: Sequence[Curve]
+
+
+class LaneChart(NamedTuple):
+    """`hidden` counts the lanes that are left out."""
+
+    ticks: Sequence[Tick]
+    boxes: Sequence[BoxRow]
+    clients: Sequence[ClientRow]
+    hidden: int = 0
+
+
+def lane_chart(result: RunResult) -> LaneChart:
+    """Return the lanes of one run."""
+    timeline, length_s = result.timeline, result.timeline.length_s
+    boxes = [_step_row(step, length_s) for step in timeline.steps[:_STEPS_MAX]]
+    boxes += [_state_row(lane, length_s) for lane in timeline.states[:_STATES_MAX]]
+    delays = sorted(result.delays[:_CLIENTS_MAX], key=lambda delay: delay.kind != "producer")
+    clients = list(_client_rows([{0: delay} for delay in delays], length_s))
+    hidden = len(timeline.steps) + len(timeline.states) + len(result.delays) - len(boxes) - len(clients)
+    return LaneChart(time_ticks(length_s), boxes, clients, hidden)
+
+
+def overlaid_chart(results: Sequence[RunResult], comparison: Comparison) -> LaneChart | None:
+    """Return the compared clients with a curve for each run, and the steps that the runs have in common."""
+    if len(results) > OVERLAID_RUNS_MAX or not comparison.clients:
+        return None
+    length_s = max(result.timeline.length_s for result in results)
+    first, *others = (result.timeline.steps for result in results)
+    common = [step for step in first if all(_has_step(steps, step, length_s) for steps in others)]
+    by_run = [
+        {index: delay for index, result in enumerate(results) if (delay := delay_of(result, client))}
+        for client in comparison.clients
+    ]
+    boxes = [_step_row(step, length_s) for step in common[:_STEPS_MAX]]
+    return LaneChart(time_ticks(length_s), boxes, list(_client_rows(by_run, length_s)))
+
+
+def _has_step(steps: Sequence[StepLane], wanted: StepLane, length_s: float) -> bool:
+    """Whether a run has a step that would be drawn the same, to one percent of the axis."""
+
+    def picture(step: StepLane) -> object:
+        return step.name, step.text, [round(100 * time_s / length_s) for period in step.periods for time_s in period]
+
+    return picture(wanted) in map(picture, steps)
+
+
+def _box(start_s: float, end_s: float, length_s: float, tone: str, text: str) -> Box:
+    left, right = (min(max(100 * time_s / length_s, 0.0), 100.0) for time_s in (start_s, end_s))
+    return Box(round(min(left, 99.5), 3), round(right - left, 3), tone, text)
+
+
+def _step_row(step: StepLane, length_s: float) -> BoxRow:
+    return BoxRow(step.name, [_box(*period, length_s, "step", "") for period in step.periods], step.text)
+
+
+def _state_row(lane: StateLane, length_s: float) -> BoxRow:
+    """A leader's box ends where the partition is interrupted, and continues afterwards."""
+    boxes = []
+    ends_s = [*(state.start_s for state in lane.leaders[1:]), length_s]
+    for state, end_s in zip(lane.leaders, ends_s, strict=False):
+        tone, start_s = "calm" if state.in_sync >= state.replicas else "reduced", state.start_s
+        text = f"{state.leader} leads, {state.in_sync} in sync"
+        for gap_start_s, gap_end_s, _ in (*sorted(lane.interruptions), (end_s, end_s, "")):
+            if start_s < min(gap_start_s, end_s):
+                boxes.append(_box(start_s, min(gap_start_s, end_s), length_s, tone, text))
+            start_s = max(start_s, gap_end_s)
+    mildest_first = sorted(lane.interruptions, key=lambda period: list(PROBLEM_NAMES).index(period.problem))
+    boxes += [
+        _box(start_s, end_s, length_s, "harm", PROBLEM_NAMES[problem]) for start_s, end_s, problem in mildest_first
+    ]
+    return BoxRow(lane.name, boxes, longest=wait_text(lane.longest_s) if lane.longest_s else "")
+
+
+def _client_rows(clients: Sequence[dict[int, Delay]], length_s: float) -> Iterator[ClientRow]:
+    """Each client is given by its delay in each run, by the index of the run."""
+    longest_s = [max(delay.longest_s or 0 for delay in by_run.values()) for by_run in clients]
+    px_per_s = _HEIGHT_PX_MAX / max([3 * NOTABLE_WAIT_S, *longest_s])
+    for by_run, own_longest_s in zip(clients, longest_s, strict=True):
+        first = next(iter(by_run.values()))
+        note = "only the brokers' times are known" if first.source == "brokers" else ""
+        yield ClientRow(
+            first.name,
+            "writes" if first.kind == "producer" else "reads",
+            arrival_text(first) if first.arrived is not None and len(by_run) == 1 else note,
+            max(_HEIGHT_PX_MIN, round(own_longest_s * px_per_s) + 2),
+            [_curve(delay, run, length_s, px_per_s) for run, delay in by_run.items()],
+        )
+
+
+def _curve(delay: Delay, run: int, length_s: float, px_per_s: float) -> Curve:
+    width = 100 * delay.lane.step_s / length_s
+    failures = "".join(f"M{(index + 0.5) * width:.2f} 0v12" for index, count in enumerate(delay.lane.failed) if count)
+    longest = "–" if delay.longest_s is None else wait_text(delay.longest_s)
+    failed = f"{delay.failed:,}" if delay.kind == "producer" else ""
+    return Curve(_outline(delay.lane, width, px_per_s), failures, longest, failed, bool(delay.unusual_s), run)
+
+
+def _outline(lane: Lane, width: float, px_per_s: float) -> str:
+    """Return a path through the age at the end of each cell. It drops to the baseline where nothing waited."""
+    heights = [round((waited_s or 0) * px_per_s, 1) for waited_s in lane.waited_s]
+    points = ["M0 0"]
+    for index, (before, height, after) in enumerate(zip([0.0, *heights], heights, [*heights[1:], None], strict=False)):
+        if height < before:
+            points.append(f"V{height:g}")
+        if not before == height == after:
+            points.append(f"L{(index + 1) * width:.2f} {height:g}")
+    return "".join(points) + "V0"

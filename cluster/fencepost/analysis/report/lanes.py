@@ -1,0 +1,267 @@
+"""Draws a result's steps, partitions and clients as lanes of text on one time axis.
+
+                0 s                                   6.6 s  LONGEST  FAILED
+    crash                    ━━━━━━━━━━━━━━━━━━━━  kill b2
+    orders-0    b2───────────░░░░░░b3╌╌╌╌╌╌╌╌╌╌╌╌──────────    0.8 s
+    p1 writes   ···················▂▂▂▂▂···················    1.7 s
+
+A cell shows the worst that happened in it. Lanes that look alike share a row, and so do those beyond a limit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby, pairwise
+from math import ceil
+from operator import attrgetter
+from typing import NamedTuple, TypeVar
+
+from fencepost.analysis.outages.delay import Delay
+from fencepost.analysis.outages.outage import Problem
+from fencepost.analysis.report.harm import arrival_text, wait_text
+from fencepost.analysis.report.layout import WIDTH, padded, shortened
+from fencepost.analysis.report.result import RunResult
+from fencepost.analysis.report.timeline import StateLane, StepLane
+from fencepost.base.plain_text import shown
+
+T = TypeVar("T")
+
+PROBLEM_NAMES: dict[Problem, str] = {
+    "blocked": "open transaction",
+    "unwritable": "acks=all blocked",
+    "unreadable": "offline",
+    "inactive": "no controller",
+    "unavailable": "not serving",
+}
+"""From mild to severe."""
+
+_PROBLEM_MARKS: dict[Problem, str] = dict(zip(PROBLEM_NAMES, "T!░▓▒", strict=True))
+_WAIT_MARKS = {0: "·", 1: "▂", 3: "▄", 10: "▆", 30: "█"}
+"""By the shortest wait, in seconds, that each stands for."""
+
+_ACTIVE, _INSTANT, _FAILED = "━", "▲", "x"
+_IN_SYNC, _UNDER_REPLICATED, _LEADER_CHANGE, _AT_BROKERS = "─", "╌", "┼", "*"
+_MEANINGS = {
+    **{mark: f"{seconds} s" if seconds else "<1 s" for seconds, mark in _WAIT_MARKS.items()},
+    _FAILED: "failed",
+    **{_PROBLEM_MARKS[problem]: name for problem, name in PROBLEM_NAMES.items()},
+    _UNDER_REPLICATED: "not all in sync",
+    _LEADER_CHANGE: "new leader",
+    _AT_BROKERS: "only the brokers' times are known",
+}
+_SEVERITY = " " + _IN_SYNC + _UNDER_REPLICATED + "".join((*_PROBLEM_MARKS.values(), *_WAIT_MARKS.values(), _FAILED))
+
+ASCII_MARKS = dict(zip("·▂▄▆█━▲─╌┼░▓▒", ".:+%#=^-~|O@o", strict=True))
+"""The replacement of each mark, for a terminal that cannot show it."""
+
+_FIGURES_HEADING = "LONGEST  FAILED"
+_LABEL_WIDTH_MAX = 21
+_DIFFERING_CELLS_MAX = 4
+_STEP_ROWS_MAX, _STATE_ROWS_MAX, _CLIENT_ROWS_MAX = 5, 3, 5
+
+
+class _Row(NamedTuple):
+    """`marks` are the cells without any names in them."""
+
+    label: str
+    marks: str
+    cells: str
+    figures: str = ""
+
+
+class _Axis(NamedTuple):
+    length_s: float
+    columns: int
+
+    def column(self, time_s: float) -> int:
+        return min(max(int(time_s / self.length_s * self.columns), 0), self.columns - 1)
+
+    def span(self, start_s: float, end_s: float) -> range:
+        """Return the cells that a period touches. There is at least one."""
+        first = self.column(start_s)
+        return range(first, min(max(ceil(end_s / self.length_s * self.columns), first + 1), self.columns))
+
+
+def lane_lines(result: RunResult, *, verbose: bool = False) -> list[str]:
+    """Return the axis, the lanes and their legend. With `verbose`, only lanes that look alike share a row."""
+    timeline = result.timeline
+    labels = [step.name for step in timeline.steps] + [lane.name for lane in timeline.states]
+    labels += [_label([delay]) for delay in result.delays]
+    if not labels:
+        return []
+    is_crowded = len(timeline.states) > 1 or len(result.delays) > 2  # a shared row has a longer label
+    label_width = min(max(*map(len, labels), 17 if is_crowded else 0), _LABEL_WIDTH_MAX)
+    axis = _Axis(timeline.length_s, WIDTH - label_width - len(_FIGURES_HEADING) - 6)
+    rows = [
+        *_state_rows(timeline.states, axis, None if verbose else _STATE_ROWS_MAX),
+        *_client_rows(result.delays, axis, None if verbose else _CLIENT_ROWS_MAX, label_width),
+    ]
+    steps = _step_rows(timeline.steps, axis, None if verbose else _STEP_ROWS_MAX)
+    has_failures = any(delay.failed for delay in result.delays)
+    heading = _FIGURES_HEADING if has_failures else _FIGURES_HEADING.split(maxsplit=1)[0]
+    scale = _Row("", "", "0 s" + wait_text(timeline.length_s).rjust(axis.columns - 3), heading)
+    lines = [
+        f"  {padded(row.label, label_width)}  {row.cells.ljust(axis.columns)}  {row.figures}".rstrip()
+        for row in (scale, *steps, *rows)
+    ]
+    return [*lines, *_legend(rows, label_width + 4)]
+
+
+def _step_rows(steps: Sequence[StepLane], axis: _Axis, limit: int | None) -> Iterator[_Row]:
+    if limit is not None and len(steps) > limit:
+        rest = steps[limit - 1 :]
+        periods = tuple(period for step in rest for period in step.periods)
+        steps = [*steps[: limit - 1], StepLane(f"{len(rest)} more steps", ", ".join(s.name for s in rest), periods)]
+    for step in steps:
+        cells = [" "] * axis.columns
+        for start_s, end_s in sorted(step.periods, key=lambda period: period[0] == period[1]):
+            for column in axis.span(start_s, end_s):
+                cells[column] = _ACTIVE if end_s > start_s else _INSTANT
+        marks = "".join(cells).rstrip()
+        yield _Row(step.name, marks, _captioned(marks, step.text, axis.columns + 2 + len(_FIGURES_HEADING)))
+
+
+def _captioned(marks: str, text: str, width: int) -> str:
+    """Put a text after a step's marks if it fits. Otherwise put it before them or inside, where most room is."""
+    first = len(marks) - len(marks.lstrip())
+    bar = len(marks) - first - len(marks[first:].lstrip(_ACTIVE))
+    room_after, room_before, room_inside = width - len(marks) - 1, first - 1, bar - 6
+    if room_after >= min(len(text), max(room_before, room_inside)):
+        return f"{marks} {shortened(text, room_after)}"
+    if room_before >= min(len(text), room_inside):
+        return f"{shortened(text, room_before).rjust(room_before)} {marks[first:]}"
+    caption = f" {shortened(text, room_inside)} "
+    return marks[: first + 2] + caption + marks[first + 2 + len(caption) :]
+
+
+def _state_rows(lanes: Sequence[StateLane], axis: _Axis, limit: int | None) -> Iterator[_Row]:
+    drawn = [(lane, _state_marks(lane, axis)) for lane in lanes]
+    groups = _grouped(drawn, [(lane.topic, _with_leaders(lane, marks, axis)) for lane, marks in drawn])
+    if limit is not None and len(groups) > limit:
+        groups = _grouped(drawn, [lane.topic or lane.interruptions[0].problem for lane in lanes])
+    for group in _limited(groups, limit):
+        first, marks = group[0][0], _worst(marks for _, marks in group)
+        pictures = {_with_leaders(lane, own_marks, axis) for lane, own_marks in group}
+        longest_s = max(lane.longest_s for lane, _ in group)
+        label = first.name if len(group) == 1 else f"{first.name} +{len(group) - 1}"
+        figures = f"{wait_text(longest_s):>7}" if longest_s else ""
+        yield _Row(label, marks, pictures.pop() if len(pictures) == 1 else marks, figures)
+
+
+def _state_marks(lane: StateLane, axis: _Axis) -> str:
+    cells = [" " if lane.topic else _IN_SYNC] * axis.columns
+    ends_s = [*(state.start_s for state in lane.leaders[1:]), axis.length_s]
+    periods = [
+        (state.start_s, end_s, _IN_SYNC if state.in_sync >= state.replicas else _UNDER_REPLICATED)
+        for state, end_s in zip(lane.leaders, ends_s, strict=False)
+    ]
+    periods += [(start_s, end_s, _PROBLEM_MARKS[problem]) for start_s, end_s, problem in lane.interruptions]
+    for start_s, end_s, mark in periods:
+        for column in axis.span(start_s, end_s):
+            cells[column] = max(cells[column], mark, key=_SEVERITY.index)
+    return "".join(cells)
+
+
+def _with_leaders(lane: StateLane, marks: str, axis: _Axis) -> str:
+    """Write each leader's name at the first place in its term where the name hides no interruption."""
+    cells = list(marks)
+    terms = [(axis.column(next(states).start_s), name) for name, states in groupby(lane.leaders, attrgetter("leader"))]
+    for index, ((start, name), (end, _)) in enumerate(pairwise([*terms, (axis.columns, "")])):
+        places = range(start, end - len(name) + 1)
+        first = next((place for place in places if _has_room(marks, place, len(name))), None)
+        if first is not None:
+            cells[first : first + len(name)] = name
+        elif index and _has_room(marks, start, 1):
+            cells[start] = _LEADER_CHANGE
+    return "".join(cells)
+
+
+def _has_room(marks: str, first: int, length: int) -> bool:
+    """Whether text may cover some cells. It may cover the start of a problem other than a missing leader."""
+    covered, following = set(marks[first : first + length]), marks[first + length : first + length + 1]
+    return covered <= {_IN_SYNC, _UNDER_REPLICATED} or covered == {following} - {_PROBLEM_MARKS["unreadable"]}
+
+
+def _client_rows(delays: Sequence[Delay], axis: _Axis, limit: int | None, label_width: int) -> list[_Row]:
+    """Producers come first. Those without acknowledgements have no wait to draw, so each has a row of text."""
+    drawn = [(delay, _wait_marks(delay, axis)) for delay in delays if delay.arrived is None]
+    keys = [next(index for index, other in enumerate(drawn) if _look_alike(lane, other)) for lane in drawn]
+    groups = _limited(_grouped(drawn, keys), limit)
+    rows = [_Row(_label([delay]), "", arrival_text(delay)) for delay in delays if delay.arrived is not None]
+    for group in sorted(groups, key=lambda group: any(delay.kind != "producer" for delay, _ in group)):
+        members, marks = [delay for delay, _ in group], _worst(marks for _, marks in group)
+        waits_s = [delay.longest_s for delay in members if delay.longest_s is not None]
+        failed = sum(delay.failed for delay in members)
+        figures = f"{wait_text(max(waits_s)) if waits_s else '-':>7}  {f'{failed:,}' if failed else '':>6}"
+        note = _AT_BROKERS if any(delay.source == "brokers" for delay in members) else ""
+        rows.append(_Row(_label(members, label_width), marks + note, marks, figures))
+    return rows
+
+
+def _look_alike(first: tuple[Delay, str], second: tuple[Delay, str]) -> bool:
+    """Whether two clients of one kind have the same marks, nearly all in the same cells. Short waits do not count."""
+    (delay, marks), (other, other_marks) = first, second
+    if (_verb([delay]), delay.source) != (_verb([other]), other.source):
+        return False
+    marks, other_marks = (text.replace(_WAIT_MARKS[0], " ") for text in (marks, other_marks))
+    differing = sum(mark != other_mark for mark, other_mark in zip(marks, other_marks, strict=True))
+    return differing <= _DIFFERING_CELLS_MAX and set(marks) == set(other_marks)
+
+
+def _wait_marks(delay: Delay, axis: _Axis) -> str:
+    lane = delay.lane.resampled(axis.columns, axis.length_s)
+    cells = zip(lane.waited_s, lane.failed, strict=True)
+    return "".join(_FAILED if failed else _wait_mark(waited_s) for waited_s, failed in cells)
+
+
+def _wait_mark(waited_s: float | None) -> str:
+    return " " if waited_s is None else _WAIT_MARKS[max(low for low in _WAIT_MARKS if low <= max(waited_s, 0))]
+
+
+def _label(delays: Sequence[Delay], width: int = _LABEL_WIDTH_MAX) -> str:
+    """Return a label such as `p1 writes`, `r1, r2 read` or `r1 +5 read`."""
+    names = [shown(delay.name) for delay in delays]
+    ending = _verb(delays) + (_AT_BROKERS if any(delay.source == "brokers" for delay in delays) else "")
+    if len(whole := f"{', '.join(names)}{ending}") <= width:
+        return whole
+    ending = f" +{len(names) - 1}{ending}" if len(names) > 1 else ending
+    return shortened(names[0], width - len(ending), keeps_end=True) + ending
+
+
+def _verb(delays: Sequence[Delay]) -> str:
+    verbs = {" write" if delay.kind == "producer" else " read" for delay in delays}
+    return "" if len(verbs) > 1 else verbs.pop() + ("s" if len(delays) == 1 else "")
+
+
+def _grouped(items: Sequence[T], keys: Sequence[object]) -> list[list[T]]:
+    groups: dict[object, list[T]] = {}
+    for item, key in zip(items, keys, strict=True):
+        groups.setdefault(key, []).append(item)
+    return list(groups.values())
+
+
+def _limited(groups: list[list[T]], limit: int | None) -> list[list[T]]:
+    """Join the last groups, so that no more than `limit` remain."""
+    if limit is None or len(groups) <= limit:
+        return groups
+    return [*groups[: limit - 1], [item for group in groups[limit - 1 :] for item in group]]
+
+
+def _worst(lanes: Iterable[str]) -> str:
+    return "".join(max(cells, key=_SEVERITY.index) for cells in zip(*lanes, strict=True))
+
+
+def _legend(rows: Sequence[_Row], indent: int) -> list[str]:
+    """Explain the marks that were used. The legend is aligned with the lanes if it fits there."""
+    used = {mark for row in rows for mark in row.marks} | ({_LEADER_CHANGE} & {c for row in rows for c in row.cells})
+    entries = [f"{mark} {meaning}" for mark, meaning in _MEANINGS.items() if mark in used]
+    if not used.isdisjoint(_WAIT_MARKS.values()):
+        entries[0] = f"waited {entries[0]}"
+    lines: list[str] = []
+    for entry in entries:
+        if lines and len(f"  {lines[-1]}  {entry}") <= WIDTH:
+            lines[-1] += f"  {entry}"
+        else:
+            lines.append(entry)
+    margin = " " * min(indent, WIDTH - max(map(len, lines), default=0))
+    return [margin + line for line in lines]

@@ -1,0 +1,43 @@
+"""Fits plain text into the 80 columns of a terminal."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from collections.abc import Sequence
+
+WIDTH = 80
+
+_BEFORE_UNIT = re.compile(r"(?<=\d) (?=(m?s|times)\b)")
+
+
+def wrapped(text: str, indent: int = 2, hanging: int = 4) -> list[str]:
+    """Wrap text to the terminal width. A number stays with its unit."""
+    first, rest = " " * indent, " " * hanging
+    text = _BEFORE_UNIT.sub("\0", text)
+    lines = textwrap.wrap(
+        text, WIDTH, initial_indent=first, subsequent_indent=rest, break_long_words=False, break_on_hyphens=False
+    )
+    return [line.replace("\0", " ") for line in lines]
+
+
+def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
+    """Return the lines of a table with left-aligned columns."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
+
+
+def shortened(text: str, width: int, *, keeps_end: bool = False) -> str:
+    """Return at most `width` characters. Names often differ only in their ends, which `keeps_end` preserves."""
+    if len(text) <= width:
+        return text
+    if keeps_end:
+        return f"{text[: (width - 1) // 2]}…{text[len(text) - width // 2 :]}"
+    start = text[: max(width - 1, 0)]
+    last_space = start.rfind(" ")  # part of a word could be misread, as 60 for 600ms
+    return f"{start[: last_space + 1] if last_space >= width // 2 else start}…"
+
+
+def padded(name: str, width: int) -> str:
+    """Return a name in exactly `width` characters."""
+    return shortened(name, width, keeps_end=True).ljust(width)

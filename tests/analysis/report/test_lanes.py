@@ -1,0 +1,143 @@
+"""The terminal draws what was measured on one axis, fits a screen, and claims nothing else."""
+
+import io
+import re
+from dataclasses import replace
+from functools import cache
+
+import pytest
+from tests.scenario.run.test_what_a_result_says import run
+
+from fencepost.analysis.outages.delay import Lane
+from fencepost.analysis.report import terminal_text
+from fencepost.analysis.report.html.lane_chart import lane_chart
+from fencepost.analysis.report.lanes import lane_lines
+from fencepost.analysis.report.terminal import closing_line, counts_line
+from fencepost.analysis.report.timeline import Interruption, Leadership, StateLane, StepLane, Timeline
+from fencepost.analysis.report.variants import compare, variants_text
+from fencepost.cli.runs.screen import shown
+
+REPLAY = "fencepost run a.yaml --on sim --seed 1"
+
+
+@cache
+def crash():
+    text = """clients: {shop: {produce: orders, rate: 10/s}}
+steps: [{id: crash, at: 2s, kill: leader(orders-0), for: 3s}]"""
+    return replace(run(text), replay=REPLAY)
+
+
+def delay(name="shop", waits=(0.1,) * 10, failed=(0,) * 10, **fields):
+    longest_s = max(filter(None, waits), default=None)
+    fields = {"unusual_s": longest_s if (longest_s or 0) >= 1 else 0.0, "pending": 0, **fields}
+    lane = Lane(1.0, tuple(waits), tuple(failed))
+    return replace(crash().delays[0], name=name, longest_s=longest_s, failed=sum(failed), lane=lane, **fields)
+
+
+def result_with(*delays, steps=(), states=(), **fields):
+    return replace(crash(), delays=delays, timeline=Timeline(10.0, tuple(steps), tuple(states)), **fields)
+
+
+def row(result, label):
+    return next(line for line in lane_lines(result) if line.startswith(f"  {label} "))
+
+
+def test_step_partition_and_client_line_up():
+    step, partition, client = (row(crash(), label) for label in ("crash", "orders-0", "shop writes"))
+    assert step.index("━") == partition.index("░") < client.index("▂") < step.rindex("━")
+    assert len(set(re.findall(r"b\d", partition))) == 2
+    assert client.endswith(f"{crash().delays[0].longest_s:.1f} s")
+
+
+def test_ordinary_result_fits_a_screen_and_offers_the_experiment():
+    lines = terminal_text(crash()).splitlines()
+    assert len(lines) <= 22 and max(map(len, lines)) <= 80
+    assert lines[-2:] == ["  why:    fencepost run a.yaml --seed 1 --why", f"  replay: {REPLAY}"]
+    assert not re.search("affected|recovered|because", terminal_text(crash(), verbose=True).replace("✔ recovered", ""))
+
+
+@pytest.mark.parametrize("fields", [{"target": "local"}, {"delays": (), "outages": (), "clients": ()}])
+def test_experiment_is_offered_only_for_a_simulated_run_with_harm(fields):
+    assert "why:" not in terminal_text(replace(crash(), **fields))
+
+
+def test_each_length_of_wait_and_a_failure_has_its_mark():
+    client = delay(waits=(0.99, 1, 3, 10, 30, None, None, 0, 0, 0), failed=(0,) * 8 + (2, 0))
+    marks = row(result_with(client), "shop writes").removeprefix("  shop writes  ")
+    assert re.sub(r"(.)\1+", r"\1", marks).startswith("·▂▄▆█ ·x· 30 s 2")
+
+
+def test_crowded_result_keeps_its_width_and_hides_no_wait_or_failure():
+    clients = [delay("c" * 60 + str(n), [0.1] * n + [40 - n] + [0.1] * (9 - n), [n == 9] * 10) for n in range(10)]
+    steps = [StepLane("s" * 50 + str(n), "kill " + "b" * 90, ((n, n + 1),)) for n in range(10)]
+    states = [StateLane(f"t{n}-0", (Interruption(n, n + 1, "unreadable"),), f"t{n}") for n in range(10)]
+    result = result_with(*clients, steps=steps, states=states)
+    lines = lane_lines(result)
+    assert len(lines) <= 16 and max(map(len, lines)) <= 80
+    assert re.search(r"\+5 write .*x.* 36 s +10$", lines[13])
+    assert len(lane_lines(result, verbose=True)) > 30
+
+
+def test_name_of_a_leader_does_not_cover_a_short_time_without_one():
+    leaders = Leadership(0, "b1", 3, 3), Leadership(5.05, "b2", 2, 3)
+    lane = StateLane("orders-0", (Interruption(5.0, 5.05, "unreadable"),), "orders", leaders)
+    assert re.search("b1─+░b2╌+", row(result_with(states=[lane]), "orders-0"))
+
+
+def test_lane_says_when_only_brokers_times_or_no_acknowledgements_are_known():
+    result = result_with(delay("own", source="brokers"), delay("agent", (None,) * 10, records=50, arrived=20))
+    text = " ".join(terminal_text(result).split())
+    assert "own writes*" in text and "* only the brokers' times are known" in text
+    assert "20 of 50 records that agent sent with acks=0 arrived." in text and "acknowledged records" not in text
+
+
+def test_report_draws_the_values_of_the_terminal():
+    chart = lane_chart(crash())
+    assert [lane.name for lane in (*chart.boxes, *chart.clients)] == ["crash", "orders-0", "shop"]
+    assert row(crash(), "orders-0").endswith(chart.boxes[1].longest)
+    assert row(crash(), "shop writes").endswith(chart.clients[0].curves[0].longest)
+
+
+@pytest.mark.parametrize(("encoding", "is_ascii"), [("ascii", True), ("latin-1", True), ("utf-8", False)])
+def test_output_without_the_marks_gets_ascii_in_the_same_columns(monkeypatch, encoding, is_ascii):
+    text = terminal_text(crash())
+    monkeypatch.setattr("sys.stdout", io.TextIOWrapper(io.BytesIO(), encoding))
+    assert shown(text).isascii() == is_ascii
+    assert list(map(len, shown(text).splitlines())) == list(map(len, text.splitlines()))
+
+
+def test_changes_of_a_variant_take_one_line():
+    result = replace(crash(), changes=tuple(f"clients/w{n}/config/group.instance.id=w{n}" for n in range(9)))
+    lines = terminal_text(result).splitlines()
+    assert lines[2].endswith("… (9 changes)") and lines[3] == f"  {counts_line(result)}"
+
+
+def test_run_that_lost_records_is_not_only_a_pass():
+    assert closing_line([replace(crash(), lost=4)]) == "PASS: 3 checks hold. 4 of 60 acknowledged records were lost."
+
+
+def variant(acks, *delays, **fields):
+    changes = () if acks == "all" else (f"clients/shop/acks={acks}",)
+    name = None if acks == "all" else f"acks-{acks}"
+    return result_with(*delays, variant=name, changes=changes, varied=(("clients/shop/acks", acks),), **fields)
+
+
+def test_comparison_names_the_setting_that_differs():
+    text = variants_text([variant("all", delay()), variant("1", delay(), lost=4)])
+    assert text.splitlines()[0] == "acks=all lost no record. acks=1 lost 4 records."
+
+
+def test_comparison_states_both_sides_of_a_trade_off():
+    headline = compare([variant("all", delay(waits=[20] * 10)), variant("1", delay(), lost=4)]).headline
+    assert headline[1].startswith("With acks=all, sends of shop waited up to 20 s.")
+
+
+def test_comparison_shows_the_client_that_differs_and_not_only_the_slowest():
+    slowest = delay("bulk", [30] * 10)
+    results = [variant("all", slowest, delay(waits=[5] * 10)), variant("1", slowest, delay())]
+    assert compare(results).clients == [("producer", "shop")]
+
+
+def test_variants_with_several_differences_keep_their_names():
+    other = replace(variant("1", delay()), changes=("clients/shop/acks=1", "duration=9s"))
+    assert compare([variant("all", delay()), other]).labels == ["as written", "acks-1"]
