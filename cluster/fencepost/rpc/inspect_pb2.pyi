@@ -85,6 +85,7 @@ class ReplicaState(_message.Message):
     LOG_END_OFFSET_FIELD_NUMBER: _builtins.int
     HIGH_WATERMARK_FIELD_NUMBER: _builtins.int
     AWAITS_FOLLOWER_FIELD_NUMBER: _builtins.int
+    MIN_ISR_FIELD_NUMBER: _builtins.int
     topic: _builtins.str
     partition: _builtins.int
     role: _builtins.str
@@ -97,6 +98,8 @@ class ReplicaState(_message.Message):
     high_watermark: _builtins.int
     awaits_follower: _builtins.bool
     """on a leader: a follower has not fetched yet"""
+    min_isr: _builtins.int
+    """on a leader: the effective min.insync.replicas"""
     @_builtins.property
     def replicas(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]: ...
     @_builtins.property
@@ -119,10 +122,11 @@ class ReplicaState(_message.Message):
         log_end_offset: _builtins.int = ...,
         high_watermark: _builtins.int = ...,
         awaits_follower: _builtins.bool = ...,
+        min_isr: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["awaits_follower", b"awaits_follower", "elr", b"elr", "high_watermark", b"high_watermark", "isr", b"isr", "leader", b"leader", "leader_epoch", b"leader_epoch", "log_end_offset", b"log_end_offset", "log_start_offset", b"log_start_offset", "partition", b"partition", "partition_epoch", b"partition_epoch", "replicas", b"replicas", "role", b"role", "topic", b"topic"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["awaits_follower", b"awaits_follower", "elr", b"elr", "high_watermark", b"high_watermark", "isr", b"isr", "leader", b"leader", "leader_epoch", b"leader_epoch", "log_end_offset", b"log_end_offset", "log_start_offset", b"log_start_offset", "min_isr", b"min_isr", "partition", b"partition", "partition_epoch", b"partition_epoch", "replicas", b"replicas", "role", b"role", "topic", b"topic"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -396,11 +400,90 @@ class Activity(_message.Message):
         def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
         def WhichOneof(self, oneof_group: _Never) -> None: ...
 
+    @_typing.final
+    class Position(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        TOPIC_FIELD_NUMBER: _builtins.int
+        PARTITION_FIELD_NUMBER: _builtins.int
+        OFFSET_FIELD_NUMBER: _builtins.int
+        topic: _builtins.str
+        partition: _builtins.int
+        offset: _builtins.int
+        def __init__(
+            self,
+            *,
+            topic: _builtins.str = ...,
+            partition: _builtins.int = ...,
+            offset: _builtins.int = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["offset", b"offset", "partition", b"partition", "topic", b"topic"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    @_typing.final
+    class Connection(_message.Message):
+        """An open client connection that has sent a request."""
+
+        DESCRIPTOR: _descriptor.Descriptor
+
+        NUMBER_FIELD_NUMBER: _builtins.int
+        CLIENT_FIELD_NUMBER: _builtins.int
+        HOST_FIELD_NUMBER: _builtins.int
+        PORT_FIELD_NUMBER: _builtins.int
+        SOFTWARE_FIELD_NUMBER: _builtins.int
+        FETCHED_FIELD_NUMBER: _builtins.int
+        AWAITS_RECORDS_FIELD_NUMBER: _builtins.int
+        FETCH_IDLE_MS_FIELD_NUMBER: _builtins.int
+        GROUP_FIELD_NUMBER: _builtins.int
+        MEMBER_FIELD_NUMBER: _builtins.int
+        number: _builtins.int
+        client: _builtins.str
+        host: _builtins.str
+        port: _builtins.int
+        software: _builtins.str
+        awaits_records: _builtins.bool
+        """that fetch has returned none"""
+        fetch_idle_ms: _builtins.int
+        """the time since that fetch would have timed out"""
+        group: _builtins.str
+        """the group and member of its last join, sync or heartbeat"""
+        member: _builtins.str
+        @_builtins.property
+        def fetched(self) -> _containers.RepeatedCompositeFieldContainer[Global___Activity.Position]:
+            """the positions of its last fetch"""
+
+        def __init__(
+            self,
+            *,
+            number: _builtins.int = ...,
+            client: _builtins.str = ...,
+            host: _builtins.str = ...,
+            port: _builtins.int = ...,
+            software: _builtins.str = ...,
+            fetched: _abc.Iterable[Global___Activity.Position] | None = ...,
+            awaits_records: _builtins.bool = ...,
+            fetch_idle_ms: _builtins.int = ...,
+            group: _builtins.str = ...,
+            member: _builtins.str = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["awaits_records", b"awaits_records", "client", b"client", "fetch_idle_ms", b"fetch_idle_ms", "fetched", b"fetched", "group", b"group", "host", b"host", "member", b"member", "number", b"number", "port", b"port", "software", b"software"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     SEGMENTS_FIELD_NUMBER: _builtins.int
     WRITES_FIELD_NUMBER: _builtins.int
     READS_FIELD_NUMBER: _builtins.int
     SHARES_FIELD_NUMBER: _builtins.int
     LOGS_FIELD_NUMBER: _builtins.int
+    CONNECTIONS_FIELD_NUMBER: _builtins.int
+    LISTS_CONNECTIONS_FIELD_NUMBER: _builtins.int
+    lists_connections: _builtins.bool
+    """false for a node that is no broker, did not respond, or runs 0.4.0"""
     @_builtins.property
     def segments(self) -> _containers.RepeatedCompositeFieldContainer[Global___Activity.Segments]: ...
     @_builtins.property
@@ -411,6 +494,8 @@ class Activity(_message.Message):
     def shares(self) -> _containers.RepeatedCompositeFieldContainer[Global___Activity.Share]: ...
     @_builtins.property
     def logs(self) -> _containers.RepeatedCompositeFieldContainer[Global___Activity.Epochs]: ...
+    @_builtins.property
+    def connections(self) -> _containers.RepeatedCompositeFieldContainer[Global___Activity.Connection]: ...
     def __init__(
         self,
         *,
@@ -419,10 +504,12 @@ class Activity(_message.Message):
         reads: _abc.Iterable[Global___Activity.Read] | None = ...,
         shares: _abc.Iterable[Global___Activity.Share] | None = ...,
         logs: _abc.Iterable[Global___Activity.Epochs] | None = ...,
+        connections: _abc.Iterable[Global___Activity.Connection] | None = ...,
+        lists_connections: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["logs", b"logs", "reads", b"reads", "segments", b"segments", "shares", b"shares", "writes", b"writes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["connections", b"connections", "lists_connections", b"lists_connections", "logs", b"logs", "reads", b"reads", "segments", b"segments", "shares", b"shares", "writes", b"writes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -33,6 +33,7 @@ from fencepost.tools.admin.share_group_text import ShareStart
 from fencepost.tools.admin.share_groups import SHARE, ShareGroupCalls
 from fencepost.tools.admin.topic_text import INTERNAL_TOPICS
 from fencepost.tools.records.partition_reader import FetchedBatch, PartitionReader
+from fencepost.ui.connections import ConnectionReader, is_running
 from fencepost.ui.console.connection import ClusterConnection
 from fencepost.ui.console.groups import list_groups
 
@@ -60,9 +61,11 @@ class _BrokerState(Struct):
     shares: dict[str, list[ShareStart]] = field(default_factory=dict)
 
 
-def open_frames(name: str, snapshot: Sequence[Traced]) -> tuple[Frames, list[tuple[Any, ...]]]:
+def open_frames(
+    name: str, snapshot: Sequence[Traced], connections: ConnectionReader
+) -> tuple[Frames, list[tuple[Any, ...]]]:
     """Return a running cluster's frames at time zero, and the record rows of its newest batches."""
-    found, activities = _BrokerState(), _read_activities(name)
+    found, activities = _BrokerState(), read_activities(name)
     try:
         with ClusterConnection(name) as brokers:
             _read_logs(brokers, _folded(snapshot).cluster, found)
@@ -93,6 +96,8 @@ def open_frames(name: str, snapshot: Sequence[Traced]) -> tuple[Frames, list[tup
     for group, starts in found.shares.items():
         for start in starts:
             frames.shares.restore(group, TopicPartition(*start.partition), start.offset, start.lag)
+    if reports := connections.read(activities):
+        frames.connections.update(reports, is_running)
     frame = frames.end()
     return frames, frame.records if frame else []
 
@@ -110,7 +115,7 @@ def unseen_logs(cluster: ClusterState, events: Sequence[Traced]) -> dict[tuple[s
 
 def read_unseen_logs(name: str, cluster: ClusterState, unseen: Mapping[tuple[str, TopicPartition], range]) -> None:
     """Add the records of those logs to the state, which would otherwise present them as deleted."""
-    for broker, activity in _read_activities(name).items():
+    for broker, activity in read_activities(name).items():
         for one in activity.logs:
             offsets = unseen.get((broker, TopicPartition(one.topic, one.partition)), range(0))
             for epoch, (first, end) in zip(one.epochs, pairwise([*one.start_offsets, offsets.stop]), strict=True):
@@ -118,8 +123,11 @@ def read_unseen_logs(name: str, cluster: ClusterState, unseen: Mapping[tuple[str
                     cluster.replica_of(one.topic, one.partition, broker).log.append(run[0], run[-1], epoch)
 
 
-def _read_activities(name: str) -> dict[str, Activity]:
-    """They are newer than the snapshot, so the trace may repeat a change that they include, but omits none."""
+def read_activities(name: str) -> dict[str, Activity]:
+    """Return each running node's activity.
+
+    They are newer than the snapshot, so the trace may repeat a change that they include, but omits none.
+    """
     try:
         return {node: Activity.FromString(bytes.fromhex(one)) for node, one in send_command(name, "activity").items()}
     except LabError as error:  # the supervisor may be of an earlier release

@@ -18,6 +18,7 @@ from fencepost.analysis.cluster.handlers import Handler
 from fencepost.analysis.cluster.setting import ClientSetting, Setting
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.views.folds.clients import ClientFold
+from fencepost.analysis.views.folds.connections import ConnectionFold
 from fencepost.analysis.views.folds.frame import Frame, FrameBuilder, Mark
 from fencepost.analysis.views.folds.groups import GroupFold
 from fencepost.analysis.views.folds.metrics import MetricFold
@@ -79,12 +80,14 @@ class Frames:
         self._folds: defaultdict[str, list[Handler]] = defaultdict(list)
         self.transactions, self.groups, self.shares = TransactionFold(out), GroupFold(out), ShareFold(out)
         self.clients, self.producers = ClientFold(out, self.transactions), ProducerFold(out)
+        self.connections = ConnectionFold(out)
         folds = (
             NodeFold(out),
             self._partitions,
             self.transactions,
             self.clients,
             self.producers,
+            self.connections,
             self.groups,
             ProgressFold(out),
             self.shares,

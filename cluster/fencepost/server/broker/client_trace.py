@@ -37,6 +37,8 @@ _SOFTWARE_BYTES_MAX = 1024
 _DELETED_TOPICS_MAX = 1000
 _GROUP_API_KEYS = frozenset((8, 11, 12, 13, 14, 28, 68, 76))
 """OffsetCommit, JoinGroup, Heartbeat, LeaveGroup, SyncGroup, TxnOffsetCommit and the heartbeats of newer groups."""
+_MEMBERSHIP_API_KEYS = frozenset((11, 12, 14, 68, 76))
+"""JoinGroup, Heartbeat, SyncGroup and the heartbeats of newer groups, which only a member's own client sends."""
 
 
 class TracedTopicNames:
@@ -106,9 +108,12 @@ class ConnectionTrace:
         self.awaited: Sequence[ReadTarget] = ()
         """The positions of its last fetch, unless that returned records or an error."""
         self.awaits_committed = False
+        self.last_fetch: Sequence[ReadTarget] = ()
+        self.last_fetch_due_s = 0.0
+        self._membership_request: tuple[int, int, bytes] | None = None
         self._caller = caller
         self.host = host
-        self._port = port
+        self.port = port
         self._api_versions: tuple[int, bytes] | None = None
         self._is_announced = False
 
@@ -116,6 +121,8 @@ class ConnectionTrace:
         """Return the trace of a new request, or None if nothing is traced."""
         if api_key == API_VERSIONS_KEY and version >= _SOFTWARE_SINCE:
             self._api_versions = version, bytes(body[:_SOFTWARE_BYTES_MAX])  # tracing may begin later
+        elif api_key in _MEMBERSHIP_API_KEYS:
+            self._membership_request = api_key, version, bytes(body)
         if not self.tracer.enabled:
             self._is_announced = False
             return None
@@ -128,7 +135,7 @@ class ConnectionTrace:
         """Trace which client is connected, unless it has sent no request yet."""
         if self.client is not None:
             self._is_announced = True
-            identity = self.host, self._caller.principal, self._software(), self._port
+            identity = self.host, self._caller.principal, self.software(), self.port
             self.tracer.emit(ClientConnected(self.client, self.number, *identity))
 
     def login_failed(self, error: ErrorCode, reason: str) -> None:
@@ -143,7 +150,18 @@ class ConnectionTrace:
                 self.announce()
             self.tracer.emit(ClientDisconnected(self.client, self.number, reason))
 
-    def _software(self) -> str:
+    def membership(self) -> tuple[str, str]:
+        """Return the group and member ID that the connection last spoke for, or empty strings."""
+        if self._membership_request is None:
+            return "", ""
+        try:
+            message = decode_request(*self._membership_request)
+        except MalformedMessage:  # the handler has rejected it
+            return "", ""
+        return message.group_id, message.member_id
+
+    def software(self) -> str:
+        """Return the name and version of the client's library, if it has reported them."""
         if self._api_versions is None:
             return ""
         try:

@@ -121,6 +121,11 @@ class GroupFold:
             out.put(key, [name for name in out.state.get(key, ()) if name in existing])
 
 
+def member_stem(member_id: str) -> str:
+    """Return a classic member ID without its UUID. Assignments name a static member by that."""
+    return member_id[:-_MEMBER_SUFFIX] or member_id
+
+
 def _roster(group: ObservedGroup, *, has_epochs: bool) -> list[dict[str, str]]:
     """Return the members under the IDs that assignments use, labelled by client ID and numbered if they share one."""
     clients: dict[str, str] = {}
@@ -131,7 +136,7 @@ def _roster(group: ObservedGroup, *, has_epochs: bool) -> list[dict[str, str]]:
                 unnamed = f"member {member[:6]}" if group.owned.get(member) else "joining"
                 clients[member] = group.clients.get(member) or unnamed
             continue
-        stem = member[:-_MEMBER_SUFFIX] or member
+        stem = member_stem(member)
         key = stem if stem in group.owned else member
         clients[key] = group.clients.get(key) or stem
     shared, seen = Counter(clients.values()), Counter[str]()

@@ -119,6 +119,9 @@ class _DelayedFetch(Struct, eq=False):
     def start(self) -> None:
         """Read once, and either respond or start watching the partitions."""
         attempt = self._read()
+        sender = self._slot.sender
+        sender.last_fetch = attempt.targets
+        sender.last_fetch_due_s = sender.request_began_s + self._message.max_wait_ms / 1000
         if attempt.can_complete or self._message.max_wait_ms <= 0:
             self._complete(attempt)
             return
@@ -127,7 +130,6 @@ class _DelayedFetch(Struct, eq=False):
             self._segments = [partition.log.segment_at(part.fetch_offset) for partition, part in attempt.targets]
         if self._slot.trace is not None:
             self._slot.trace.waiting()
-        sender = self._slot.sender
         sender.awaited, sender.awaits_committed = attempt.targets, self._message.isolation_level == READ_COMMITTED
         self._slot.on_abandoned = self._stop_waiting
         names = [partition.topic_partition for partition, _ in attempt.targets]

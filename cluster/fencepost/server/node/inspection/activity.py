@@ -1,4 +1,4 @@
-"""Describes a broker's logs, idle clients and share locks, which cause no trace events until they change."""
+"""Describes a broker's logs, connections and share locks, which cause no trace events until they change."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fencepost.server.share import SharePartition
 
 def describe_activity(context: BrokerContext, connections: Iterable[ConnectionTrace]) -> Activity:
     """Return the activity of one broker."""
-    activity = Activity()
+    activity = Activity(lists_connections=True)
     for replica in context.replicas:
         activity.logs.add(
             **replica.topic_partition._asdict(),
@@ -23,6 +23,8 @@ def describe_activity(context: BrokerContext, connections: Iterable[ConnectionTr
         if any(base_offsets := replica.newest_segments()):
             activity.segments.add(**replica.topic_partition._asdict(), base_offsets=base_offsets)
     for connection in connections:
+        if connection.client is not None:
+            activity.connections.append(_described(connection))
         for key, (producer_id, acks) in connection.last_writes.items():
             activity.writes.add(
                 **key._asdict(),
@@ -48,6 +50,25 @@ def describe_activity(context: BrokerContext, connections: Iterable[ConnectionTr
                 deliveries=_deliveries(share, context.clock.monotonic_ms()),
             )
     return activity
+
+
+def _described(connection: ConnectionTrace) -> Activity.Connection:
+    group, member = connection.membership()
+    return Activity.Connection(
+        number=connection.number,
+        client=connection.client or "",
+        host=connection.host,
+        port=connection.port,
+        software=connection.software(),
+        fetched=[
+            Activity.Position(**replica.topic_partition._asdict(), offset=requested.fetch_offset)
+            for replica, requested in connection.last_fetch
+        ],
+        awaits_records=bool(connection.awaited),
+        fetch_idle_ms=max(0, round(1000 * (connection.loop.time() - connection.last_fetch_due_s))),
+        group=group,
+        member=member,
+    )
 
 
 def _deliveries(share: SharePartition, now_ms: int) -> Iterator[Activity.Deliveries]:
