@@ -5,6 +5,8 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING
 
+from fencepost.analysis.report.html import templates
+
 if TYPE_CHECKING:
     from jinja2 import Environment
 
@@ -13,18 +15,16 @@ CLUSTER_PAGE = "cluster.html"
 """The report of a schedule as a scenario, which has the brokers' checks and the replay."""
 
 _MARKS = {"fail": "×", "inconclusive": "?", "warn": "!", "pass": "✓", "skip": "–"}
+_TONES = {"fail": "bad", "inconclusive": "warn", "warn": "warn", "pass": "good", "skip": ""}
 
 
 def render(template: str, **values: object) -> str:
     """Return a self-contained page."""
-    return _environment().get_template(template).render(marks=_MARKS, cluster_page=CLUSTER_PAGE, **values)
+    return _environment().get_template(template).render(marks=_MARKS, tones=_TONES, cluster_page=CLUSTER_PAGE, **values)
 
 
 @cache
 def _environment() -> Environment:
-    from jinja2 import Environment, PackageLoader, StrictUndefined  # noqa: PLC0415 (slow, and --recheck has no pages)
-
-    loader = PackageLoader("fencepost.service.suite")
-    environment = Environment(loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True)
+    environment = templates.environment("fencepost.service.suite")
     environment.filters["sentence"] = lambda text: text[:1].upper() + text[1:]
     return environment
