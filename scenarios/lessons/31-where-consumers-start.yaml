@@ -40,7 +40,7 @@ lesson:
       point: orders-0
       text: The consumer is stopped, and five records have arrived. Kafka keeps the committed offset, so the lag is 5.
       terms:
-        lag: The number of records after the committed offset, or after the position until the first commit.
+        lag: The number of records after the committed offset.
       check: [members(shop) == 0, lag(group:shop) == 5]
     - at: 23s
       view: group

@@ -6,9 +6,9 @@ lesson:
   teaches: Kafka keeps records for a consumer that is slower than the producer.
   terms:
     consumer: A program that reads a topic's records in order, at its own pace.
-    lag: The number of records that a consumer has not processed yet.
+    behind: A consumer is behind by the records that it has not processed yet.
   exercise:
-    task: The consumer w1 bills each order. Orders that it has not reached yet are its lag. Try changing its speed.
+    task: The consumer w1 bills each order. If orders arrive faster, it falls behind. Try changing its speed.
     yours: [steps, duration]
     solution:
       steps:
@@ -24,32 +24,33 @@ lesson:
           when: [lag(w1) >= 8]
           hints:
             - when: [broken == none, load(w1) > 1]
-              text: w1's lag is {lag(w1)} and growing. Let it run.
+              text: w1 is {lag(w1)} behind, and losing ground. Let it run.
             - when: [broken == none, work(w1) >= 1000]
               text: w1 is slow, but so is p1. Orders have to arrive faster than w1 processes them.
               action: rate p1 2
               blocks: true
             - when: [broken == none, load(w1) == 1]
-              text: w1 is exactly as fast as p1, so its lag does not grow.
+              text: w1 is exactly as fast as p1, so it falls no further behind.
               action: speed w1 1
               blocks: true
             - when: [broken == none]
-              text: w1's lag is {lag(w1)}. It grows only while orders arrive faster than w1 processes them.
+              text: w1 is {lag(w1)} behind. It loses ground only while orders arrive faster than it processes them.
               action: speed w1 1
         - text: w1 has caught up again
           when: [lag(w1) == 0]
           grows: {consumed(w1): 8}
           hints:
             - when: [broken == none, load(w1) == 1]
-              text: w1's lag is {lag(w1)}. To catch up, it has to be faster than p1, not just as fast.
+              text: w1 is {lag(w1)} behind. To catch up, it has to be faster than p1, not just as fast.
               action: speed w1 full
               blocks: true
             - when: [broken == none, load(w1) > 1]
-              text: w1's lag is {lag(w1)}. To catch up, it has to be faster than p1.
+              text: w1 is {lag(w1)} behind. To catch up, it has to be faster than p1.
               action: speed w1 full
       why: >-
         The producer never waits for a consumer, because the topic keeps the records until they are read and beyond.
-        A consumer catches up only while it is faster than the producer, which is why operators watch its lag.
+        A consumer catches up only while it is faster than the producer. Operators watch its lag: how far the progress
+        that it has saved, its committed offset, is behind the end of the log.
 cluster:
   brokers: 3
   controllers: 3

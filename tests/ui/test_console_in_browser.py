@@ -1,5 +1,6 @@
 """The Messages view in a real browser."""
 
+import re
 from contextlib import closing
 
 import pytest
@@ -37,12 +38,18 @@ def test_record_is_found_corrected_and_followed_through_a_failover(tmp_path, mon
         click(page, "New topic")
         page.get_by_label("Name").fill("orders")
         page.get_by_label("Partitions").fill("1")
+        page.get_by_label("min.insync.replicas").fill("2")
+        expect(dialog).to_contain_text("min.insync.replicas=2")
         click(page, "Create")
 
         click(page, "Send a record")
+        click(page, "Insert a template")
+        expect(value).to_have_value(re.compile(r'"price": 0,\s+"due": null'))
         value.fill('{"id": 1, "item": "<b>Tee</b>"}')
         expect(dialog).to_contain_text("needs the field price")
         value.fill('{"id": 1, "item": "<b>Tee</b>", "price": 19.9}')
+        page.get_by_label("acks").select_option("1")
+        expect(dialog).to_contain_text("--request-required-acks 1")
         assert page.evaluate(_SERIOUS) == []
         click(page, "Send")
         click(page, "Follow")
@@ -71,7 +78,7 @@ def test_record_is_found_corrected_and_followed_through_a_failover(tmp_path, mon
         expect(selected).to_contain_text("resumes at it")
 
         selected.locator("tr", has_text="leader").get_by_role("button").click()
-        page.get_by_role("menuitem", name="Kill it").click()
+        page.get_by_role("menuitem", name="Kill the process dies").click()
         expect(selected.locator("tr", has_text="killed")).to_contain_text("stored when last seen")
         expect(selected.locator("tr", has_text="leader")).to_contain_text("✔ stored")
         assert page.evaluate(_SERIOUS) == errors == []

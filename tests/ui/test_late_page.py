@@ -2,14 +2,17 @@
 
 import os
 import random
+import subprocess
+import sys
 from contextlib import ExitStack, closing, contextmanager
 
 import confluent_kafka
 import pytest
-from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer
+from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
+from playwright.sync_api import expect
 from tests.ui.exported_site import CHROMIUM, browser_page
-from tests.ui.live_cluster import fencepost, running_cluster, until, write_transactions
+from tests.ui.live_cluster import FENCEPOST, fencepost, running_cluster, until, write_transactions
 from tests.ui.test_page_in_browser import served
 
 pytestmark = [
@@ -31,6 +34,9 @@ SCREENS = [
     ("overview", "orders"),
     ("partition", "orders-0"),
 ]
+USED_BY = sorted(
+    [*["producer rdkafka"] * 5, *(f"member rdkafka {group}" for group in ("billing", "billing", "mailer", "workers"))]
+)
 CONFIGS = (
     "log.cleaner.backoff.ms=100",
     "group.share.auto.offset.reset=earliest",
@@ -43,7 +49,7 @@ STATE = """async () => {
   const { names, partitionNames, partitionOf, placeIn, absenceAt } = await import("/static/model/state.js");
   const { groupLag } = await import("/static/views/group.js");
   const { latest: get, records } = session.player;
-  const state = { writers: get("writers") };
+  const state = { writers: get("writers"), connected: get("connected") };
   for (const name of partitionNames(get)) {
     const partition = partitionOf(get, name);
     const { leader, isr, hw, lastStable, log } = partition;
@@ -89,6 +95,12 @@ def seen(page, screens):
     page.wait_for_function("() => session.player.latest('metrics')")
     headlines = {" ".join(("headline", *screen)): page.evaluate(HEADLINE, list(screen)) for screen in screens}
     return page.evaluate(STATE) | headlines
+
+
+def listed(page):
+    """The role, ID, group and problem of each client that the page lists."""
+    clients = page.evaluate("session.player.latest('connected')")
+    return sorted(" ".join(filter(None, map(client.get, ("role", "client", "group", "problem")))) for client in clients)
 
 
 def use_cluster(config, stack):
@@ -165,6 +177,7 @@ def test_late_page_equals_an_early_one_and_the_admin_api(tmp_path, monkeypatch):
                 expected = admin_state(config) | {"records prices-0": ["compacted", "compacted", "", "", ""]}
                 until(lambda: expected.items() <= page.evaluate(STATE).items())
                 until(lambda: has_fetched_all(page.evaluate(STATE)))
+                until(lambda: listed(page) == USED_BY)
                 early = seen(page, SCREENS)
                 assert (early["segments prices-0"], early["locks"][0][:2]) == (4, [1, "acquired"])
                 assert {place: early[f"records payments-{place[0]}"][place[1]] for place in outcomes} == outcomes
@@ -182,7 +195,7 @@ def test_late_page_equals_an_early_one_and_the_admin_api(tmp_path, monkeypatch):
                 assert all(text in drawn for text in ("Group billing", "Group mailer", "rdkafka 3"))
                 page.evaluate(HEADLINE, ["partition", "orders-0"])
                 drawn = page.locator("#stage").text_content()
-                assert (drawn.count("0 appended since"), drawn.count("position unknown")) == (2, 2)
+                assert (drawn.count("0 appended since"), drawn.count("position unknown")) == (2, 0)
                 page.evaluate(HEADLINE, ["cluster", ""])
                 assert page.locator(".clients tr", has_text="consumer in").count() == len(MEMBERS) + 1
 
@@ -207,3 +220,50 @@ def test_log_of_a_broker_that_was_down_is_unknown_until_it_returns(tmp_path, mon
             assert "unknown" in page.evaluate(HEADLINE, ["records", "orders"])
             fencepost("heal")
             until(lambda: page.evaluate(STATE)["log orders-0"][:2] == [0, 1])
+
+
+MEMBER = """
+import sys
+from confluent_kafka import Consumer
+member = Consumer({"bootstrap.servers": sys.argv[1], "group.id": "billing", "log_level": 0})
+member.subscribe(["orders"])
+while True:
+    member.poll(1)
+"""
+
+
+def test_early_and_late_pages_list_the_clients_that_come_and_go(tmp_path, monkeypatch):
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
+    with (
+        browser_page() as page,
+        running_cluster("-n2", "--topic=orders:2:2") as (config, _),
+        opened(page, tmp_path),
+        ExitStack() as clients,
+    ):
+
+        def assert_both_list(*expected):
+            until(lambda: listed(page) == sorted(expected))
+            with page.context.new_page() as late, opened(late, tmp_path):
+                until(lambda: listed(late) == sorted(expected))
+
+        def consumer_without_group():
+            consumer = Consumer({**config, "group.id": "never-joined", "enable.auto.commit": False})
+            consumer.assign([TopicPartition("orders", number, 0) for number in (0, 1)])
+            return consumer
+
+        # The topic is empty, so no fetch returns a record, and all clients have the same ID.
+        staying, leaving = clients.enter_context(closing(consumer_without_group())), consumer_without_group()
+        member = clients.enter_context(subprocess.Popen([sys.executable, "-c", MEMBER, config["bootstrap.servers"]]))
+        clients.callback(member.kill)
+        assert_both_list("consumer rdkafka", "consumer rdkafka", "member rdkafka billing")
+        expect(page.locator("#stage text", has_text="rdkafka").and_(page.locator(".inert"))).to_have_count(3)
+
+        tool = ["--bootstrap-server", config["bootstrap.servers"], "--topic", "orders"]
+        subprocess.run([*FENCEPOST, "console-producer", *tool], input=b"tea\n", check=True)
+        fencepost("console-consumer", *tool, "--group", "mailer", "--from-beginning", "--max-messages", "1")
+        assert staying.poll(60).value() == b"tea"
+        leaving.close()
+        member.kill()
+        assert_both_list("consumer rdkafka", "member rdkafka billing disconnected")
+        expect(page.locator("#stage")).to_contain_text("disconnected")
+        expect(page.locator("#stage")).not_to_contain_text("console-")

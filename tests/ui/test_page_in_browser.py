@@ -129,6 +129,12 @@ cluster:
   topics: {events: {partitions: 1, replication-factor: 3}}
 clients: {p1: {produce: events, rate: 5/s}}
 """
+TABS = {
+    "Overview": ["Overview"],
+    "Topics": ["Messages", "Topic", "Partition", "Records", "Transactions"],
+    "Groups": ["Group", "Offsets and members"],
+    "Nodes": ["Cluster", "Quorum", "Metrics"],
+}
 AXE = Path(__file__).parents[1] / "frontend" / "node_modules" / "axe-core" / "axe.min.js"
 TIMEOUT_MS = 180_000
 """Generous, because starting a browser and a run is slow while other tests are running."""
@@ -200,8 +206,11 @@ def click(page: Page, name: str) -> None:
 
 
 def show(page: Page, view: str) -> None:
-    click(page, view)
-    expect(page.locator("nav [aria-pressed=true]")).to_have_text(view)
+    (tab,) = [tab for tab, views in TABS.items() if view in views]
+    click(page, tab)
+    if view != TABS[tab][0]:
+        page.locator("nav.views").get_by_role("button", name=view, exact=True).click()
+    expect(page.locator("nav [aria-pressed=true]").last).to_contain_text(view)
 
 
 def download(page: Page, button: str, path: Path) -> Path:
@@ -404,6 +413,7 @@ def test_headlines_do_not_count_transaction_markers_as_records(page: Page, addre
 def test_menu_partitions_a_rack_for_the_entered_duration(page: Page, address: str, tmp_path: Path) -> None:
     visit(page, own_scenario(address, tmp_path / "racks.yaml", RACKS) + "#t=1&view=cluster")
     click(page, "Break something")
+    click(page, "More faults")
     click(page, "rack(a)")
     page.get_by_label("For", exact=True).fill("500ms")
     page.get_by_role("menuitem", name="fencepost break partition 'rack(a)' rest --for 500ms").click()
@@ -530,7 +540,7 @@ def test_dropping_a_clicked_message_creates_a_what_if_run(page: Page, address: s
     page.get_by_role("menuitem", name="Drop Fetch messages").click()
     expect(page.locator("#figures")).to_be_visible()
     click(page, "Break something")
-    page.get_by_role("menuitem", name="Kill it").click()
+    page.get_by_role("menuitem", name="Kill the process dies").click()
     expect(page.locator(".chip")).to_have_count(2)
     text = download(page, "Save as scenario", tmp_path / "saved.yaml").read_text()
     assert [step.verb for step in make_plan(read_document(text)).steps] == ["slow", "kill", "drop", "kill"]
@@ -548,7 +558,7 @@ def test_glossary_terms_are_unique_and_link_to_lessons(page: Page, address: str)
     expect(page.locator("#term")).to_contain_text("consumers may read up to it")
     page.keyboard.press("Escape")
     expect(page.locator("#term")).to_be_hidden()
-    page.locator("#break").focus()
+    page.get_by_role("button", name="Save as scenario").focus()
     page.keyboard.press("Tab")
     expect(page.locator("#term")).to_contain_text("lost record")
 
@@ -628,11 +638,13 @@ def test_running_cluster_can_be_broken_and_healed_from_the_page(
         (name,) = [entry.name for entry in tmp_path.iterdir()]
         with served(tmp_path, "--cluster", name) as printed:
             page.goto(printed)
+            expect(page.locator("nav [aria-pressed=true]")).to_have_text("Overview")
+            show(page, "Cluster")
             expect(page.locator("#headline")).to_contain_text("All 3 brokers are running")
             click(page, "Pause")
             page.reload()  # must be live again
             page.locator("[data-target=b2]").click()
-            page.get_by_role("menuitem", name="Kill it").click()
+            page.get_by_role("menuitem", name="Kill the process dies").click()
             expect(page.locator("#headline")).to_contain_text("b2 is down: 1 partition is under-replicated")
             click(page, "Break something")
             page.get_by_role("menuitem", name="Heal all").click()
@@ -654,7 +666,8 @@ def test_live_view_shows_external_clients_records_and_lag(
         (name,) = [entry.name for entry in tmp_path.iterdir()]
         with served(tmp_path, "--cluster", name) as printed:
             page.goto(printed)
-            expect(page.locator("#headline")).to_have_text("The cluster is ready. It has no topics yet.")
+            expect(page.locator("#headline")).to_have_text("The cluster has no topics yet.")
+            show(page, "Cluster")
             cluster.create_topic("orders", 1)
             producer = Producer(
                 {"bootstrap.servers": cluster.bootstrap, "client.id": "shop", "enable.idempotence": True}

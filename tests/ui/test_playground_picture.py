@@ -124,5 +124,5 @@ def test_broker_that_cannot_finish_stopping_says_so_and_offers_no_kill(page, hom
     open_paused(page, home_url, 5, (1, "kill.c1"), (2, "kill.c2"), (3, "stop.b1"))
     expect(page.locator("#stage")).to_contain_text("stopping")
     button(page, "Break or repair b1").click()
-    expect(page.locator("#playground-menu")).to_contain_text("once it has shut down")
-    expect(page.locator("#playground-menu")).not_to_contain_text("Kill")
+    expect(page.locator("#menu")).to_contain_text("once it has shut down")
+    expect(page.locator("#menu")).not_to_contain_text("Kill")

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from itertools import pairwise
 from typing import Any
 
@@ -12,7 +13,7 @@ from fencepost.analysis.report import RunResult
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.ids import TopicPartition
 from fencepost.lab.supervisor.client import send_command
-from fencepost.scenario import Document, Plan, ScenarioError
+from fencepost.scenario import Document, Plan, ScenarioError, make_plan
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.language.planning.resolved import resolved_document
 
@@ -22,6 +23,8 @@ _PAUSE_MAX_MS = 60_000
 """Longer pauses between faults are shortened, so that an afternoon of experiments replays in minutes."""
 
 _WORKLOAD_TOPICS_MAX = 3
+_OMISSION = "# Left out: "
+"""The page lists the comments that begin with this."""
 
 
 def scenario_text(plan: Plan, result: RunResult) -> str:
@@ -45,22 +48,34 @@ def scenario_text(plan: Plan, result: RunResult) -> str:
     return comments + text
 
 
-def live_scenario(name: str, state: Mapping[str, Any], steps: Sequence[str] = ()) -> Document:
-    """Return a running cluster's layout, a workload, and all of its faults, or else the given steps.
+@dataclass(slots=True)
+class LiveScenario:
+    """A scenario for a running cluster. Each omission is a sentence about something that it does not reproduce."""
 
-    `state` is the UI's state of the cluster, if it is being watched. Raises LabError and ScenarioError.
+    document: Document
+    omissions: list[str]
+
+    def text(self, checked: str | None) -> str:
+        """Return the file. `checked` is the result of `scenario_text`, or None if the scenario could not be run."""
+        comments = "".join(f"{_OMISSION}{' '.join(omission.split())}\n" for omission in self.omissions)
+        return comments + (checked or yaml.safe_dump(self.document, sort_keys=False, allow_unicode=True, width=120))
+
+
+def live_scenario(name: str, state: Mapping[str, Any], steps: Sequence[str] = ()) -> LiveScenario:
+    """Return a running cluster's layout, a workload, and those of its faults that a scenario can express.
+
+    `state` is the UI's state of the cluster, if it is being watched. `steps` replace the faults. Raises LabError, and
+    ScenarioError for invalid `steps`.
     """
     known = send_command(name, "ps")
     brokers, controllers = (
         [node["name"] for node in known["nodes"] if role in node["roles"]] for role in ("broker", "controller")
     )
     racks = {broker: state.get(f"node/{broker}/rack") for broker in brokers}
-    faults = send_command(name, "fault-history")
+    faults = [] if steps else send_command(name, "fault-history")
     history, last_ms = _given_steps(steps) if steps else _steps(faults)
-    named = [one for fault in faults for one in (*fault["targets"], *fault["options"].get("clients", ()))]
-    targeted = [one for one in named if one in state.get("clients", ())]
     topics = _topics(name, state) or {"orders": {"partitions": 1, "replication-factor": min(3, len(brokers))}}
-    return {
+    document: Document = {
         "lab": "v2",
         "name": "by-hand",
         "duration": f"{round((last_ms + _AFTERWARDS_MS) / 1000)}s",
@@ -73,10 +88,52 @@ def live_scenario(name: str, state: Mapping[str, Any], steps: Sequence[str] = ()
             "profile": known["profile"],
             "topics": topics,
         },
-        "clients": _clients(list(topics), targeted, state),
-        "steps": history,
+        "clients": _default_clients(list(topics)),
+        "steps": history if steps else [],
         "expect": [{"id": "durable", "finally": "no-lost-acks"}],
     }
+    if steps:
+        make_plan(document)
+    scenario = LiveScenario(document, [])
+    for fault, step in zip(faults, history, strict=False):
+        is_operation = BY_VERB[fault["verb"]].takes == "operation"
+        named = [*(() if is_operation else fault["targets"]), *fault["options"].get("clients", ())]
+        clients = [client for client in named if client not in (*brokers, *controllers, *document["clients"])]
+        _add_step(scenario, step, {client: _stand_in(client, list(topics), state) for client in clients})
+    scenario.omissions += _general_omissions(list(topics), faults, state)
+    return scenario
+
+
+def _add_step(scenario: LiveScenario, step: dict[str, Any], clients: dict[str, Any]) -> None:
+    """Add a step with the workloads that it targets, or else note why it cannot be added."""
+    document = scenario.document
+    extended = document | {"clients": document["clients"] | clients, "steps": [*document["steps"], step]}
+    if "add-broker" in step:
+        scenario.omissions.append(f"Adding {step['add-broker']}. It is part of the cluster from the start.")
+        return
+    try:
+        make_plan(extended)
+    except ScenarioError as error:
+        action = next(f"{key} {value}" for key, value in step.items() if key in BY_VERB)
+        scenario.omissions.append(f"The step {step['id']}, {action}: {'; '.join(error.problems).rstrip('.')}.")
+    else:
+        scenario.document = extended
+
+
+def _general_omissions(
+    topics: Sequence[str], faults: Sequence[Mapping[str, Any]], state: Mapping[str, Any]
+) -> Iterator[str]:
+    if clients := sorted({client["client"] or "(no client.id)" for client in state.get("connected") or ()}):
+        yield f"The clients {', '.join(clients)}. Built-in workloads take their place."
+    if unused := topics[_WORKLOAD_TOPICS_MAX:]:
+        yield f"Traffic in {', '.join(unused)}. Only {_WORKLOAD_TOPICS_MAX} topics get a workload."
+    if any(later - earlier > _PAUSE_MAX_MS for earlier, later in pairwise(_change_times(faults))):
+        yield "Pauses between faults beyond one minute."
+    yield "Existing records, broker configs and security settings."
+
+
+def _change_times(faults: Sequence[Mapping[str, Any]]) -> list[int]:
+    return sorted({time for fault in faults for time in (fault["since_ms"], fault["ended_ms"]) if time is not None})
 
 
 def _given_steps(texts: Sequence[str]) -> tuple[list[dict[str, Any]], float]:
@@ -89,7 +146,7 @@ def _given_steps(texts: Sequence[str]) -> tuple[list[dict[str, Any]], float]:
 
 def _steps(faults: Sequence[Mapping[str, Any]]) -> tuple[list[dict[str, Any]], float]:
     """Return a step for each fault, and the time of the last change in milliseconds."""
-    times = sorted({time for fault in faults for time in (fault["since_ms"], fault["ended_ms"]) if time is not None})
+    times = _change_times(faults)
     at_ms = dict.fromkeys(times, _LEAD_IN_MS)
     for before, time in pairwise(times):
         at_ms[time] = at_ms[before] + min(time - before, _PAUSE_MAX_MS)
@@ -127,18 +184,23 @@ def _topics(name: str, state: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def _clients(topics: Sequence[str], targeted: Sequence[str], state: Mapping[str, Any]) -> dict[str, Any]:
-    """Return default workloads, and one for each client that a fault targeted, under its name."""
+def _default_clients(topics: Sequence[str]) -> dict[str, Any]:
     clients: dict[str, Any] = {}
     for number, topic in enumerate(topics[:_WORKLOAD_TOPICS_MAX], 1):
-        clients |= {
-            f"p{number}": {"produce": topic, "rate": "20/s", "acks": "all", "keys": 100},
-            f"r{number}": {"consume": topic, "config": {"auto.offset.reset": "earliest"}},
-        }
-    for name in targeted:
-        reads, writes = (
-            [one for one in state.get(f"client/{name}/{key}", ()) if one in topics] for key in ("reads", "writes")
-        )
-        producer = {**clients["p1"], "produce": (writes or topics)[0], "acks": state.get(f"client/{name}/acks", "all")}
-        clients[name] = {"consume": reads[0]} if reads and not writes else producer
+        clients[f"p{number}"] = _producer(topic, "all")
+        clients[f"r{number}"] = {"consume": topic, "config": {"auto.offset.reset": "earliest"}}
     return clients
+
+
+def _producer(topic: str, acks: str | int) -> dict[str, Any]:
+    return {"produce": topic, "rate": "20/s", "acks": acks, "keys": 100}
+
+
+def _stand_in(client: str, topics: Sequence[str], state: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a workload for a client that a fault targeted. One that the page has not seen becomes a producer."""
+    reads, writes = (
+        [topic for topic in state.get(f"client/{client}/{key}", ()) if topic in topics] for key in ("reads", "writes")
+    )
+    if reads and not writes:
+        return {"consume": reads[0]}
+    return _producer((writes or topics)[0], state.get(f"client/{client}/acks", "all"))

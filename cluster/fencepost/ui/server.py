@@ -7,6 +7,9 @@ GET  /api/watch?SOURCE             the messages of a source as server-sent event
 GET  /api/scenario?SOURCE          a changed run, or a cluster's faults, as a scenario file
 GET  /api/html?SOURCE              a run as one HTML file; parameters that start with b- add a run to compare
 POST /api/jobs, /api/sessions      see `job_routes`
+POST /api/clusters                 starts the default cluster
+GET  /api/clusters/NAME/samples    its sample clients
+POST /api/clusters/NAME/samples    {"action": "start", "change" or "stop", "topic": ..., "acks": ...}
 POST /api/clusters/NAME/break      {"verb": ..., "targets": ..., "options": {...}, "for": "10s"}
 POST /api/clusters/NAME/heal       {"id": "f1"}; without an ID, all faults
 GET  /api/clusters/NAME/records    ?topic=&partition=&first=&end=&registry=
@@ -23,7 +26,7 @@ import re
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from mimetypes import guess_type
-from typing import Any
+from typing import Any, Literal
 from urllib.parse import quote
 
 from pydantic import BaseModel, Field, ValidationError
@@ -39,7 +42,9 @@ from fencepost.course.catalogue import save_prediction
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.parsing import fault_request
 from fencepost.lab.supervisor.client import send_command
-from fencepost.scenario import ScenarioError
+from fencepost.lab.supervisor.samples import change_samples, list_samples, start_samples, stop_samples
+from fencepost.scenario import Document, ScenarioError
+from fencepost.ui.cluster_start import start_default_cluster
 from fencepost.ui.console.routes import console_routes
 from fencepost.ui.downloads import NPM_PACKAGES, npm_files
 from fencepost.ui.guard import Guard
@@ -70,6 +75,12 @@ class _FaultBody(BaseModel):
 
 class _Heal(BaseModel):
     id: str | None = None
+
+
+class _SampleRequest(BaseModel, extra="forbid"):
+    action: Literal["start", "change", "stop"]
+    topic: str | None = Field(None, pattern=_TOPIC)
+    acks: str | None = None
 
 
 class _Prediction(BaseModel):
@@ -124,6 +135,9 @@ def make_app(
             Route("/api/scenario", _scenario),
             Route("/api/html", _html),
             *job_routes(streams.workers, allows_code=not cluster),
+            Route("/api/clusters", _start_cluster, methods=["POST"]),
+            Route("/api/clusters/{name}/samples", _list_samples),
+            Route("/api/clusters/{name}/samples", _change_samples, methods=["POST"]),
             Route("/api/clusters/{name}/break", _break, methods=["POST"]),
             Route("/api/clusters/{name}/heal", _heal, methods=["POST"]),
             Route("/api/clusters/{name}/records", _read_records),
@@ -201,17 +215,30 @@ async def _watch(request: Request) -> Response:
 
 
 async def _scenario(request: Request) -> Response:
-    source = _source(request)
+    source, streams = _source(request), _streams(request)
     if source.cluster:
-        watched = _streams(request).of_cluster(source.cluster)
-        document = await asyncio.to_thread(
-            live_scenario, source.cluster, dict(watched.state if watched else {}), source.steps
-        )
+        watched = streams.of_cluster(source.cluster)
+        state = dict(watched.state if watched else {})
+        scenario = await asyncio.to_thread(live_scenario, source.cluster, state, source.steps)
+        document, checked = scenario.document, None
+        try:
+            checked = await _checked_text(streams, document)
+        except LabError as error:
+            scenario.omissions.append(
+                f"The outcome of its check, because the simulator could not run it: {error.cause}"
+            )
+        text = scenario.text(checked)
     else:
         document = await asyncio.to_thread(changed_document, source)
+        text = await _checked_text(streams, document)
+    return PlainTextResponse(text, headers=_attachment(f"{document['name']}.yaml"))
+
+
+async def _checked_text(streams: Streams, document: Document) -> str:
+    """Run a scenario, and return it as a file that expects the outcome. Raises LabError."""
     messages: list[str] = []
-    await _streams(request).workers.run_job("save", {"document": document}, messages.append)
-    return PlainTextResponse(json.loads(messages[-1])["end"], headers=_attachment(f"{document['name']}.yaml"))
+    await streams.workers.run_job("save", {"document": document}, messages.append)
+    return str(json.loads(messages[-1])["end"])
 
 
 async def _html(request: Request) -> Response:
@@ -232,6 +259,26 @@ async def _html(request: Request) -> Response:
 
 def _attachment(name: str) -> dict[str, str]:
     return {"Content-Disposition": f'attachment; filename="{quote(name, safe="")}"'}
+
+
+def _start_cluster(request: Request) -> Response:
+    if request.app.state.cluster:
+        raise _OtherCluster
+    return JSONResponse({"name": start_default_cluster()})
+
+
+def _list_samples(request: Request) -> Response:
+    return JSONResponse({"samples": list_samples(_cluster(request))})
+
+
+async def _change_samples(request: Request) -> Response:
+    given, name = _SampleRequest.model_validate_json(await request.body()), _cluster(request)
+    actions = {
+        "start": lambda: start_samples(name, topic=given.topic, acks=given.acks),
+        "change": lambda: change_samples(name, acks=given.acks),
+        "stop": lambda: stop_samples(name),
+    }
+    return JSONResponse({"samples": await asyncio.to_thread(actions[given.action])})
 
 
 async def _break(request: Request) -> Response:

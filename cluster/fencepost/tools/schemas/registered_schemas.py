@@ -5,12 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import lru_cache
 from threading import Lock
+from typing import TYPE_CHECKING
 
 from fencepost.lab.errors import LabError
 from fencepost.tools.errors import failure
 from fencepost.tools.schemas.readable_protobuf import ReadableProtobuf
 from fencepost.tools.schemas.registry_client import SchemaRegistry
 from fencepost.tools.schemas.serialization import FRAME, MAGIC, Schema, load_schema
+
+if TYPE_CHECKING:
+    from google.protobuf.descriptor import Descriptor
 
 _MISSING_MAX = 100
 """Binary values can resemble any number of schema IDs. After this many failed lookups, no more are made."""
@@ -44,8 +48,12 @@ class RegisteredSchema:
 
     def messages(self) -> list[str]:
         """Return all message types of a Protobuf schema."""
+        return list(self.descriptors())
+
+    def descriptors(self) -> dict[str, Descriptor]:
+        """Return the descriptors of those types, by their full names."""
         codec = _codec(self, None)
-        return list(codec.messages()) if isinstance(codec, ReadableProtobuf) else []
+        return codec.messages() if isinstance(codec, ReadableProtobuf) else {}
 
     def console_line(self, content: bytes) -> str:
         """Return a key or value in the form that `console-producer` reads."""

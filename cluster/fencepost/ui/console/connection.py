@@ -18,7 +18,7 @@ from fencepost.tools.client.protocol_client import BrokerNode, ProtocolClient
 from fencepost.tools.errors import failure, usage
 from fencepost.tools.records.partition_reader import PartitionReader
 
-CHECK_CLUSTER = "The Cluster view shows what is down."
+CHECK_CLUSTER = "The Nodes tab shows what is down."
 _TIMEOUT_MS = 10_000
 
 

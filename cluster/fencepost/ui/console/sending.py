@@ -23,7 +23,6 @@ _REMEDIES = {
 }
 _PRODUCER = {
     "client.id": UI_CLIENT,
-    "acks": "all",
     "retries": 0,
     "partitioner": "murmur2_random",  # as the Java client
     "message.timeout.ms": _TIMEOUT_S * 1000,
@@ -76,10 +75,11 @@ class FieldDraft(BaseModel, extra="forbid"):
 
 
 class SendRecord(ConsoleAction):
-    """Sends with acks=all. Without a partition, the key selects one."""
+    """Without a partition, the key selects one. With acks=0, the response has no offset."""
 
     topic: TopicName
     partition: Int32 | None = None
+    acks: Literal["all", "1", "0"] = "all"
     key: FieldDraft = FieldDraft(format="null")
     value: FieldDraft
     headers: list[tuple[str, FieldDraft]] = Field(default_factory=list)
@@ -96,8 +96,8 @@ class SendRecord(ConsoleAction):
         response = self._equivalent(cluster, decoder.url, key, value, headers)
         return response | (self._send(cluster, key.content, value.content, headers) if self.execute else {})
 
-    def _send(self, cluster: ClusterConnection, key: bytes | None, value: bytes | None, headers: Any) -> dict[str, int]:
-        producer, reports = Producer({**cluster.properties, **_PRODUCER}), list[Any]()
+    def _send(self, cluster: ClusterConnection, key: bytes | None, value: bytes | None, headers: Any) -> dict[str, Any]:
+        producer, reports = Producer({**cluster.properties, **_PRODUCER, "acks": self.acks}), list[Any]()
         partition = -1 if self.partition is None else self.partition
         try:
             producer.produce(
@@ -111,7 +111,7 @@ class SendRecord(ConsoleAction):
             reason = reason_of(reports[0].error()) if reports else "timed out"
             remedy = _REMEDIES.get(error_name, f"Look for it before you send it again. {CHECK_CLUSTER}")
             raise failure(f"The record was not acknowledged: {reason}.", remedy)
-        return {"partition": reports[0].partition(), "offset": reports[0].offset()}
+        return {"partition": reports[0].partition(), "offset": None if self.acks == "0" else reports[0].offset()}
 
     def _equivalent(
         self,
@@ -144,6 +144,7 @@ class SendRecord(ConsoleAction):
                 options += [f"--{name}-format", schema.format, f"--{name}-schema", file]
                 options += [f"--{name}-message", message] if message else []
         options += ["--schema-registry", registry] if downloads else []
+        options += [] if self.acks == "all" else ["--request-required-acks", self.acks]
         header_part = [",".join(f"{name}:{text}" for name, text in pairs)] if pairs else []
         fields = [*header_part, *map(str, parts)]
         line = shlex.join(["printf", "\\t".join(["%s"] * len(fields)) + "\\n", *fields])

@@ -18,6 +18,7 @@ from fencepost.tools.errors import failure, usage
 from fencepost.ui.console.connection import ClusterConnection
 from fencepost.ui.console.fields import DecodedField, FieldDecoder
 from fencepost.ui.console.requests import ConsoleAction, ConsoleRequest, TopicName
+from fencepost.ui.console.templates import templates_of
 
 _PARTITIONS_MAX = 10_000
 
@@ -42,6 +43,7 @@ class TopicSchemas(ConsoleRequest):
                         "format": schema.format,
                         "text": DecodedField(schema.text).formatted(2),
                         "messages": schema.messages(),
+                        "templates": templates_of(schema),
                     }
         except LabError as error:
             response["problem"] = error.cause

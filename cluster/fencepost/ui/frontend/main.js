@@ -18,12 +18,12 @@ import { PlaygroundSession } from "./playground/session.js";
 const BASE_FONT_PX = 14;
 
 /** @type {Session | null} */ let session = null;
-const space = { width: 1000, height: 500, footer: 1000 };
+const space = { width: 1000, height: 500 };
 const loop = { frame: 0, timer: 0, last: 0, cost: 0 };
 
 function screen() {
   if (session instanceof PlaygroundSession) return playgroundScreen(session, space);
-  return session ? runScreen(session, space) : homeScreen();
+  return session ? runScreen(session, space) : homeScreen(update);
 }
 
 function draw() {
@@ -68,11 +68,9 @@ function route() {
 
 new ResizeObserver(([{ contentRect }]) => {
   const zoom = Number.parseFloat(getComputedStyle(document.documentElement).fontSize) / BASE_FONT_PX;
-  const padding = byId("main").clientWidth - contentRect.width;
   Object.assign(space, {
     width: contentRect.width / zoom,
     height: contentRect.height / zoom,
-    footer: (document.body.clientWidth - padding) / zoom,
   });
   update();
 }).observe(byId("main"));

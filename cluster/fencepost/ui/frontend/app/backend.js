@@ -186,15 +186,23 @@ export function openSession(name, parameters, receive) {
   };
 }
 
-/** Downloads a changed run, or a cluster's faults, as a scenario file. @param {Source} source @param {string} name */
+/** Marks the comments of a scenario file that say what it lacks, as in ui/scenario_export.py. */
+const OMISSION = "# Left out: ";
+
+/** Downloads a changed run, or a cluster's faults, as a scenario file. Returns what it leaves out. @param {Source} source @param {string} name */
 export async function downloadScenario(source, name) {
-  if (!engine) return download(`api/scenario?${toQuery(source)}`, name);
+  if (!engine) {
+    const saved = await (await checkedFetch(`api/scenario?${toQuery(source)}`)).text();
+    saveFile(new Blob([saved]), name);
+    return saved.split("\n").flatMap((line) => (line.startsWith(OMISSION) ? line.slice(OMISSION.length) : []));
+  }
   const text = await new Promise((resolve, reject) =>
     startJob("save", { query: String(toQuery(source)) }, ({ end, error }) =>
       error ? reject(new Error(`${error.cause} ${error.remedy}`)) : resolve(end),
     ),
   );
   saveFile(new Blob([text]), name);
+  return [];
 }
 
 /** Whether an exported course has a recording of a source. @param {Source} source */

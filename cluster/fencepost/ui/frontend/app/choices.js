@@ -3,15 +3,40 @@
 import { capitalize, count } from "../format.js";
 import { assignmentOf, clientOf, isUp, names, nodesWith, partitionNames, rackOf } from "../model/state.js";
 
-/** @typedef {{text: string, verb: string, target: string, options?: Record<string, Json>, isInstant?: boolean}} FaultChoice */
+/** @typedef {{text: string, hint?: string, verb: string, target: string, options?: Record<string, Json>, isInstant?: boolean, isRepair?: boolean}} FaultChoice */
 /** @typedef {{text: string, set: string}} SettingChoice */
 
-/** @param {string} target @param {string} state @returns {FaultChoice[]} */
-const revive = (target, state) => [
-  state === "paused"
-    ? { text: "Resume it", verb: "resume", target, isInstant: true }
-    : { text: "Start it again", verb: "start", target, isInstant: true },
-];
+/** @type {Record<string, string[]>} */
+const COMMON_FAULTS = {
+  kill: ["Kill", "the process dies"],
+  stop: ["Stop", "a clean shutdown"],
+  pause: ["Pause", "frozen until resumed"],
+  "power-off": ["Power off", "unflushed data is lost"],
+  slow: ["Slow", "add latency of 1 s"],
+  isolate: ["Isolate", "no network"],
+  partition: ["Split off", "a network partition"],
+  start: ["Start", "run the process again"],
+  resume: ["Resume", "continue where it froze"],
+};
+
+/** The name and explanation of a common fault, which are the same on every screen. @param {string} verb */
+export function describeFault(verb) {
+  const [text, hint] = COMMON_FAULTS[verb];
+  return { text, hint, isRepair: verb === "start" || verb === "resume" };
+}
+
+/** @param {string} target @param {string[]} verbs @returns {FaultChoice[]} */
+const common = (target, ...verbs) =>
+  verbs.map((verb) => ({
+    ...describeFault(verb),
+    verb,
+    target,
+    isInstant: describeFault(verb).isRepair,
+    ...(verb === "slow" && { target: `${target} -> rest`, options: { latency: "1s", direction: "both" } }),
+  }));
+
+/** @param {string} target @param {string} state */
+const revive = (target, state) => common(target, state === "paused" ? "resume" : "start");
 
 /** @param {Player} player @param {string} target @param {string} api @returns {FaultChoice[]} */
 function linkFaults(player, target, api) {
@@ -88,47 +113,21 @@ export function faultChoices(player, target, api) {
   const { get } = player;
   if (target.includes(" -> ")) return linkFaults(player, target, api);
   if (!target || names(get, "partitions").includes(target)) return [];
-  const lifecycle = [
-    { text: "Kill it", verb: "kill", target },
-    { text: "Stop it gracefully", verb: "stop", target },
-    { text: "Pause it, like a long GC pause", verb: "pause", target },
-  ];
-  const isolate = { text: "Disconnect it from the network", verb: "isolate", target };
-  const split = { text: "Split the network: this side against the rest", verb: "partition", target };
-  if (rackTargets(player).includes(target))
-    return [
-      { text: "Kill its nodes", verb: "kill", target },
-      { text: "Cut its power: unsynced data can be lost", verb: "power-off", target },
-      split,
-    ];
-  if (names(get, "nodes").includes(target)) {
-    if (!isUp(get, target)) return revive(target, get(`node/${target}/state`));
-    return [
-      ...lifecycle,
-      { text: "Power it off: unsynced data can be lost", verb: "power-off", target },
-      isolate,
-      split,
-      {
-        text: "Slow down its disk",
-        verb: "disk-slow",
-        target,
-        options: { latency: "200ms", operations: ["write", "sync"] },
-      },
-    ];
-  }
+  const lifecycle = ["kill", "stop", "pause"];
+  if (rackTargets(player).includes(target)) return common(target, "kill", "power-off", "partition");
+  if (names(get, "nodes").includes(target))
+    return isUp(get, target)
+      ? common(target, ...lifecycle, "power-off", "slow", "isolate", "partition")
+      : revive(target, get(`node/${target}/state`));
   const client = clientOf(player, target);
   if (!client.up) return revive(target, client.state);
   return [
-    ...(player.isLive ? [] : lifecycle),
-    isolate,
+    ...common(target, ...(player.isLive ? [] : lifecycle)),
+    { ...describeFault("slow"), verb: "slow", target: `${target} -> brokers`, options: { latency: "1s" } },
+    ...common(target, "isolate"),
     {
-      text: "Add latency to its requests",
-      verb: "slow",
-      target: `${target} -> brokers`,
-      options: { latency: "300ms" },
-    },
-    {
-      text: "Drop the next response to it",
+      text: "Drop",
+      hint: "the next response to it",
       verb: "lose-reply",
       target: "brokers",
       options: { clients: [target], count: 1 },

@@ -3,7 +3,7 @@
 
 import { are, count, duration, number, SECOND } from "../format.js";
 import { sum } from "../model/arrays.js";
-import { partitionNames } from "../model/state.js";
+import { clientOf, names, partitionNames } from "../model/state.js";
 
 /** @typedef {ReturnType<typeof samplesOf>} Run */
 /**
@@ -43,6 +43,9 @@ function samplesOf(player, result) {
     (name) => player.records.batches(name).filter((batch) => batch.t <= end).length,
   );
   const rebalances = player.marks.filter((mark) => mark.kind === "rebalance" && mark.t <= end);
+  const readers = names(player.latest, "clients")
+    .map((name) => clientOf(player, name, player.latest))
+    .filter(({ reads }) => reads.length);
   const bySecond = Map.groupBy(latencies, ({ t }) => Math.floor((t - player.zero) / SECOND));
   const seconds = Array.from({ length: Math.floor((end - player.zero) / SECOND) }, (_, i) => bySecond.get(i) ?? []);
   return {
@@ -50,6 +53,13 @@ function samplesOf(player, result) {
     latencies,
     longestWait: records.reduce((most, one) => Math.max(most, (one.acked ?? one.failed ?? end) - one.sent), 0),
     batches,
+    /** The records that each consumer, or each group, read. A sum would add up unrelated readers of the same records. */
+    consumed: new Map(
+      [...Map.groupBy(readers, ({ name, group }) => (group ? `group ${group}` : name))].map(([reader, clients]) => [
+        reader,
+        sum(clients.map(({ read }) => read)),
+      ]),
+    ),
     /** A group's first assignment, which can take several rounds, is not counted. */
     rebalances: sum(
       [...Map.groupBy(rebalances, (mark) => mark.subject).values()].map(
@@ -102,8 +112,8 @@ const time = (name, least, value) => ({
   says: (after, before) => `the ${name.toLowerCase()} is ${duration(after)} instead of ${duration(before)}`,
 });
 
-/** Most important first. @param {boolean} hasAcks False if a producer uses acks=0. @returns {Figure[]} */
-function figuresFor(hasAcks) {
+/** Most important first. @param {boolean} hasAcks False if a producer uses acks=0. @param {string[]} readers @returns {Figure[]} */
+function figuresFor(hasAcks, readers) {
   /** @param {"skipped" | "repeated"} outcome @returns {Figure["value"]} */
   const ofGroups = (outcome) => (run) => sum((run.result.groups ?? []).map((group) => group[outcome]));
   /** @param {"lost" | "duplicates"} field @returns {Figure["value"]} */
@@ -124,7 +134,12 @@ function figuresFor(hasAcks) {
     time("Longest wait for a write", SECOND, (run) => run.longestWait),
     amount("Rebalances", "rebalance", "needed", (run) => run.rebalances, 2),
     amount(`Records ${delivered}`, "record", delivered, ({ result }) => result.acked),
-    amount("Records consumed", "record", "consumed", ({ result }) => result.consumed),
+    ...(readers.length > 1
+      ? readers.map((reader) => {
+          const fate = `consumed by ${reader}`;
+          return amount(`Records ${fate}`, "record", fate, (run) => run.consumed.get(reader) ?? 0);
+        })
+      : [amount("Records consumed", "record", "consumed", ({ result }) => result.consumed)]),
     amount("Partitions written to", "partition", "written to", (run) => run.batches.filter(Boolean).length, 1),
     { ...time("Median produce latency", 5000, (run) => percentile(run.latencies, 0.5)), followsOutages: true },
     { ...amount("Batches", "batch request", "sent", (run) => sum(run.batches), 3, 0.5), followsOutages: true },
@@ -134,7 +149,8 @@ function figuresFor(hasAcks) {
 /** Every figure of two runs, most important first. @param {Run} a @param {Run} b */
 export function compareFigures(a, b) {
   const outagesDiffer = Math.abs(a.longestWait - b.longestWait) > OUTAGE;
-  return figuresFor(a.hasAcks && b.hasAcks).map((figure) => {
+  const readers = [...new Set([...a.consumed.keys(), ...b.consumed.keys()])];
+  return figuresFor(a.hasAcks && b.hasAcks, readers).map((figure) => {
     const { name, value, says, least = 1, share = 0.2, format, isHarm, followsOutages } = figure;
     const [before, after] = [value(a), value(b)];
     const isKnown = before !== undefined && after !== undefined;

@@ -13,7 +13,7 @@ const KEYS = {
   "← →": "Previous or next event",
   "Shift ← →": "Previous or next mark",
   "Home, End": "Start or end of the run",
-  "1 to 9": "Switch views",
+  "1 to 4": "Open a tab, or its next view",
   M: "Messages, on a running cluster",
   "+ −": "Speed",
   R: "Follow the first lost record",

@@ -7,9 +7,9 @@ import { button, h } from "../draw/dom.js";
 import { Drawing } from "../draw/drawing.js";
 import { count } from "../format.js";
 import { FIRST_MISSION, missionLink } from "../playground/mission.js";
-import { canSimulate, embedded } from "./backend.js";
+import { canSimulate, embedded, explain, request } from "./backend.js";
 import { openDialog, openHelp } from "./help.js";
-import { linkTo } from "./url.js";
+import { linkTo, navigate } from "./url.js";
 
 /** @param {LibraryEntry} entry */
 const lessonLink = (entry) => linkTo({ scenario: entry.name, predict: "1" });
@@ -91,13 +91,28 @@ function experimentEntrance(library) {
   );
 }
 
-/** @param {Library} library */
-function clusterEntrance({ running = [] }) {
+const starting = { isPending: false, problem: "" };
+
+/** @param {() => void} update */
+async function startCluster(update) {
+  Object.assign(starting, { isPending: true, problem: "" });
+  update();
+  try {
+    navigate({ cluster: (await request("api/clusters", {})).name });
+  } catch (error) {
+    starting.problem = explain(error);
+  }
+  starting.isPending = false;
+  update();
+}
+
+/** @param {Library} library @param {() => void} update */
+function clusterEntrance({ running = [] }, update) {
   const [first] = running;
   const down = first?.brokers.filter((broker) => broker.state !== "running").length;
-  const line = first ? `bootstrap.servers=${first.bootstrap}` : "fencepost up --ui";
+  const line = first ? `bootstrap.servers=${first.bootstrap}` : "fencepost up";
   const state = !first
-    ? "No cluster is running. Start one:"
+    ? "No cluster is running. Start one here, or in a terminal:"
     : down
       ? `✕ ${down} of ${count(first.brokers.length, "broker")} down`
       : `✓ Running, with ${count(first.brokers.length, "broker")}`;
@@ -122,10 +137,15 @@ function clusterEntrance({ running = [] }) {
         h("code.grow", {}, line),
         button("Copy", () => navigator.clipboard.writeText(line), "link"),
       ),
+      starting.problem && h("p.loss", { role: "alert" }, starting.problem),
     ],
     running.map(({ name }) =>
       h("a.outline", linkTo({ cluster: name }), `Open ${running.length > 1 ? name : "cluster"}`),
     ),
+    !first &&
+      button(starting.isPending ? "Starting…" : "Start a cluster", () => startCluster(update), "outline", {
+        disabled: starting.isPending,
+      }),
     button("Test my service", explainTests, "link"),
   );
 }
@@ -183,7 +203,8 @@ function browseRuns({ runs = [] }) {
   );
 }
 
-export function homeScreen() {
+/** @param {() => void} update */
+export function homeScreen(update) {
   const { library, problem } = course;
   const lessons = courseOrder().filter((entry) => canSimulate || entry.kind !== "exercise");
   const done = lessons.filter(isDone);
@@ -218,7 +239,7 @@ export function homeScreen() {
         {},
         lessons.length > 0 && learnEntrance(next, done.length > 0),
         canSimulate && experimentEntrance(library),
-        !embedded && clusterEntrance(library),
+        !embedded && clusterEntrance(library, update),
       ),
       h(
         "div.row.contents",

@@ -4,24 +4,23 @@ import { byId } from "../draw/dom.js";
 import { clamp } from "../model/arrays.js";
 import { firstLost } from "../model/history.js";
 import { placeKey } from "../model/records.js";
-import { VIEWS } from "../views/index.js";
 import { openHelp } from "./help.js";
-import { SPEEDS } from "./session.js";
+import { cycleTab, TABS } from "./navigation.js";
 
 const WITHOUT_PLAYHEAD = /^(\d|b|Escape)$/;
 
 /** @param {Session} session @param {boolean} shift @returns {Record<string, () => unknown>} */
 function shortcuts(session, shift) {
-  const { player } = session;
+  const { player, speeds } = session;
   /** @param {number} direction */
   const step = (direction) => (shift ? session.stepMark(direction) : session.stepEvent(direction));
   /** @param {number} by */
   const changeSpeed = (by) => {
-    session.speed = SPEEDS[clamp(SPEEDS.indexOf(session.speed) + by, 0, SPEEDS.length - 1)];
+    session.speed = speeds[clamp(speeds.indexOf(session.speed) + by, 0, speeds.length - 1)];
     session.update();
   };
   return {
-    ...Object.fromEntries(VIEWS.map((view, i) => [i + 1, () => session.show(view.name)])),
+    ...Object.fromEntries(TABS.map((tab, i) => [i + 1, () => cycleTab(session, tab)])),
     m: () => session.source.cluster && session.show("messages"),
     " ": () => session.togglePlay(),
     ArrowLeft: () => step(-1),

@@ -1,6 +1,8 @@
 // The screen of an open run: header, headline, one view (or two in a comparison), lesson guide and timeline.
 
-import { messagesScreen, messagesView } from "../console/screen.js";
+import { copyButton } from "../console/controls.js";
+import { emptyCluster } from "../console/live-controls.js";
+import { consoleScreen, isConsoleView } from "../console/screen.js";
 import { guide, showAllControls, stageLesson } from "../course/guide.js";
 import { button, h } from "../draw/dom.js";
 import { Drawing, textWidth } from "../draw/drawing.js";
@@ -8,9 +10,10 @@ import { firstLost } from "../model/history.js";
 import { assignmentOf, nodesWith } from "../model/state.js";
 import { canSimulate, download, downloadScenario, embedded } from "./backend.js";
 import { comparisonHeadline, comparisonLegend, differences, panelTitle } from "./compare.js";
-import { openHelp } from "./help.js";
-import { openCompareMenu, openMenu } from "./menu.js";
-import { footer } from "./timeline.js";
+import { openCompareMenu, openFaultMenu } from "./fault-menu.js";
+import { openDialog, openHelp } from "./help.js";
+import { navigation, subjectPicker } from "./navigation.js";
+import { playbackBar } from "./playback.js";
 import { isFramed, linkTo, queryOf } from "./url.js";
 
 /** @type {Headline} */ const LOADING = { text: "Loading the run…", detail: "" };
@@ -25,7 +28,7 @@ const SETTINGS_TITLE = "Differs from Kafka's defaults · ";
 /** @param {Session} session */
 function status({ player, following, source }) {
   if (player.disconnected) return "disconnected";
-  if (player.isLive) return player.isComplete ? "stopped" : following ? "live" : "paused";
+  if (player.isLive) return player.isComplete ? "stopped" : following ? "" : "paused";
   const changes = (source.set?.length ?? 0) + (source.steps?.length ?? 0);
   return [
     player.head.variant,
@@ -35,25 +38,6 @@ function status({ player, following, source }) {
   ]
     .filter(Boolean)
     .join(" · ");
-}
-
-/** @param {Session} session */
-function subjectPicker(session) {
-  const subjects = session.subjects();
-  const focus = session.focus();
-  const { name, subject } = session.view;
-  /** @param {Event} event */
-  const onchange = (event) => session.show(name, /** @type {HTMLSelectElement} */ (event.target).value);
-  // A list of a thousand partitions is too costly to rebuild in each frame of playback.
-  const options = session.playing ? [focus] : subjects;
-  return (
-    subjects.length > 1 &&
-    h(
-      "select",
-      { id: "subject", "aria-label": subject, onchange, onfocus: () => session.playing && session.togglePlay() },
-      options.map((value) => h("option", { value, selected: value === focus }, value)),
-    )
-  );
 }
 
 /** A lesson opens the views that it needs, so its header has no tabs. @param {Session} session @param {boolean} isOpening */
@@ -68,18 +52,41 @@ const lessonHeader = (session, isOpening) => [
 ];
 
 /** @param {Session} session */
+const canSave = ({ other, source }) => canSimulate && !other?.error && (!source.predict || Boolean(other));
+
+/** @param {Session} session */
+function saveButton(session) {
+  const save = async () => {
+    const file = `${session.player.head.name}.yaml`;
+    const omissions = await downloadScenario(session.changed ?? session.source, file);
+    if (omissions.length)
+      openDialog(
+        `Saved ${file}`,
+        h("p", {}, "The file leaves out:"),
+        h(
+          "ul.omissions",
+          {},
+          omissions.map((text) => h("li", {}, text)),
+        ),
+      );
+  };
+  const onclick = () => session.report("Running the scenario once to record its outcome…", save());
+  return canSave(session) && session.isChangeable && button("Save as scenario", onclick, "outline");
+}
+
+/** @param {Session} session */
 function header(session) {
   const { player, other } = session;
   const canCompare =
     !player.isLive &&
     (session.isChangeable || (embedded?.library && Object.keys(player.head.changes ?? {}).length > 0));
+  /** @param {string} partition */
+  const leaderOf = (partition) => assignmentOf(player.get, partition).leader;
+  const [firstBroker = ""] = nodesWith(player.get, "broker");
+  /** @type {string | undefined} */ const bootstrap = player.head.bootstrap;
   /** @param {MouseEvent} event */
   const openFaults = (event) =>
-    openMenu(
-      session,
-      assignmentOf(player.get, session.focus()).leader ?? nodesWith(player.get, "broker")[0] ?? "",
-      event,
-    );
+    openFaultMenu(session, leaderOf(session.focus()) ?? leaderOf(`${session.focus()}-0`) ?? firstBroker, event);
   return [
     h(
       "div.title",
@@ -87,15 +94,13 @@ function header(session) {
       isFramed ? h("b", {}, "Fencepost") : h("a.brand", linkTo({}), "Fencepost"),
       h("span", { id: "run" }, player.head.name),
       h("span.soft", { id: "status" }, status(session)),
-      session.view !== messagesView && subjectPicker(session),
+      bootstrap && [
+        h("span.soft.address", { title: bootstrap }, bootstrap.split(",")[0]),
+        copyButton(session, bootstrap, "link.soft.address"),
+      ],
+      !isConsoleView(session.view) && subjectPicker(session),
     ),
-    h(
-      "nav",
-      { "aria-label": "Views" },
-      session.views.map((view) =>
-        button(view.title, () => session.show(view.name), "tab", { "aria-pressed": String(view === session.view) }),
-      ),
-    ),
+    navigation(session),
     h(
       "div.actions",
       {},
@@ -106,6 +111,7 @@ function header(session) {
       canCompare && button(other ? "Add a change" : "Compare", (event) => openCompareMenu(session, event)),
       button("Help", openHelp),
       canSimulate && button("Break something", openFaults, "fault.bold", { id: "break" }),
+      saveButton(session),
     ),
   ];
 }
@@ -114,12 +120,11 @@ function header(session) {
 function runActions(session) {
   const { player, other, source, changed } = session;
   const { name } = player.head;
-  const isValid = canSimulate && !other?.error && (!source.predict || Boolean(other));
   return h(
     "div.saves",
     {},
     other && button("Close comparison", () => session.compare(null), "link"),
-    isValid &&
+    canSave(session) &&
       !embedded &&
       player.end &&
       !player.isLive &&
@@ -132,17 +137,6 @@ function runActions(session) {
               `api/html?${queryOf(source, changed)}&${new URLSearchParams({ fragment: String(session.fragment) })}`,
               `${name}.html`,
             ),
-          ),
-        "link",
-      ),
-    isValid &&
-      session.isChangeable &&
-      button(
-        "Save as scenario",
-        () =>
-          session.report(
-            "Running the scenario once to record its outcome…",
-            downloadScenario(changed ?? source, `${name}.yaml`),
           ),
         "link",
       ),
@@ -160,6 +154,7 @@ function renderView(scene, d, hasDetails) {
       headline: session.source.cluster ? { text: "Connecting to the cluster…", detail: "" } : LOADING,
       content: null,
     };
+  if (view.empty && !focus && session.source.cluster && view.name === "overview") return emptyCluster(session);
   if (view.empty && !focus) return { headline: view.empty, content: null };
   const { height, headline, details } = view.render(d, scene);
 
@@ -224,14 +219,14 @@ function followLostRecord(session) {
 }
 
 /**
- * A caller with its own footer must not request this one: both would use the timeline's one cache, and evict each other.
- * @param {Session} session @param {{width: number, height: number, footer: number}} space
+ * `actions` are the links beside the headline.
+ * @param {Session} session @param {{width: number, height: number}} space @param {Child} actions
  */
-export function runScreen(session, space, { hasFooter = true } = {}) {
+export function runScreen(session, space, actions = runActions(session)) {
   const { player, other, rate } = session;
-  if (session.view === messagesView && player.frames.length && !player.isComplete && !player.disconnected) {
+  if (isConsoleView(session.view) && player.frames.length && !player.isComplete && !player.disconnected) {
     if (!session.following) session.follow();
-    return { header: header(session), main: [messagesScreen(session), noticeOf(session)], guide: null, footer: null };
+    return { header: header(session), main: [consoleScreen(session), noticeOf(session)], guide: null, footer: null };
   }
   const lesson = stageLesson(session);
   const isGuided = Boolean(lesson?.isGuided);
@@ -282,7 +277,7 @@ export function runScreen(session, space, { hasFooter = true } = {}) {
         h(`h1.${headline.tone ?? ""}`, { id: "headline", tabindex: 0, "aria-describedby": "term" }, headline.text),
         h("p.soft", { id: "detail", tabindex: 0 }, !(lesson?.isOpening && isConnected) && headline.detail),
       ),
-      !isGuided && runActions(session),
+      !isGuided && actions,
     ),
     h(
       `div.columns.${other ? "compared" : lesson?.isOpening ? "opening" : ""}`,
@@ -308,6 +303,6 @@ export function runScreen(session, space, { hasFooter = true } = {}) {
     header: lesson && isGuided ? lessonHeader(session, lesson.isOpening) : header(session),
     main,
     guide: guide(session),
-    footer: hasFooter && player.frames.length > 0 && !lesson?.isOpening && footer(scenes, space.footer),
+    footer: player.frames.length > 0 && !lesson?.isOpening && playbackBar(scenes, space.width),
   };
 }

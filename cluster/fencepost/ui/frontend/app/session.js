@@ -1,21 +1,21 @@
 // One open run: its player, the changed run of a comparison, the current view, and playback.
 
-import { messagesView } from "../console/screen.js";
+import { messagesView, offsetsView } from "../console/screen.js";
 import { SECOND } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { Player } from "../model/player.js";
-import { busySubject, isInternal, partitionNames } from "../model/state.js";
+import { busySubject, isInternal, partitionNames, topicOf } from "../model/state.js";
 import { stepTime } from "../model/steps.js";
 import { VIEWS } from "../views/index.js";
-import { canSimulate, embedded, explain, toQuery, watch } from "./backend.js";
-import { openMenu } from "./menu.js";
+import { canSimulate, embedded, explain, request, toQuery, watch } from "./backend.js";
+import { openFaultMenu } from "./fault-menu.js";
 import { navigate, queryOf, saveFragment } from "./url.js";
 
 /** 0 is automatic: slow near marks, and fast between them. */
-export const SPEEDS = [0, 0.001, 0.01, 0.1, 1, 10, 100];
+const SPEEDS = [0, 0.001, 0.01, 0.1, 1, 10, 100];
 /** A live view that has more frames starts again from the server's shorter history. */
 const LIVE_FRAMES_MAX = 300_000;
-const ANNOUNCED_MS = 5000;
+const ANNOUNCED_MS = 8000;
 const GLIDE_MS = 1800;
 
 export class Session {
@@ -28,9 +28,11 @@ export class Session {
   playing = false;
   /** The playhead stays at the newest frame. */ following = true;
   speed = 0;
+  /** How much of a live cluster's past the timeline shows. */ liveSpan = 60 * SECOND;
+  #timelineEnd = 0;
   /** @type {Label | null} */ notice = null;
   /** The playground's controls. @type {import("../playground/editor.js").Editor | null} */ editor = null;
-  #viewName = "";
+  /** The view that the URL or the user chose, if any. */ viewName = "";
   /** The focus, by kind of subject. @type {Record<string, string>} */ #focus = {};
   /** A position from the URL that has not been streamed yet. @type {{t: number, frame: number} | null} */ #wanted =
     null;
@@ -68,8 +70,8 @@ export class Session {
   /** Shows the exercise's problem, unless the URL names a time or a view. @param {Json} head */
   #openExercise({ exercise, duration_s }) {
     if (this.#wanted?.t === 0) this.#wanted.t = exercise.at_s ?? duration_s;
-    if (this.#viewName || !exercise.view) return;
-    this.#viewName = exercise.view;
+    if (this.viewName || !exercise.view) return;
+    this.viewName = exercise.view;
     this.#focus[this.view.subject] ||= exercise.focus;
   }
 
@@ -101,7 +103,7 @@ export class Session {
           this.update(this.other?.isComplete);
         });
     }
-    this.#viewName = fragment.get("view") ?? (fragment.has("partition") ? "partition" : "");
+    this.viewName = fragment.get("view") ?? (fragment.has("partition") ? "partition" : "");
     for (const { subject } of VIEWS) this.#focus[subject] = fragment.get(subject) ?? "";
     this.selected = fragment.get("record") ?? "";
     this.guideStep = Number(fragment.get("guide")) || 0;
@@ -122,7 +124,7 @@ export class Session {
           ? ""
           : String(this.#wanted?.t ?? Math.round((this.#glide?.to ?? time) - zero) / SECOND),
       step: frames[at + 1]?.t === time ? String(at) : "",
-      view: this.#viewName,
+      view: this.viewName,
       ...this.#focus,
       record: this.selected,
       guide: String(this.guideStep || ""),
@@ -138,13 +140,14 @@ export class Session {
 
   /** The views that have a tab. Only a running cluster has brokers to read messages from. */
   get views() {
-    return this.source.cluster ? VIEWS.toSpliced(1, 0, messagesView) : VIEWS;
+    return this.source.cluster ? [...VIEWS, messagesView, offsetsView] : VIEWS;
   }
 
   /** @returns {View} */
   get view() {
-    const isSmall = !this.source.cluster && partitionNames(this.player.latest).length === 1;
-    return this.views.find((view) => view.name === (this.#viewName || (isSmall ? "partition" : "cluster"))) ?? VIEWS[0];
+    const isSmall = () => partitionNames(this.player.latest).length === 1;
+    const name = this.viewName || (this.source.cluster ? "overview" : isSmall() ? "partition" : "cluster");
+    return this.views.find((view) => view.name === name) ?? VIEWS[0];
   }
 
   subjects(player = this.player) {
@@ -160,10 +163,15 @@ export class Session {
     return subjects.includes(usual) ? usual : (subjects[0] ?? "");
   }
 
-  /** @param {string} view */
+  /** Without a `focus`, a view of a topic or partition stays with the topic that was shown. @param {string} view */
   show(view, focus = "") {
-    this.#viewName = view;
-    if (focus) this.#focus[this.view.subject] = focus;
+    const [subject, shown] = [this.view.subject, this.focus()];
+    this.viewName = view;
+    const next = this.view.subject;
+    if (focus) this.#focus[next] = focus;
+    else if (subject === "partition" && next === "topic") this.#focus.topic = topicOf(shown);
+    else if (subject === "topic" && next === "partition" && topicOf(this.focus()) !== shown)
+      this.#focus.partition = shown && `${shown}-0`;
     this.save();
   }
 
@@ -191,9 +199,17 @@ export class Session {
       "data-target": target,
       role: "button",
       tabindex: api ? undefined : 0,
-      "aria-label": `${target}: faults and settings`,
-      onclick: (/** @type {MouseEvent} */ event) => openMenu(this, target, event, api),
+      "aria-haspopup": "dialog",
+      "aria-label": `Break or repair ${target}`,
+      onclick: (/** @type {MouseEvent} */ event) => openFaultMenu(this, target, event, api),
     };
+  }
+
+  /** Changes the live cluster through a route of ui/server.py. @param {string} route @param {unknown} body */
+  command(route, body) {
+    this.follow();
+    const path = `api/clusters/${encodeURIComponent(this.source.cluster ?? "")}/${route}`;
+    return this.report("Applying…", request(path, body));
   }
 
   /** Compares with a run that has one more change. @param {Change} change */
@@ -229,6 +245,7 @@ export class Session {
   announce(text) {
     const notice = { text };
     this.notice = notice;
+    this.update();
     setTimeout(() => {
       if (this.notice === notice) this.notice = null;
       this.update();
@@ -244,6 +261,29 @@ export class Session {
     return player.marks.filter(
       (mark) => mark.t > player.start && (["fault", "heal", "step"].includes(mark.kind) || view.shows(mark, focus)),
     );
+  }
+
+  get speeds() {
+    return SPEEDS;
+  }
+
+  get clockDigits() {
+    return this.rate >= 1 ? 1 : 3;
+  }
+
+  /** The text beside the clock. */
+  get playbackHint() {
+    if (this.player.isLive && this.following)
+      return this.view.name === "overview" && this.focus() ? "Select a broker to break it" : "";
+    return this.rate < 0.05 ? (this.player.frames[this.player.at]?.text ?? "") : "";
+  }
+
+  /** The period that the timeline shows. On a live cluster, it moves only as far as it must to include the playhead. */
+  get timelineRange() {
+    const { isLive, start, length, time } = this.player;
+    if (!isLive || this.liveSpan === Infinity) return { start, end: length };
+    this.#timelineEnd = this.following ? length : clamp(this.#timelineEnd, time, time + this.liveSpan);
+    return { start: this.#timelineEnd - this.liveSpan, end: this.#timelineEnd };
   }
 
   get rate() {

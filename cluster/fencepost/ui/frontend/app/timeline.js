@@ -1,11 +1,12 @@
-// The footer: playback controls, marks, and the lanes that the current view supplies.
+// The timeline: marks, and the lanes that the current view supplies.
 
-import { button, h } from "../draw/dom.js";
+import { h } from "../draw/dom.js";
 import { crossPath, Drawing, diamondPath, textWidth } from "../draw/drawing.js";
 import { SECOND, seconds, shorten } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { faultsOf } from "../model/state.js";
-import { SPEEDS } from "./session.js";
+
+/** @typedef {{start: number, end: number}} Period */
 
 const LANE = 17;
 const CIRCLE = "M-4 0a4 4 0 1 0 8 0a4 4 0 1 0 -8 0";
@@ -60,10 +61,10 @@ function lanesOf(scenes) {
   });
 }
 
-/** Marks that would overlap are drawn in a row. @param {Drawing} d @param {Session} session @param {(t: number) => number} x */
-function drawMarks(d, session, x) {
+/** Marks that would overlap are drawn in a row. @param {Drawing} d @param {Session} session @param {(t: number) => number} x @param {Period} range */
+function drawMarks(d, session, x, { start, end }) {
   /** @type {{x: number, marks: Mark[]}[]} */ const groups = [];
-  for (const mark of session.marks) {
+  for (const mark of session.marks.filter(({ t }) => start <= t && t <= end)) {
     const group = groups.at(-1);
     if (!group || x(mark.t) - group.x >= 14 * group.marks.length) groups.push({ x: x(mark.t), marks: [mark] });
     else if (!group.marks.some((other) => other.kind === mark.kind)) group.marks.push(mark);
@@ -98,20 +99,33 @@ function drawMarks(d, session, x) {
   }
 }
 
-/** @param {Scene[]} scenes @param {number} width @param {(t: number) => number} x @param {number} end @param {string} marksName */
-function drawTracks(scenes, width, x, end, marksName) {
+/** The labels of the time axis. While it follows a live cluster, they count back from the present. @param {Session} session @param {Period} range @param {number} width */
+function ticksOf({ player, following }, { start, end }, width) {
+  const span = (end - start) / SECOND;
+  const every = [0.5, 1, 2, 5, 10, 20, 60, 120, 600, 3600].find((step) => span / step < width / 90) ?? 86_400;
+  const isRelative = player.isLive && following;
+  const origin = isRelative ? end : player.zero;
+  const earliest = isRelative ? start : Math.max(start, player.start);
+  const ticks = [];
+  for (let s = Math.ceil((earliest - origin) / SECOND / every) * every; origin + s * SECOND <= end; s += every)
+    ticks.push({ t: origin + s * SECOND, text: !isRelative ? `${s} s` : s ? `${-s} s ago` : "now" });
+  return ticks;
+}
+
+/** @param {Scene[]} scenes @param {number} width @param {(t: number) => number} x @param {Period} range @param {string} marksName */
+function drawTracks(scenes, width, x, range, marksName) {
   const [{ session, player }] = scenes;
   const d = new Drawing(width);
-  drawMarks(d, session, x);
+  drawMarks(d, session, x, range);
   d.text(0, 13, marksName, "tiny soft");
   let y = 20;
   for (const { name, segments } of marksName ? session.view.lanes(scenes[0]) : lanesOf(scenes)) {
-    d.text(0, y + 11, shorten(name, x(0) / 6.2), "tiny soft");
+    d.text(0, y + 11, shorten(name, x(-Infinity) / 6.2), "tiny soft");
     let drawn = 0;
     for (const { from, to, text, tone = "" } of segments) {
       const size = x(to) - x(from);
       const least = tone === "tick" || tone === "hatched" ? 0 : 0.5;
-      if (to < player.start || size < least || x(to) < drawn + 2) continue;
+      if (to < Math.max(player.start, range.start) || from > range.end || size < least || x(to) < drawn + 2) continue;
       drawn = x(to);
       d.rect(x(from), y, Math.max(1.5, size - 1), LANE - 3, `band ${tone}`);
       if (size > 24) d.text(x(from) + 4, y + 11, shorten(text, (size - 6) / 6), `tiny ${tone}`);
@@ -119,28 +133,22 @@ function drawTracks(scenes, width, x, end, marksName) {
     y += LANE;
   }
   y += 4;
-  d.path(`M${x(0)} ${y}H${x(Infinity)}`, "link strong");
-  const span = (end - player.start) / SECOND;
-  const every = [0.5, 1, 2, 5, 10, 20, 60, 120, 600, 3600].find((step) => span / step < width / 90) ?? 86_400;
-  for (
-    let s = Math.ceil((player.start - player.zero) / SECOND / every) * every;
-    player.zero + s * SECOND <= end;
-    s += every
-  )
-    d.label(x(player.zero + s * SECOND), y + 16, `${s} s`, "tiny soft", 0.5);
+  d.path(`M${x(-Infinity)} ${y}H${x(Infinity)}`, "link strong");
+  for (const { t, text } of ticksOf(session, range, width)) d.label(x(t), y + 16, text, "tiny soft", 0.5);
   return { group: d.group(), axis: y };
 }
 
 /** The tracks change only when the run grows or the view changes. @type {WeakMap<Player, ReturnType<typeof drawTracks> & {key: string}>} */
 const cache = new WeakMap();
 
-/**
- * `end` may lie beyond the run. With a `marksName`, the marks stand for the faults, which then get no lane.
- * @param {Scene[]} scenes @param {number} width
- */
-export function slider(scenes, width, { end = scenes[0].player.length, marksName = "" } = {}) {
+/** @param {Scene[]} scenes @param {number} width */
+export function slider(scenes, width) {
   const [{ session, player }] = scenes;
-  const { start, length, zero, time } = player;
+  const { length, zero, time } = player;
+  const range = session.timelineRange;
+  const { start, end } = range;
+  /** In the playground, the marks stand for the faults, which then get no lane. */
+  const marksName = session.editor ? "Your actions" : "";
   const left = width < 600 ? 76 : 96;
   const extent = width - left - 6;
   /** @param {number} t */
@@ -149,12 +157,13 @@ export function slider(scenes, width, { end = scenes[0].player.length, marksName
     width,
     session.view.name,
     session.changed,
+    player.isLive && [session.following, session.liveSpan, Math.floor((2 * end) / SECOND)],
     marksName && session.marks.length,
     scenes.map((scene) => [scene.focus, scene.player.isComplete, Math.floor((2 * scene.player.length) / SECOND)]),
   ]);
   let tracks = cache.get(player);
   if (tracks?.key !== key) {
-    tracks = { key, ...drawTracks(scenes, width, x, end, marksName) };
+    tracks = { key, ...drawTracks(scenes, width, x, range, marksName) };
     cache.set(player, tracks);
   }
   /** @param {PointerEvent} event */
@@ -190,48 +199,4 @@ export function slider(scenes, width, { end = scenes[0].player.length, marksName
     h("path.watermark", { d: `M${x(time)} 17V${tracks.axis}` }),
     h("circle.solid", { cx: x(time), cy: tracks.axis, r: 6 }),
   );
-}
-
-/** @param {Scene[]} scenes @param {number} width */
-export function footer(scenes, width) {
-  const [{ session, player, rate }] = scenes;
-  /** @param {string} sign @param {string} title @param {() => void} move */
-  const control = (sign, title, move) => button(sign, move, "", { title, "aria-label": title });
-  /** @param {number} speed @param {number} i */
-  const speedButton = (speed, i) =>
-    button(
-      speed ? `${speed}×` : "Auto speed",
-      () => {
-        session.speed = speed === session.speed ? SPEEDS[(i + 1) % SPEEDS.length] : speed;
-        session.update();
-      },
-      "tab",
-      { "aria-pressed": String(speed === session.speed) },
-    );
-  const isConnected = player.isLive && !player.isComplete && !player.disconnected;
-  return [
-    h(
-      "div.controls",
-      {},
-      control("⇤", "Previous mark", () => session.stepMark(-1)),
-      control("←", "Previous event", () => session.stepEvent(-1)),
-      button(rate ? "Pause" : "Play", () => session.togglePlay(), "bold", { id: "play" }),
-      control("→", "Next event", () => session.stepEvent(1)),
-      control("⇥", "Next mark", () => session.stepMark(1)),
-      h("b", { id: "clock" }, `${seconds(player.time - player.zero)} s`),
-      h("p.soft", { id: "step" }, rate < 0.05 && player.frames[player.at]?.text),
-      h(
-        "div.speeds",
-        { role: "group", "aria-label": "Speed" },
-        !(isConnected && session.following) && SPEEDS.map(speedButton),
-      ),
-      isConnected &&
-        button(
-          session.following ? "● Live" : "Return to live",
-          () => session.follow(),
-          session.following ? "bold" : "outline",
-        ),
-    ),
-    slider(scenes, width),
-  ];
 }

@@ -274,7 +274,7 @@ export function assignmentScreen(space, elapsedMs, update) {
       h("span", {}, attempt ? "Assignment" : "Assignments"),
       attempt && h("span.soft", {}, `Replication, ${index + 1} of ${assignments().length}`),
     ),
-    h("div.actions", {}, attempt && h("a.all", assignmentLink(), "All assignments"), button("Help", openHelp)),
+    h("div.actions", {}, attempt && h("a", assignmentLink(), "All assignments"), button("Help", openHelp)),
   ];
   if (!attempt) return { header, main: listScreen(name), guide: null, footer: null };
   const { replay } = attempt.shown ?? {};

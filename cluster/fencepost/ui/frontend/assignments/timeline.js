@@ -1,6 +1,7 @@
 // The playback controls and the timeline of a graded run. Its numbered marks match the lines of the explanation.
 
-import { button, h } from "../draw/dom.js";
+import { playbackControls } from "../app/playback.js";
+import { button } from "../draw/dom.js";
 import { Drawing, textWidth } from "../draw/drawing.js";
 import { SECOND, seconds } from "../format.js";
 import { isAboutQuorum } from "./quorum-picture.js";
@@ -95,20 +96,17 @@ function timeline(attempt, replay, width) {
 
 /** @param {Attempt} attempt @param {Replay} replay @param {number} width */
 export function playback(attempt, replay, width) {
-  /** @param {string} sign @param {string} name @param {number} position */
-  const jump = (sign, name, position) =>
-    button(sign, () => attempt.goTo(position), "", { "aria-label": name, title: name });
   return [
-    h(
-      "div.controls",
-      {},
-      jump("⇤", "Start", 0),
-      jump("←", "Previous event", attempt.position - 1),
-      button(attempt.isPlaying ? "Pause" : "Play", () => attempt.togglePlay(), "bold", { id: "play" }),
-      jump("→", "Next event", attempt.position + 1),
-      jump("⇥", "End", Infinity),
-      h("b", { id: "clock" }, `${seconds(attempt.time)} s`),
-      h("span.soft", { id: "step" }, replay.frames[attempt.position].text),
+    playbackControls(
+      {
+        isPlaying: attempt.isPlaying,
+        togglePlay: () => attempt.togglePlay(),
+        step: (direction) => attempt.goTo(attempt.position + direction),
+        jump: (direction) => attempt.goTo(direction > 0 ? Infinity : 0),
+        jumpNames: ["Start", "End"],
+        clock: `${seconds(attempt.time)} s`,
+        hint: replay.frames[attempt.position].text,
+      },
       button("‹ Previous call", () => attempt.stepCall(-1)),
       button("Next call ›", () => attempt.stepCall(1)),
     ),

@@ -69,8 +69,8 @@ export const anHourAgo = () =>
   new Date(Date.now() - (60 + new Date().getTimezoneOffset()) * 60_000).toISOString().slice(0, 19);
 
 /** Browsers offer the clipboard only on localhost and over HTTPS. @param {Session} session @param {string} text */
-export const copyButton = (session, text) =>
-  navigator.clipboard && button("Copy", () => session.report("Copying…", navigator.clipboard.writeText(text)), "plain");
+export const copyButton = (session, text, style = "plain") =>
+  navigator.clipboard && button("Copy", () => session.report("Copying…", navigator.clipboard.writeText(text)), style);
 
 /** @param {(string | undefined | false)[]} problems */
 export const problemList = (problems) =>

@@ -4,7 +4,9 @@ import { button, h, table } from "../draw/dom.js";
 import { count, listed, number } from "../format.js";
 import { isInternal } from "../model/state.js";
 import { openAction } from "./action-dialog.js";
+import { brokersOf } from "./brokers.js";
 import { anHourAgo, labelled, numberOrNull, partitionOptions, positionInput, positionOf, select } from "./controls.js";
+import { changeSamples, samplesOf } from "./live-controls.js";
 
 const TARGETS = [
   ["earliest", "The oldest record"],
@@ -32,6 +34,7 @@ function moveRow({ partition, from, to }) {
 
 /** @param {Brokers} brokers @param {{group?: string, topic?: string, partition?: string, to?: string, offset?: string}} given */
 export function openReset(brokers, given) {
+  const { session } = brokers;
   const { groups, topics: all } = brokers.listing;
   const topics = all.filter(({ name }) => name === given.topic || !isInternal(name));
   const form = {
@@ -76,6 +79,13 @@ export function openReset(brokers, given) {
           labelled("Move to", select(form, "to", TARGETS)),
           position && labelled(String(position.props["aria-label"]), position),
         ),
+        preview?.obstacle &&
+          samplesOf(session)?.some(({ group }) => group === form.group) &&
+          h(
+            "p",
+            {},
+            button("Stop the sample clients", () => changeSamples(session, { action: "stop" }), "plain"),
+          ),
         preview && table(["Partition", "Now", "Afterwards", "Effect"], preview.moves.map(moveRow), { class: "ruled" }),
       ];
     },
@@ -91,6 +101,14 @@ export function openReset(brokers, given) {
     }),
     done: () => `Reset the offsets of ${form.group}.`,
   });
+}
+
+/** @param {Session} session @param {string} group */
+export function resetButton(session, group) {
+  const brokers = brokersOf(session);
+  const listed = brokers.listing.groups.find(({ name }) => name === group);
+  const open = () => openReset(brokers, { group, topic: listed?.offsets[0]?.topic });
+  return button("Reset offsets…", open, "outline", { disabled: !listed });
 }
 
 /** @param {Brokers} brokers @param {string} name */
@@ -119,8 +137,7 @@ export function groupPage(brokers, name) {
       {},
       headline,
       h("span.soft.grow", {}, `${state}, ${protocol} protocol${lag === null ? "" : `, lag ${number(lag)}`}`),
-      button("Watch it", () => brokers.session.show("group", name), "plain"),
-      button("Reset offsets…", () => openReset(brokers, { group: name, topic: offsets[0]?.topic }), "primary"),
+      resetButton(brokers.session, name),
     ),
     h(
       "div.scrolls",

@@ -1,7 +1,8 @@
-// Messages view: what is in my topic? It shows the present of a live cluster, so it has no playhead.
+// The Messages and Offsets views. They show the present of a live cluster, read from its brokers, so they have no playhead.
 
 import { button, h } from "../draw/dom.js";
 import { isInternal, topicOf } from "../model/state.js";
+import { groupView } from "../views/group.js";
 import { topicView } from "../views/topic.js";
 import { brokersOf, perSession } from "./brokers.js";
 import { problemList } from "./controls.js";
@@ -10,76 +11,41 @@ import { recordPanel } from "./record-panel.js";
 import { openCreate } from "./topic-dialogs.js";
 import { TopicPage } from "./topic-page.js";
 
-/** It shares its selected topic with the Topic view. `messagesScreen` takes the place of a drawing. @type {View} */
+/** It shares its selected topic with the Topic view. `consoleScreen` takes the place of a drawing. @type {View} */
 export const messagesView = { ...topicView, name: "messages", title: "Messages" };
+/** @type {View} */
+export const offsetsView = { ...groupView, name: "offsets", title: "Offsets and members" };
 
-/** A group is shown instead of the topic, until another topic or record is selected. */
-const shownIn = perSession(() => ({ group: "", selected: "", page: /** @type {TopicPage | null} */ (null) }));
+/** @param {View} view */
+export const isConsoleView = (view) => view === messagesView || view === offsetsView;
 
-/** @param {Brokers} brokers @param {string} topic */
-function sidebar(brokers, topic) {
-  const { session } = brokers;
-  const { topics, groups, problems, brokers: brokerCount } = brokers.listing;
-  const shown = shownIn(session);
-  const show = (name = "", group = "") => {
-    shown.group = group;
-    session.show("messages", name);
-  };
-  /** @param {Child} name @param {VNode} figure @param {boolean} isCurrent @param {() => void} open */
-  const item = (name, figure, isCurrent, open) =>
-    h("li", {}, button([h("span.grow", {}, name), figure], open, "", { "aria-current": isCurrent && "true" }));
-  return h(
-    "section.lists",
-    { "aria-label": "Topics and groups" },
-    h(
-      "div",
-      {},
-      h(
-        "div.row",
-        {},
-        h("h2.grow", {}, "Topics"),
-        button("New", () => openCreate(brokers, show), "link", { "aria-label": "New topic", disabled: !brokerCount }),
-      ),
-      h(
-        "ul",
-        {},
-        topics
-          .filter(({ name }) => session.internal || !isInternal(name))
-          .map(({ name, partitions, replicas }) =>
-            item(
-              name,
-              h("span.soft", { title: "partitions × replicas" }, `${partitions} × ${replicas}`),
-              name === topic && !shown.group,
-              () => show(name),
-            ),
-          ),
-      ),
-    ),
-    h(
-      "div",
-      {},
-      h("div.row", {}, h("h2.grow", {}, "Groups"), h("span.soft", {}, groups.length > 0 && "lag")),
-      h(
-        "ul",
-        {},
-        groups.map(({ name, members, lag }) =>
-          item(
-            [name, !members.length && h("span.soft", {}, " empty")],
-            h("span", {}, lagText(lag)),
-            name === shown.group,
-            () => show("", name),
-          ),
-        ),
-      ),
-      problemList(problems),
-      brokerCount > 0 && !groups.length && !problems.length && h("p.soft", {}, "None yet."),
-    ),
+const shownIn = perSession(() => ({ page: /** @type {TopicPage | null} */ (null) }));
+
+/** @param {Session} session @param {string} name @param {Child} figure @param {Child} remark */
+const listItem = (session, name, figure, remark = null) =>
+  h(
+    "li",
+    {},
+    button([h("span.grow", {}, name, remark), figure], () => session.show(session.view.name, name), "", {
+      "aria-current": name === session.focus() && "true",
+    }),
   );
-}
+
+/** @param {string} title @param {Child} corner @param {Child} items @param {string[]} problems */
+const sidebar = (title, corner, items, problems) =>
+  h(
+    "section.lists",
+    { "aria-label": `List of ${title.toLowerCase()}` },
+    h("div", {}, h("div.row", {}, h("h2.grow", {}, title), corner), h("ul", {}, items), problemList(problems)),
+  );
+
+/** @param {string} text @param {string} detail */
+const emptyPage = (text, detail) => [h("h1", { id: "headline" }, text), h("p.soft", {}, detail)];
 
 /** @param {Session} session */
-export function messagesScreen(session) {
+function messagesScreen(session) {
   const brokers = brokersOf(session);
+  const { topics, problems, brokers: brokerCount } = brokers.listing;
   const shown = shownIn(session);
   const topic = session.focus();
   if (topic && !session.fragment.has("topic")) session.show("messages", topic); // or it would follow the busiest
@@ -87,18 +53,50 @@ export function messagesScreen(session) {
     shown.page?.pager.cancel();
     shown.page = topic ? new TopicPage(brokers, topic) : null;
   }
-  if (session.selected !== shown.selected) Object.assign(shown, { group: "", selected: session.selected });
   const place = session.player.records
     .find(session.selected)
     .places.findLast((one) => topicOf(one.partition) === topic);
-  const noTopics = [h("h1", { id: "headline" }, "There are no topics yet."), h("p.soft", {}, "Create one with New.")];
-  return h(
-    "div.console",
-    { id: "console" },
-    sidebar(brokers, topic),
-    h("section.subject", {}, shown.group ? groupPage(brokers, shown.group) : (shown.page?.render() ?? noTopics)),
-    place &&
-      !shown.group &&
-      h("section.card.selected-record", { "aria-label": "Selected record" }, recordPanel(brokers, place)),
-  );
+  const create = () => openCreate(brokers, (name) => session.show("messages", name));
+  return [
+    sidebar(
+      "Topics",
+      button("New", create, "link", { "aria-label": "New topic", disabled: !brokerCount }),
+      topics
+        .filter(({ name }) => session.internal || !isInternal(name))
+        .map(({ name, partitions, replicas }) =>
+          listItem(session, name, h("span.soft", { title: "partitions × replicas" }, `${partitions} × ${replicas}`)),
+        ),
+      brokerCount ? [] : problems,
+    ),
+    h("section.subject", {}, shown.page?.render() ?? emptyPage("There are no topics yet.", "Create one with New.")),
+    place && h("section.card.selected-record", { "aria-label": "Selected record" }, recordPanel(brokers, place)),
+  ];
 }
+
+/** @param {Session} session */
+function offsetsScreen(session) {
+  const brokers = brokersOf(session);
+  const { groups, problems } = brokers.listing;
+  const group = session.focus();
+  return [
+    sidebar(
+      "Groups",
+      h("span.soft", {}, groups.length > 0 && "lag"),
+      groups.map(({ name, members, lag }) =>
+        listItem(session, name, h("span", {}, lagText(lag)), !members.length && h("span.soft", {}, " empty")),
+      ),
+      problems,
+    ),
+    h(
+      "section.subject",
+      {},
+      group
+        ? groupPage(brokers, group)
+        : emptyPage("There are no groups yet.", "A consumer with a group.id creates one."),
+    ),
+  ];
+}
+
+/** @param {Session} session */
+export const consoleScreen = (session) =>
+  h("div.console", { id: "console" }, session.view === messagesView ? messagesScreen(session) : offsetsScreen(session));

@@ -1,10 +1,16 @@
 // Sends a new record, or an edited copy of a stored one.
 
-import { button, h } from "../draw/dom.js";
+import { button, byId, h } from "../draw/dom.js";
 import { placeKey } from "../model/records.js";
 import { assignmentOf, partitionsOf } from "../model/state.js";
 import { openAction } from "./action-dialog.js";
 import { FORMATS, input, numberOrNull, partitionOptions, select, writeTo } from "./controls.js";
+
+const ACKS = [
+  ["all", "acks=all: wait for all in-sync replicas"],
+  ["1", "acks=1: wait for the leader"],
+  ["0", "acks=0: do not wait"],
+];
 
 /**
  * The state of a key, value or header. `choice` is a format, or the ID of a schema. The text is replaced only when it
@@ -39,10 +45,15 @@ function draftOf({ choice, text, message, stored }) {
     : { format: "schema", schema_id: Number(choice), text, message };
 }
 
-/** @param {string} name @param {Field} field @param {Props} props */
-function fieldEditor(name, field, props) {
+/** @param {string} name @param {Field} field @param {() => void} edited @param {Props} props */
+function fieldEditor(name, field, edited, props) {
   const { choice, subject, text, stored } = field;
   const messages = choice === String(subject?.schema_id) ? (subject?.messages ?? []) : [];
+  const template = choice === String(subject?.schema_id) && subject?.templates[field.message ?? ""];
+  const insertTemplate = () => {
+    field.text = /** @type {HTMLTextAreaElement} */ (byId(`record-${name}`)).value = template || "";
+    edited();
+  };
   return h(
     "div",
     {},
@@ -50,6 +61,7 @@ function fieldEditor(name, field, props) {
       "div.row",
       {},
       h("label.grow", { for: `record-${name}` }, name),
+      template && !text && button("Insert a template", insertTemplate, "link", { "aria-description": name }),
       select(field, "choice", field.options, { "aria-label": `${name} format` }),
       messages.length > 1 &&
         select(
@@ -89,7 +101,7 @@ export function openSend(brokers, topic, warning, original) {
   const schemas = brokers.schemas(topic);
   const key = fieldOf(original?.key, schemas?.key, "No key");
   const value = fieldOf(original?.value, schemas?.value, "Tombstone");
-  const form = { partition: String(original?.partition ?? "") };
+  const form = { partition: String(original?.partition ?? ""), acks: "all" };
   let serial = 0;
   /** @param {string} name @param {WholeField} [stored] */
   const headerOf = (name, stored) => ({ id: `header-${serial++}`, name, ...fieldOf(stored, undefined, "Null") });
@@ -112,8 +124,8 @@ export function openSend(brokers, topic, warning, original) {
       schemas?.problem
         ? h("p.loss", {}, `Whether ${topic} has a schema is unknown. ${schemas.problem}`)
         : warning && h("p.loss", {}, warning),
-      fieldEditor("Key", key, { rows: Math.min(4, key.text.split("\n").length), placeholder: "none" }),
-      fieldEditor("Value", value, { rows: 8, autofocus: true }),
+      fieldEditor("Key", key, edited, { rows: Math.min(4, key.text.split("\n").length), placeholder: "none" }),
+      fieldEditor("Value", value, edited, { rows: 8, autofocus: true }),
       h(
         "div",
         {},
@@ -141,6 +153,7 @@ export function openSend(brokers, topic, warning, original) {
           {},
           button("Add a header", () => setHeaders([...headers, headerOf("")]), "link"),
         ),
+        select(form, "acks", ACKS, { "aria-label": "acks" }),
         select(form, "partition", partitions, { "aria-label": "Partition" }),
       ),
     ];
@@ -159,6 +172,7 @@ export function openSend(brokers, topic, warning, original) {
             topic,
             registry: brokers.registry,
             partition: numberOrNull(form.partition),
+            acks: form.acks,
             key: hasKey() ? draftOf(key) : { format: "null" },
             value: draftOf(value),
             headers: headers
@@ -166,6 +180,7 @@ export function openSend(brokers, topic, warning, original) {
               .map((header) => [header.name, draftOf(header)]),
           },
     done({ partition: number, offset }) {
+      if (offset === null) return `Sent to partition ${number}. With acks=0, no broker says whether it was stored.`;
       const partition = `${topic}-${number}`;
       session.select(placeKey({ partition, offset, epoch: assignmentOf(session.player.latest, partition).epoch }));
       return `Stored in partition ${number} at offset ${offset}.`;

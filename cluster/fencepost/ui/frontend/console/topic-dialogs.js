@@ -24,7 +24,13 @@ const POLICIES = [
 
 /** @param {Brokers} brokers @param {(topic: string) => void} show */
 export function openCreate(brokers, show) {
-  const form = { name: "", partitions: "3", replicas: String(Math.min(3, brokers.listing.brokers)), policy: "" };
+  const form = {
+    name: "",
+    partitions: "3",
+    replicas: String(Math.min(3, brokers.listing.brokers)),
+    minIsr: "",
+    policy: "",
+  };
   const topic = () => form.name.trim();
   openAction(brokers, {
     title: "New topic",
@@ -37,12 +43,16 @@ export function openCreate(brokers, show) {
         {},
         labelled("Partitions", input(form, "partitions", COUNT)),
         labelled("Replicas", input(form, "replicas", COUNT)),
+        labelled(
+          "min.insync.replicas",
+          input(form, "minIsr", { type: "number", min: 1, max: form.replicas, placeholder: "default" }),
+        ),
         labelled("Cleanup", select(form, "policy", POLICIES)),
       ),
     ],
     body() {
-      const { partitions, replicas, policy } = form;
-      const configs = policy ? { "cleanup.policy": policy } : {};
+      const { partitions, replicas, minIsr, policy } = form;
+      const configs = { ...(minIsr && { "min.insync.replicas": minIsr }), ...(policy && { "cleanup.policy": policy }) };
       return topic() && partitions && replicas ? { topic: topic(), partitions, replicas, configs } : null;
     },
     done() {

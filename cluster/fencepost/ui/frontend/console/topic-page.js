@@ -46,6 +46,8 @@ export class TopicPage {
     const query = { topic, text, start, partition: numberOrNull(partition), at: positionOf(this.#applied, start) };
     if (schemas) pager.show(query, this.#follows, `${brokers.recordsRevision} ${schemas.registry} ${this.#follows}`);
     const end = sum(partitions.map((name) => partitionOf(session.player.latest, name).hw));
+    const isEmpty = pager.page?.is_done && !pager.page.rows.length && !pager.trail.length && !text;
+    if (isEmpty && end > this.#end) pager.turnTo([]); // nothing is being read, so new records disturb nobody
     if (!pager.page && !pager.trail.length) this.#end = end;
     const rows = pager.page?.rows ?? [];
     return [

@@ -38,6 +38,8 @@ type Subject = {
   format: string;
   text: string;
   messages: string[];
+  /** A value for each message type, or under "" for the one type of other formats. */
+  templates: Record<string, string>;
 };
 type TopicSchemas = { registry: string; running: string[]; key?: Subject; value?: Subject; problem?: string };
 type ListedGroup = {
@@ -55,3 +57,4 @@ type Listing = {
   problems: string[];
 };
 type Brokers = import("./brokers.js").Brokers;
+type Sample = { name: string; role: string; state: string; topic: string; group: string };

@@ -79,6 +79,7 @@ function drawLog(d, partition, replica, axis, y, { left, height, decorate, durab
   const { size } = axis;
   const tail = tailOf(partition, replica);
   const last = removed?.end ?? end;
+  const known = knownEnd(partition, replica);
   let strikes = "";
   let hasLabels = false;
   for (const offset of axis.offsets(0, last)) {
@@ -123,8 +124,11 @@ function drawLog(d, partition, replica, axis, y, { left, height, decorate, durab
     for (const [i, { first, epoch }] of hasLabels ? [] : replica.epochs.entries()) {
       const begin = Math.max(first, from, replica.compacted?.end ?? 0);
       const until = Math.min(replica.epochs[i + 1]?.first ?? end, tail?.first ?? end, window.end);
-      if ((until - begin) * size > 58)
-        d.text(axis.x(begin) + 5, y + height / 2 + 4, `epoch ${epoch}`, "small bold inert");
+      // The label goes into the first stretch that has room, between the lines and the diamond that cross the log.
+      const stops = [partition.lastStable, partition.hw, known ?? until].filter((stop) => begin < stop && stop < until);
+      const bounds = [begin, ...stops.sort((a, b) => a - b), until];
+      const at = bounds.find((bound, index) => (bounds[index + 1] - bound) * size > 70);
+      if (at !== undefined) d.text(axis.x(at) + 10, y + height / 2 + 4, `epoch ${epoch}`, "small bold inert");
     }
   }
   d.text(axis.x(last) + 7, y + height / 2 - 1, replica.isUnknown ? "log unknown" : `log end ${end}`, "small soft halo");
@@ -143,7 +147,6 @@ function drawLog(d, partition, replica, axis, y, { left, height, decorate, durab
     d.anchors.set("page-cache", { x: (axis.x(Math.max(start, durable)) + axis.x(end)) / 2, y: y + height / 2 });
     d.anchors.set("log-start", { x: axis.x(start), y: y + height / 2 });
   }
-  const known = knownEnd(partition, replica);
   if (known !== undefined) {
     d.path(diamondPath(axis.x(known), y + height / 2, 7), "known", "top");
     d.anchors.set(`known-${replica.node}`, { x: axis.x(known), y: y + height / 2 - 6 });
@@ -185,14 +188,21 @@ export function drawReplicaLogs(d, partition, layout) {
   let free = 0;
   for (const offset of axis.offsets(0, Infinity)) {
     const x = axis.x(offset) + cell / 2;
-    if (x < free || (cell < 30 && offset % 5 && !axis.windows.some((window) => window.first === offset))) continue;
+    const isAtPointer = Math.abs(x - axis.x(hw)) < textWidth(String(offset), 11) / 2 + 6;
+    if (x < free || isAtPointer || (cell < 30 && offset % 5 && !axis.windows.some((window) => window.first === offset)))
+      continue;
     d.text(x, top - 23, offset, "tiny soft middle");
     free = x + textWidth(String(offset), 12) + 12;
   }
   for (const [row, replica] of replicas.entries()) drawLog(d, partition, replica, axis, top + row * pitch, layout);
 
   const reason = !partition.leader ? ", no leader" : waitsFor.length ? `, waiting for ${listed(waitsFor)}` : "";
-  d.path(`M${axis.x(hw)} ${top - 20}V${bottom + 3}`, "watermark");
+  /** Draws a line across each log, which leaves out the labels between them. @param {number} offset @param {string} style */
+  const drawLine = (offset, style) => {
+    for (const row of replicas.keys()) d.path(`M${axis.x(offset)} ${top + row * pitch - 1}v${height + 2}`, style);
+  };
+  drawLine(hw, "watermark");
+  d.path(`M${axis.x(hw) - 5} ${top - 34}h10l-5 7Z`, "solid");
   d.label(axis.x(hw), top - 38, `high watermark ${partition.log.isUnknown ? "unknown" : hw}${reason}`, "bold", 0.5);
   d.anchors.set("high-watermark", { x: axis.x(hw), y: top + height + 26 });
   if (partition.log.start) {
@@ -200,7 +210,7 @@ export function drawReplicaLogs(d, partition, layout) {
     d.label(axis.x(start) - 3, bottom + 30, `↑ log start ${start}: earlier records were deleted`, "small bold halo");
   }
   if (lastStable < hw) {
-    d.path(`M${axis.x(lastStable)} ${top - 20}V${bottom + 3}`, "watermark dashed");
+    drawLine(lastStable, "watermark dashed");
     d.label(axis.x(lastStable), bottom + 17, `last stable offset ${lastStable}`, "small bold halo", 1);
     d.anchors.set("last-stable-offset", { x: axis.x(lastStable), y: top + 2 });
   }

@@ -2,7 +2,8 @@
 
 import { listed, naturalOrder, shorten } from "../format.js";
 import { sum } from "../model/arrays.js";
-import { clientsOf, faultsOf, names } from "../model/state.js";
+import { listedClients } from "../model/parties.js";
+import { faultsOf, names } from "../model/state.js";
 import { textWidth } from "./drawing.js";
 
 /** @typedef {{sides: string[][], isIsolation: boolean}} Split */
@@ -16,7 +17,7 @@ const sideName = (index) => `side ${String.fromCharCode(65 + index)}`;
 /** The active splits, without Fencepost's own clients. Each isolated node is a side of its own. @param {Player} player @returns {Split[]} */
 export function splitsOf(player) {
   const { get } = player;
-  const known = [...new Set([...names(get, "nodes"), ...clientsOf(player).map(({ name }) => name)])];
+  const known = [...new Set([...names(get, "nodes"), ...listedClients(player)])];
   return faultsOf(get)
     .filter(({ verb }) => verb === "partition" || verb === "isolate")
     .map(({ verb, targets, sides }) => {

@@ -1,24 +1,84 @@
 // The producers and consumers of a topic. External ones often share their library's default client ID, so they are
-// told apart as group members and by producer ID. `name` stays the client ID, because faults select by it.
+// told apart by their connections. `name` stays the client ID, because faults select by it. A live cluster lists its
+// clients in the key `connected`. A recorded run has only its trace, which knows members and producer IDs.
 
 import { naturalOrder } from "../format.js";
 import { sum } from "./arrays.js";
-import { clientOf, clientsOf, names, partitionsOf, topicOf } from "./state.js";
+import { clientOf, clientsOf, isUp, names, partitionsOf, topicOf } from "./state.js";
 
 /** @param {Get} get @param {string} group @returns {{id: string, client: string, label: string}[]} */
 const rosterOf = (get, group) => get(`group/${group}/roster`) ?? [];
 
 /** @typedef {{client: string, producer_id: number, acks: number, broker: string, connection: number, partitions: string[]}} Writer */
 
+/**
+ * @typedef {{client: string, software: string, role: string, brokers: string[], partitions: string[], acks: string,
+ *   group: string, member: string, counters: string[], positions: Record<string, string>, problem: string}} Connected
+ */
+
+/** @param {Get} get @returns {Connected[] | undefined} */
+const connectedOf = (get) => get("connected") ?? undefined;
+
+/** @param {Player} player @param {Connected} party */
+const clientFor = (player, { client, software, brokers, problem }) => ({
+  ...clientOf(player, client),
+  external: true,
+  isGone: problem === "disconnected",
+  software,
+  brokers,
+  problem,
+});
+
+/** Whether an external client closed its last connection. One that lost it with its broker may return. @param {Player} player @param {Client} client */
+function hasLeft(player, { name, up, isGone }) {
+  const key = `client/${name}/brokers`;
+  /** @type {string[]} */ const before = player.change(key, (player.change(key)?.index ?? 0) - 1)?.value ?? [];
+  return up && isGone && before.every((broker) => isUp(player.get, broker));
+}
+
+/** The clients that the trace knows by their ID only, unless the brokers list their connections. @param {Player} player */
+export const tracedClients = (player) =>
+  connectedOf(player.get) ? [] : clientsOf(player).filter((client) => !hasLeft(player, client));
+
+/** The IDs of the clients that exist at the playhead. @param {Player} player */
+export const listedClients = (player) => [
+  ...new Set(connectedOf(player.get)?.map(({ client }) => client) ?? tracedClients(player).map(({ name }) => name)),
+];
+
+/** The connected clients that have neither written nor read. @param {Player} player */
+export const idleClients = (player) =>
+  (connectedOf(player.get) ?? []).filter(({ role }) => role === "idle").map((party) => clientFor(player, party));
+
+/** The connected consumers that are in no group. @param {Player} player */
+export const standaloneConsumers = (player) =>
+  (connectedOf(player.get) ?? [])
+    .filter(({ role }) => role === "consumer")
+    .map((party) => ({ ...clientFor(player, party), group: "", owned: party.partitions, positions: party.positions }));
+
+/** @param {Get} get @param {string} group @param {string} id */
+const connectedMember = (get, group, id) =>
+  connectedOf(get)?.find((party) => party.group === group && party.member === id);
+
+/** Whether a member's connection to its coordinator has closed. Undefined if only its client ID is known. @param {Get} get @param {string} group @param {string} id */
+export function isMemberDisconnected(get, group, id) {
+  const party = connectedMember(get, group, id);
+  return party && party.problem === "disconnected";
+}
+
+/** The fetch offset of a member's own connection. @param {Get} get @param {string} group @param {string} id @param {string} partition @returns {number | undefined} */
+export const memberPosition = (get, group, id, partition) =>
+  get(connectedMember(get, group, id)?.positions[partition] ?? "") ?? undefined;
+
 /** A live page counts only what it has seen. Empty for a whole run. @param {Player} player */
 export const sinceText = ({ head }) =>
   head.opened_ms ? ` since ${new Date(head.opened_ms).toTimeString().slice(0, 8)}` : "";
 
-/** Whether several members have a client ID, so that its counters are not those of one. @param {Get} get @param {string} name */
-export const hasSeveralMembers = (get, name) =>
-  names(get, "groups")
-    .flatMap((group) => rosterOf(get, group))
-    .filter(({ client }) => client === name).length > 1;
+/** Whether several consumers have a client ID, so that its counters are not those of one. @param {Get} get @param {string} name */
+export const hasSeveralConsumers = (get, name) =>
+  (
+    connectedOf(get)?.filter(({ role }) => role === "member" || role === "consumer") ??
+    names(get, "groups").flatMap((group) => rosterOf(get, group))
+  ).filter(({ client }) => client === name).length > 1;
 
 /** Numbers the parties that have the same client ID. @template {{name: string}} T @param {T[]} parties */
 export const numbered = (parties) =>
@@ -33,34 +93,37 @@ export const externalMembers = (player, groups) =>
     .flatMap((group) =>
       rosterOf(player.get, group).map(({ id, client }) => {
         /** @type {string[]} */ const owned = player.get(`group/${group}/owned`)?.[id] ?? [];
-        return { ...clientOf(player, client), group, owned };
+        const party = connectedMember(player.get, group, id);
+        const member = party ? clientFor(player, party) : clientOf(player, client);
+        return { ...member, group, owned, positions: party?.positions ?? null };
       }),
     )
     .filter((member) => member.external || (player.isLive && !member.reads.length));
 
-/** `owned` has the partitions of an external group member, and is null for any other consumer. @param {Player} player @param {string} topic */
+/**
+ * `owned` has the partitions of an external member or a connected consumer, and `positions` the keys of its own fetch
+ * offsets. They are null where only the client ID is known.
+ * @param {Player} player @param {string} topic
+ */
 export function consumersOf(player, topic) {
   const { get } = player;
-  const members = externalMembers(
-    player,
-    names(get, "groups").filter((group) =>
-      names(get, `group/${group}/partitions`).some((name) => topicOf(name) === topic),
-    ),
-  );
-  const others = clientsOf(player)
+  /** @param {string[]} partitions */
+  const hasTopic = (partitions) => partitions.some((name) => topicOf(name) === topic);
+  /** @param {string} group */
+  const readsTopic = (group) => hasTopic(names(get, `group/${group}/partitions`));
+  const members = externalMembers(player, names(get, "groups").filter(readsTopic));
+  const traced = tracedClients(player)
     .filter(({ name, reads }) => reads.includes(topic) && !members.some((member) => member.name === name))
-    .map((client) => {
-      const isOwnGroup =
-        !client.external || names(get, `group/${client.group}/partitions`).some((name) => topicOf(name) === topic);
-      return { ...client, group: isOwnGroup ? client.group : "", owned: null };
-    });
-  return numbered([...others, ...members]);
+    .map((client) => ({ ...client, group: client.external ? "" : client.group, owned: null, positions: null }));
+  const standalone = standaloneConsumers(player).filter(({ owned }) => hasTopic(owned));
+  return numbered([...traced, ...members, ...standalone]);
 }
 
 /** @typedef {ReturnType<typeof consumersOf>[number]} TopicConsumer */
 
 /** A fetch names no group, so it has no known reader if two members with its client ID own the partition. @param {Get} get @param {TopicConsumer[]} all @param {TopicConsumer} consumer @param {string} partition @returns {number | undefined} */
 export function fetchPosition(get, all, consumer, partition) {
+  if (consumer.positions) return get(consumer.positions[partition]) ?? undefined;
   const isShared = all.some((one) => one !== consumer && one.name === consumer.name && one.owned?.includes(partition));
   return isShared ? undefined : (get(`position/${partition}/${consumer.name}`) ?? undefined);
 }
@@ -86,6 +149,22 @@ export function positionsIn(player, partition) {
  */
 export function connectedProducers(player, partitions) {
   const wanted = new Set(partitions);
+  const connected = connectedOf(player.get);
+  if (connected)
+    return connected
+      .filter((party) => party.role === "producer" && party.partitions.some((name) => wanted.has(name)))
+      .map((party) => {
+        const counters = party.counters.filter((key) => wanted.has(key.split("/")[1]));
+        return {
+          ...clientFor(player, party),
+          acks: party.acks,
+          atLeast: 1,
+          appended: sum(counters.map((key) => player.get(key) ?? 0)),
+          counters,
+          leaders: party.brokers,
+          written: party.partitions.filter((name) => wanted.has(name)),
+        };
+      });
   /** @type {Writer[]} */ const all = player.get("writers") ?? [];
   const writers = all
     .map((one) => ({ ...one, partitions: one.partitions.filter((name) => wanted.has(name)) }))
@@ -128,7 +207,7 @@ export const producerNoun = ({ atLeast }) => (atLeast > 1 ? `${atLeast}+ produce
  */
 export function producersOf(player, topic, partitions = partitionsOf(player.get, topic)) {
   const connected = connectedProducers(player, partitions);
-  const others = clientsOf(player)
+  const others = tracedClients(player)
     .filter(({ name, writes }) => writes.includes(topic) && !connected.some((one) => one.name === name))
     .map((client) => ({
       ...client,

@@ -252,6 +252,9 @@ export function clientOf(player, name, get = player.get) {
     state: String(field("state") ?? "running"),
     /** An external client that has no connection left, which is all that brokers see of a killed process. */
     isGone: Boolean(field("external")) && field("brokers")?.length === 0,
+    /** Its library, and what is wrong with its connections. Only a live cluster's list of clients has these. */
+    software: "",
+    problem: "",
     /** Whether it models Kafka's Java client, and so has its defaults. */
     isJava: workload.library === "java",
     /** Only the brokers report on it, so what it processed is unknown. */

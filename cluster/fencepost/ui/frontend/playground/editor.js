@@ -1,5 +1,8 @@
 // The controls that the playground draws into the Overview. Each sits on the thing that it changes.
 
+import { openFaultMenu } from "../app/fault-menu.js";
+import { itemList, showMenu } from "../app/menu.js";
+import { control, segments } from "../draw/controls.js";
 import { h } from "../draw/dom.js";
 import { textWidth } from "../draw/drawing.js";
 import { count, listed, number } from "../format.js";
@@ -7,12 +10,11 @@ import { clamp } from "../model/arrays.js";
 import { numberOf } from "../model/state.js";
 import { bottomOf, GAP } from "../views/overview-layout.js";
 import { networkOf } from "../views/overview-model.js";
-import { control, segments } from "./controls.js";
-import { faultChoices, openChoices, openFaultMenu } from "./menus.js";
+import { faultActions } from "./faults.js";
 import { optionText, SETTINGS, settingsAfter } from "./settings.js";
 
 /** @typedef {import("../views/overview.js").Picture} Picture */
-/** @typedef {import("./menus.js").Choice} Choice */
+/** @typedef {import("./faults.js").Choice} Choice */
 
 const HEIGHT = 26;
 const REPLICAS = 3;
@@ -43,6 +45,16 @@ export class Editor {
   isStopping(name) {
     const { faults, downState } = networkOf(this.#session.player.get);
     return !downState(name) && faults.some(({ verb, targets }) => verb === "stop" && targets.includes(name));
+  }
+
+  /** @param {Choice} choice */
+  #item({ text, hint, act }, style = "") {
+    return { text, hint, style, run: () => this.#session.act(...act) };
+  }
+
+  /** The items of the fault menu of a node or client. @param {string} name */
+  faultItems(name) {
+    return faultActions(this.#session, name).map((choice) => this.#item(choice, choice.isRepair ? "" : "fault"));
   }
 
   /** A client's settings at the playhead. @param {Client} client @returns {Record<string, string>} */
@@ -122,7 +134,7 @@ export class Editor {
     for (const { consumer, box } of layout.side.groups.flatMap((group) => group.members))
       this.#drawConsumer(d, consumer, box);
     for (const { name, x, y, width } of layout.rows) {
-      if (!faultChoices(this.#session, name).length) continue;
+      if (!this.faultItems(name).length) continue;
       const text = overview.troubleOf(name) || this.isStopping(name) ? "Repair" : "Break";
       const props = {
         "aria-haspopup": "dialog",
@@ -195,7 +207,8 @@ export class Editor {
     const props = {
       "aria-haspopup": "dialog",
       "aria-label": `${title}: ${value}`,
-      onclick: (/** @type {MouseEvent} */ event) => openChoices(this.#session, event, title, choices),
+      onclick: (/** @type {MouseEvent} */ event) =>
+        showMenu(event, title, itemList(choices.map((choice) => this.#item(choice)))),
     };
     control(d, title.replaceAll(/\W+/g, "-"), box, [content, " ▾"], props, style);
   }

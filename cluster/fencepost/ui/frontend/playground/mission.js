@@ -126,8 +126,8 @@ export function missionGuide(session, mission) {
       "p.soft.footnote",
       {},
       showsEverything
-        ? "These are real brokers. "
-        : "These are real brokers. Parts that this mission does not need are hidden. ",
+        ? "The brokers are simulated. "
+        : "The brokers are simulated. Parts that this mission does not need are hidden. ",
       button(showsEverything ? "Show only the mission" : "Show everything", toggle, "link"),
     ),
   );

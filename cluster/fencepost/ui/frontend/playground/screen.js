@@ -2,22 +2,17 @@
 
 import { embedded } from "../app/backend.js";
 import { dialog, openDialog } from "../app/help.js";
+import { navigation, subjectPicker } from "../app/navigation.js";
 import { runScreen } from "../app/run-screen.js";
-import { slider } from "../app/timeline.js";
 import { linkTo, queryOf } from "../app/url.js";
 import { button, byId, h, onSubmit } from "../draw/dom.js";
-import { capitalize, SECOND, seconds } from "../format.js";
-import { VIEWS } from "../views/index.js";
+import { capitalize, SECOND } from "../format.js";
 import { FIRST_MISSION, missionGuide, missionLink, missionList } from "./mission.js";
 
 /** @typedef {import("./session.js").PlaygroundSession} PlaygroundSession */
 /** @typedef {import("./session.js").Status} Status */
 
 const PARTS = ["brokers", "partitions", "producers", "consumers"];
-const SPEEDS = [0.1, 1, 10];
-const MISSION_SPEEDS = [0.25, 1, 4];
-/** The playground's clients have no transactions and no record contents. */
-const HIDDEN_VIEWS = ["transactions", "records"];
 
 /** @param {Status} status */
 const limitsText = ({ limits }) =>
@@ -37,7 +32,7 @@ function openHelp(status) {
       "An action at an earlier moment replaces all later ones. Copy link shares the set-up, the seed and the actions, which replay exactly.",
       "The count of lost records leaves out acks=0, which no broker acknowledges. A saved scenario counts those too, and heals every fault before it counts.",
       "Keyboard: Tab reaches every control, and Enter activates it. ↑ and ↓ move the line of the split. Space pauses, ← and → go to the previous and next change in the picture, and with Shift through your actions.",
-      "These are Fencepost’s real brokers in simulated time, with Kafka’s timeouts: a silent broker is fenced after 9 s, a request times out after 30 s, and a silent consumer leaves its group after 45 s. Clients refresh their metadata every 5 s instead of every 5 minutes.",
+      "The brokers are simulated. They run Fencepost’s broker code with Kafka’s timeouts: a silent broker is fenced after 9 s, a request times out after 30 s, and a silent consumer leaves its group after 45 s. Clients refresh their metadata every 5 s instead of every 5 minutes.",
       status && limitsText(status),
     ].map((text) => h("p", {}, text)),
   );
@@ -99,7 +94,7 @@ function missionHeader(session, mission) {
     ),
     number > 0 && missionList(session, mission),
     h(
-      "div.actions.playground-actions",
+      "div.actions",
       {},
       h("a", linkTo({ playground: "new" }), "Free play"),
       h("a", linkTo({}), "Lessons"),
@@ -112,96 +107,26 @@ function missionHeader(session, mission) {
 function header(session) {
   const { status, editor, source } = session;
   if (editor.mission) return missionHeader(session, editor.mission);
-  const tabs = VIEWS.filter((view) => !HIDDEN_VIEWS.includes(view.name) || view === session.view);
-  const subjects = session.subjects();
-  /** @param {Event} event */
-  const onchange = (event) => session.show(session.view.name, /** @type {HTMLSelectElement} */ (event.target).value);
   return [
     h(
       "div.title",
       {},
       h("a.brand", linkTo({}), "Fencepost"),
       h("span", {}, "Playground"),
-      subjects.length > 1
-        ? h(
-            "select",
-            { id: "subject", "aria-label": session.view.subject, onchange },
-            subjects.map((value) => h("option", { value, selected: value === session.focus() }, value)),
-          )
-        : h("span.soft", {}, embedded ? "runs in this browser" : "runs on this computer"),
+      subjectPicker(session) || h("span.soft", {}, embedded ? "runs in this browser" : "runs on this computer"),
     ),
+    status && navigation(session),
     h(
-      "nav",
-      { "aria-label": "Views" },
-      status &&
-        tabs.map((view) =>
-          button(view.title, () => session.show(view.name), "tab", { "aria-pressed": String(view === session.view) }),
-        ),
-    ),
-    h(
-      "div.actions.playground-actions",
+      "div.actions",
       {},
       h("a", missionLink(FIRST_MISSION), "Missions"),
       h("a", linkTo({}), "Lessons"),
       button("Help", () => openHelp(status)),
+      status && !status.mission && button("Save as scenario", () => session.saveScenario(), "outline"),
       status && button("Copy link", () => copyLink(session), "primary"),
       session.player.error &&
         h("a.primary", source.scenario ? missionLink(source.scenario) : linkTo({ playground: "new" }), "Start over"),
     ),
-  ];
-}
-
-/** @param {PlaygroundSession} session @param {Status} status */
-function hintOf(session, status) {
-  const { player, progress, playing, pastActions } = session;
-  const later = status.actions.length - pastActions.length;
-  if (progress !== null) return `Replaying from the start: ${Math.round(progress * 100)} %`;
-  if (session.isOver) return "The time is up. Step back or start over";
-  if (later) return `An action here replaces ${later === 1 ? "the later one" : `the ${later} later ones`}`;
-  if (session.editor.mission) return "";
-  if (!playing && player.frames[player.at]?.t === player.time) return player.frames[player.at].text;
-  return status.actions.length ? "Go back to any moment and try something else" : "Select a broker to break it";
-}
-
-/** @param {PlaygroundSession} session @param {Status} status @param {number} width */
-function footer(session, status, width) {
-  const { player, playing } = session;
-  const { mission } = session.editor;
-  const scene = {
-    session,
-    player,
-    get: player.get,
-    focus: session.focus(),
-    width,
-    height: 0,
-    narrow: false,
-    marker: null,
-    rate: session.rate,
-  };
-  /** @param {number} speed */
-  const speedButton = (speed) => {
-    const choose = () => {
-      session.speed = speed;
-      session.update();
-    };
-    return button(`${speed}×`, choose, "tab", { "aria-pressed": String(speed === session.speed) });
-  };
-  return [
-    h(
-      "div.controls.playground-controls",
-      {},
-      !mission &&
-        button("⇤", () => session.stepMark(-1), "", { title: "Previous action", "aria-label": "Previous action" }),
-      button("← Step back", () => session.stepEvent(-1)),
-      button(playing ? "Pause" : "Play", () => session.togglePlay(), "outline", { id: "play" }),
-      button("Step →", () => session.stepEvent(1)),
-      h("b", { id: "clock" }, `${seconds(session.elapsed, playing || mission ? 1 : 3)} s`),
-      h("p.soft", { id: "step" }, hintOf(session, status)),
-      !status.mission && button("Start over", () => openSetup(session, status), "soft"),
-      !status.mission && button("Save as scenario", () => session.saveScenario(), "soft"),
-      h("div.speeds", { role: "group", "aria-label": "Speed" }, (mission ? MISSION_SPEEDS : SPEEDS).map(speedButton)),
-    ),
-    slider([scene], width, { end: session.timelineEnd, marksName: "Your actions" }),
   ];
 }
 
@@ -211,16 +136,24 @@ function keepFocus() {
   if (id) queueMicrotask(() => document.activeElement === document.body && byId(id)?.focus({ preventScroll: true }));
 }
 
-/** @param {PlaygroundSession} session @param {{width: number, height: number, footer: number}} space */
+/** @param {PlaygroundSession} session @param {{width: number, height: number}} space */
 export function playgroundScreen(session, space) {
   const { status, player, progress } = session;
   keepFocus();
   if (status)
     return {
-      ...runScreen(session, space, { hasFooter: false }),
+      ...runScreen(
+        session,
+        space,
+        !status.mission &&
+          h(
+            "div.saves",
+            {},
+            button("Start over", () => openSetup(session, status), "link"),
+          ),
+      ),
       header: header(session),
       guide: status.mission && missionGuide(session, status.mission),
-      footer: footer(session, status, status.mission ? space.width : space.footer),
     };
   const waiting = progress === null ? "Starting the cluster…" : `Replaying the link: ${Math.round(progress * 100)} %`;
   const main = h(

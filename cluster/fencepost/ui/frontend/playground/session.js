@@ -11,7 +11,6 @@ import { Player } from "../model/player.js";
 import { STEP_MAX, stepTime } from "../model/steps.js";
 import { overviewView } from "../views/overview.js";
 import { Editor } from "./editor.js";
-import { faultChoices, openFaultMenu } from "./menus.js";
 import { topicPicture } from "./topic-picture.js";
 
 /**
@@ -43,11 +42,12 @@ import { topicPicture } from "./topic-picture.js";
 /** How far the simulator runs ahead of the playhead, in real time. An action takes effect at that point. */
 const LOOKAHEAD = 0.5 * SECOND;
 const FRAME_MS_MAX = 250;
-const NOTICE_MS = 8000;
 /** How far a step looks for a change in the picture. */
 const STEP_SEARCH = 15 * SECOND;
 const WINDOW = 15 * SECOND;
 const FAULTS = ["kill", "power-off", "stop", "pause", "slow", "isolate", "split", "restart"];
+const SPEEDS = [0.1, 1, 10];
+const MISSION_SPEEDS = [0.25, 1, 4];
 const HEALS = ["heal", "start", "resume"];
 
 export class PlaygroundSession extends Session {
@@ -68,6 +68,11 @@ export class PlaygroundSession extends Session {
   });
 
   connect() {} // nothing is streamed: each request extends the run
+
+  /** The playground's clients have no transactions and no record contents. An earlier link may name those views. */
+  get views() {
+    return super.views.filter(({ name }) => !["transactions", "records"].includes(name) || name === this.viewName);
+  }
 
   /** @returns {View} */
   get view() {
@@ -161,13 +166,31 @@ export class PlaygroundSession extends Session {
     return this.elapsed >= (this.status?.limits.duration ?? Infinity);
   }
 
-  /** The end of the timeline, which grows in steps so that its marks stand still. */
-  get timelineEnd() {
-    const { zero, length } = this.player;
-    return (
-      zero +
-      Math.min(this.status?.limits.duration ?? WINDOW, Math.max(2, Math.floor((length - zero) / WINDOW) + 1) * WINDOW)
-    );
+  /** The timeline grows in steps, so that its marks stand still. */
+  get timelineRange() {
+    const { start, zero, length } = this.player;
+    const windows = Math.max(2, Math.floor((length - zero) / WINDOW) + 1);
+    return { start, end: zero + Math.min(this.status?.limits.duration ?? WINDOW, windows * WINDOW) };
+  }
+
+  get speeds() {
+    return this.editor.mission ? MISSION_SPEEDS : SPEEDS;
+  }
+
+  get clockDigits() {
+    return this.editor.mission ? 1 : super.clockDigits;
+  }
+
+  get playbackHint() {
+    const { player, progress, playing, pastActions } = this;
+    const actions = this.status?.actions ?? [];
+    const later = actions.length - pastActions.length;
+    if (progress !== null) return `Replaying from the start: ${Math.round(progress * 100)} %`;
+    if (this.isOver) return "The time is up. Step back or start over";
+    if (later) return `An action here replaces ${later === 1 ? "the later one" : `the ${later} later ones`}`;
+    if (this.editor.mission) return "";
+    if (!playing && player.frames[player.at]?.t === player.time) return player.frames[player.at].text;
+    return actions.length ? "Go back to any moment and try something else" : "Select a broker to break it";
   }
 
   /** Performs an action at the playhead. Later actions are dropped. @param {string[]} act The verb and its arguments. */
@@ -207,33 +230,14 @@ export class PlaygroundSession extends Session {
     });
   }
 
-  /** Shows a notice for a few seconds. @param {string} text */
-  announce(text) {
-    const notice = { text };
-    this.notice = notice;
-    this.update();
-    setTimeout(() => {
-      if (this.notice === notice) this.notice = null;
-      this.update();
-    }, NOTICE_MS);
-  }
-
   get isChangeable() {
     return false; // by a comparison
   }
 
   /** @param {string} target @returns {Props} */
   target(target) {
-    if (target.includes(" -> ") || (this.editor.mission && !faultChoices(this, target).length))
-      return { "data-target": target };
-    return {
-      "data-target": target,
-      role: "button",
-      tabindex: 0,
-      "aria-haspopup": "dialog",
-      "aria-label": `Break or repair ${target}`,
-      onclick: (/** @type {MouseEvent} */ event) => openFaultMenu(this, target, event),
-    };
+    const hasFaults = !target.includes(" -> ") && (!this.editor.mission || this.editor.faultItems(target).length > 0);
+    return hasFaults ? super.target(target) : { "data-target": target };
   }
 
   /** The user's actions. @returns {Mark[]} */

@@ -83,7 +83,12 @@ function drawLog(picture, partition, { x, y, width }, consumer = undefined) {
     }
   } else if (log.end > position) {
     d.path(`M${axis.x(position) + 3} ${y - 5}v-5H${axis.x(log.end) - 2}v5`, "brace");
-    d.text((axis.x(position) + axis.x(log.end)) / 2, y - 15, `lag ${number(log.end - position)}`, "small bold middle");
+    d.text(
+      (axis.x(position) + axis.x(log.end)) / 2,
+      y - 15,
+      `${number(log.end - position)} behind`,
+      "small bold middle",
+    );
   }
   return { x: at, y: y + 57 };
 }
@@ -183,11 +188,11 @@ function headlineOf(picture) {
         : "Without keys, the orders take turns.",
     };
   }
-  const { name, lag, sources } = consumer;
+  const { name, unread, sources } = consumer;
   if (!editor.shows("commit")) {
     const { speed } = editor.settingsOf(consumer);
     return {
-      text: lag > 1 ? `${name} is ${count(lag, "order")} behind.` : `${name} keeps up with the orders.`,
+      text: unread > 1 ? `${name} is ${count(unread, "order")} behind.` : `${name} keeps up with the orders.`,
       detail: `The topic gets ${count(sum(producers.map(({ rate }) => rate)), "order")} a second, and ${name} can process ${speed === "full" ? "any number" : speed}.`,
     };
   }

@@ -6,10 +6,21 @@ import { drawSplits, sideOf, splitsOf, splitText } from "../draw/splits.js";
 import { are, capitalize, count, duration, listed, naturalOrder, number, SECOND, shorten } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
 import { isSaturated, loadOf, loadText } from "../model/load.js";
-import { connectedProducers, externalMembers, hasSeveralMembers, numbered, producerNoun } from "../model/parties.js";
+import {
+  connectedProducers,
+  externalMembers,
+  hasSeveralConsumers,
+  idleClients,
+  listedClients,
+  numbered,
+  producerNoun,
+  standaloneConsumers,
+  tracedClients,
+} from "../model/parties.js";
 import { phaseOf } from "../model/restarts.js";
 import {
   assignmentOf,
+  clientOf,
   clientsOf,
   directoriesOf,
   faultsOf,
@@ -89,6 +100,9 @@ function glyph(kind, x, y, width, height) {
   if (kind === "offline")
     return boxPath(x - width / 2, y - height / 2, width, height) + crossPath(x, y, Math.min(width, height) / 3.4);
   if (kind === "failover") return diamondPath(x, y, Math.min(width * 0.65, height / 2));
+  // A check mark, because an empty box reads as "not yet".
+  const arm = Math.min(width, height) / 2;
+  if (kind === "follower") return `M${x - arm} ${y}l${0.7 * arm} ${0.8 * arm}l${1.3 * arm} ${-1.7 * arm}`;
   return boxPath(x - width / 2, y - height / 2, width, height) + (kind === "lagging" ? `l${width} ${height}` : "");
 }
 
@@ -415,7 +429,11 @@ function clientRows(player) {
   const { get } = player;
   const producers = Map.groupBy(connectedProducers(player, names(get, "partitions")), (one) => one.name);
   const members = Map.groupBy(externalMembers(player, names(get, "groups")), (one) => one.name);
-  const rows = clientsOf(player).flatMap((client) => {
+  const standalone = Map.groupBy(standaloneConsumers(player), (consumer) => consumer.name);
+  const idle = Map.groupBy(idleClients(player), (client) => client.name);
+  const traced = new Set(tracedClients(player).map(({ name }) => name));
+  const rows = [...new Set([...listedClients(player), ...members.keys()])].flatMap((id) => {
+    const client = clientOf(player, id);
     const { name, external, acks, writes, reads } = client;
     const group = external ? "" : client.group;
     const [written, read] = [acks === "0" ? "sent" : "acked", "read"].map((key) => `client/${name}/${key}`);
@@ -426,11 +444,11 @@ function clientRows(player) {
       topics: one.written.map(topicOf),
       ...(all.length > 1 ? { brokers: one.leaders } : { counters: [written] }),
     }));
-    const reading = (members.get(name) ?? []).map((one) => ({
+    const reading = [...(members.get(name) ?? []), ...(standalone.get(name) ?? [])].map((one) => ({
       ...one,
-      role: `consumer in ${one.group}`,
+      role: one.group ? `consumer in ${one.group}` : "consumer, no group",
       topics: one.owned.map(topicOf),
-      counters: hasSeveralMembers(get, name) ? null : [read],
+      counters: hasSeveralConsumers(get, name) ? null : [read],
     }));
     const topics = [...(writing.length ? [] : writes), ...(reading.length ? [] : reads)];
     const roles = [
@@ -439,8 +457,15 @@ function clientRows(player) {
     ].filter(Boolean);
     const isWriting = roles.length > 1 ? player.rate(written) > player.rate(read) : !writing.length && writes.length;
     const rest = { ...client, group, role: roles.join("; "), topics, counters: [isWriting ? written : read] };
-    const known = [...writing, ...reading];
-    return roles.length || !known.length ? [...known, rest] : known;
+    const unused = (idle.get(name) ?? []).map((one) => ({
+      ...one,
+      group,
+      role: "connected",
+      topics: [],
+      counters: [],
+    }));
+    const known = [...writing, ...reading, ...unused];
+    return traced.has(name) && (roles.length || !known.length) ? [...known, rest] : known;
   });
   return numbered(rows);
 }
@@ -450,6 +475,7 @@ function clientStatus({ player }, client) {
   const { name, label, error, group, counters } = client;
   const scope = label === name ? "" : " for this client ID";
   if (!client.up) return h("b.fault", {}, capitalize(client.state));
+  if (client.problem) return h("b.loss", {}, client.problem);
   if (error && currentError(player, client))
     return h("b.loss", {}, `✕ ${error.name} (${error.api}, ${error.count}×${scope})`);
   const rate = sum((counters ?? [`client/${name}/read`]).map((key) => player.rate(key)));
@@ -464,7 +490,7 @@ function clientStatus({ player }, client) {
           : "idle";
   return [
     activity,
-    group && `, group lag ${groupLagText(player, group, number)}`,
+    group && `, group lag ${groupLagText(player, group, number) || "–"}`,
     error && h("span.soft", {}, ` · ${error.name}${scope} ${duration(player.time - error.t)} ago`),
   ];
 }
@@ -475,7 +501,7 @@ function clientTable(scene) {
   /** @param {Client} client */
   const urgency = (client) => (currentError(player, client) || !client.up ? 2 : Number(client.brokers.length > 0));
   const clients = clientRows(player)
-    .filter((one) => !one.external || urgency(one) || one.sent || one.read)
+    .filter((one) => !one.external || urgency(one) || one.role)
     .sort((a, b) => urgency(b) - urgency(a));
   if (!clients.length) return h("p.soft", {}, "No client is connected.");
   const rows = clients
@@ -483,6 +509,7 @@ function clientTable(scene) {
     .map((client) => [
       [
         partyName(session, client),
+        client.software && h("span.soft", {}, ` ${client.software}`),
         scene.marker?.anchor === client.name && h("span.step-marker", {}, scene.marker.text),
       ],
       client.role,

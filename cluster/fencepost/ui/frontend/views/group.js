@@ -1,10 +1,11 @@
 // Group view: which member reads which partition, and what will be repeated or skipped?
 
+import { resetButton } from "../console/groups.js";
 import { h, table } from "../draw/dom.js";
 import { cleanupLegend, crossPath, epochStyle, textWidth } from "../draw/drawing.js";
 import { are, capitalize, count, duration, listed, naturalOrder, number, SECOND, seconds, shorten } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
-import { sinceText } from "../model/parties.js";
+import { isMemberDisconnected, memberPosition, sinceText } from "../model/parties.js";
 import {
   absenceAt,
   blockingFault,
@@ -26,7 +27,7 @@ import { isShareKnown, renderShareGroup, shareLag } from "./share-group.js";
 /** @typedef {ReturnType<typeof groupOf>} Group */
 /** @typedef {Group["rows"][number]} Row */
 
-const REBALANCING = ["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"];
+export const REBALANCING = ["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"];
 /** More partitions than this are listed in a table. */
 const LOGS_MAX = 12;
 const CARDS_TOP = 58;
@@ -36,7 +37,9 @@ const MARKER_HEIGHT = 22;
 /** A fetch names no group, so it is not known whose it is if two owners have one client ID. @param {Get} get @param {string} group @param {string} name @returns {number | null} */
 function positionOf(get, group, name) {
   const cursor = get(`cursor/${name}/${group}`) ?? null;
-  const client = get(`owner/${name}/${group}`)?.client;
+  const { id, client } = get(`owner/${name}/${group}`) ?? {};
+  const own = memberPosition(get, group, id, name);
+  if (own !== undefined) return own;
   if (get(`group/${group}/external`) === false || !get(`client/${client}/external`)) return cursor;
   const isShared = names(get, "groups").some((one) => one !== group && get(`owner/${name}/${one}`)?.client === client);
   return isShared ? null : (cursor ?? get(`position/${name}/${client}`) ?? null);
@@ -47,7 +50,7 @@ function progressOf(get, group, name) {
   const { hw, log } = partitionOf(get, name);
   /** @type {number | null} */ const committed = get(`committed/${name}/${group}`) ?? null;
   const position = positionOf(get, group, name);
-  return { hw, log, committed, position, lag: Math.max(0, hw - (committed ?? position ?? log.start)) };
+  return { hw, log, committed, position, lag: Math.max(0, hw - (committed ?? hw)) };
 }
 
 /** @param {Get} get @param {string} group */
@@ -58,21 +61,15 @@ export const groupLag = (get, group) =>
     ),
   );
 
-/** Without an offset, the whole log counts as lag, but the group may have read some of it unseen. @param {Player} player @param {string} group @param {string} name */
-function isLagExact({ get, isLive }, group, name) {
-  const { committed, position, lag } = progressOf(get, group, name);
-  return !lag || (committed ?? position) !== null || !(isLive || get(`group/${group}/external`));
-}
-
-/** @param {Player} player @param {string} group @param {(lag: number) => string} format */
+/** As in Kafka's tools, lag counts from the committed offsets. Empty if the group has none. @param {Player} player @param {string} group @param {(lag: number) => string} format */
 export function groupLagText(player, group, format) {
-  if (names(player.get, `group/${group}/partitions`).some((name) => partitionOf(player.get, name).log.isUnknown))
-    return "unknown";
-  const isShare = player.get(`group/${group}/protocol`) === "share";
-  const isExact = names(player.get, `group/${group}/partitions`).every((name) =>
-    (isShare ? isShareKnown : isLagExact)(player, group, name),
-  );
-  return `${isExact ? "" : isShare ? "at least " : "at most "}${format(groupLag(player.get, group))}`;
+  const { get } = player;
+  const partitions = names(get, `group/${group}/partitions`);
+  if (partitions.some((name) => partitionOf(get, name).log.isUnknown)) return "unknown";
+  const lag = format(groupLag(get, group));
+  if (get(`group/${group}/protocol`) === "share")
+    return partitions.every((name) => isShareKnown(player, group, name)) ? lag : `at least ${lag}`;
+  return partitions.some((name) => progressOf(get, group, name).committed !== null) ? lag : "";
 }
 
 /** @param {Get} get @param {string} key @returns {{total: number, ranges: Offsets[]}} */
@@ -90,7 +87,7 @@ function groupOf({ player, get, focus }) {
     .map(({ id, client: name, label }) => {
       const client = clientOf(player, name);
       const fault = blockingFault(faultsOf(get), name, coordinator);
-      const hasLeft = client.isGone && isUp(get, coordinator);
+      const hasLeft = (isMemberDisconnected(get, focus, id) ?? client.isGone) && isUp(get, coordinator);
       const problem = !client.up ? client.state : fault ? "unreachable" : hasLeft ? "disconnected" : "";
       const since = fault?.since ?? player.change(`client/${name}/${client.up ? "brokers" : "state"}`)?.t ?? 0;
       return { id, label, client, problem, since };
@@ -111,7 +108,7 @@ function groupOf({ player, get, focus }) {
       gap: isAbandoned && position !== null && committed !== null ? position - committed : 0,
       repeated: rangesAt(get, `repeated/${name}/${focus}`),
       redone: rangesAt(get, `redone/${name}/${focus}`),
-      lagText: progress.log.isUnknown ? "?" : `${isLagExact(player, focus, name) ? "" : "≤"}${number(progress.lag)}`,
+      lagText: progress.log.isUnknown ? "?" : committed === null ? "–" : number(progress.lag),
       skipped: rangesAt(get, `skipped/${name}/${focus}`),
     };
   });
@@ -141,7 +138,7 @@ function groupOf({ player, get, focus }) {
 /** @param {Scene} scene @param {Group} group @returns {Headline} */
 function headlineOf({ get, player }, { name, members, rows, state, coordinator, external, protocol }) {
   const lag = groupLagText(player, name, count);
-  const lagText = `The lag is ${lag}.`;
+  const lagText = lag ? `The lag is ${lag}.` : "The group has committed no offset, so it has no lag yet.";
   const absent = members.find((member) => member.problem && rows.some((row) => row.owner === member));
   const will = external || (absent && mayReturn(absent)) ? "may" : "will";
   const again = sum(rows.map((row) => Math.max(0, row.gap)));
@@ -221,7 +218,7 @@ function headlineOf({ get, player }, { name, members, rows, state, coordinator, 
   const redone = sum(rows.map((row) => row.redone.total));
   const sharing = members.length === 1 ? `${members[0].label} reads` : `${members.length} members share`;
   return {
-    text: `${sharing} ${count(rows.length, "partition")}${idle.length ? `; ${listed(idle)} ${are(idle.length)} idle` : rows.some((row) => row.log.isUnknown) ? "" : `, with a lag of ${lag}`}.`,
+    text: `${sharing} ${count(rows.length, "partition")}${idle.length ? `; ${listed(idle)} ${are(idle.length)} idle` : !lag || rows.some((row) => row.log.isUnknown) ? "" : `, with a lag of ${lag}`}.`,
     detail: repeated
       ? `The group fetched ${count(repeated)} again, as is usual after a rebalance or an abort. Brokers cannot see processing.`
       : redone
@@ -440,6 +437,7 @@ export const groupView = {
       height,
       headline: headlineOf(scene, group),
       details: [
+        scene.session.source.cluster && h("p", {}, resetButton(scene.session, group.name)),
         group.external &&
           h("p.soft", {}, "Brokers see what a client fetches, not what it processes. Its real position may be lower."),
         scene.player.isLive && h("p.soft", {}, `Skips and repeats are counted${sinceText(scene.player)}.`),

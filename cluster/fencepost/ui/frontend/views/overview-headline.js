@@ -13,7 +13,7 @@ import { doomedCount, lostCount } from "./overview-model.js";
 /** How long the user's last action stays in the headline of a healthy cluster. */
 const ACTION_SHOWN = 4 * SECOND;
 /** A consumer that is further behind is worth a headline. */
-const LAG_NOTABLE = 5;
+const UNREAD_NOTABLE = 5;
 
 /** @type {Rule} */
 function doomedRecords({ producers, isCutOff, isBlocked }, partition) {
@@ -126,16 +126,25 @@ function working({ topic, brokers, controllers, producers, consumers, partitions
       : "A record is committed when every in-sync replica has it. Only then can consumers read it.";
   const action = session.editor && session.marks.findLast((mark) => mark.t <= player.time);
   if (action?.kind === "step" && player.time - action.t < ACTION_SHOWN) return { text: `You ${action.text}.`, detail };
+  const tight = partitions.find(
+    ({ isr, nodes, minIsr }) => isr.length === minIsr && 1 < minIsr && minIsr < nodes.length,
+  );
+  if (tight)
+    return {
+      text: `${tight.name} has no replica to spare: ${tight.minIsr} are in sync, and min.insync.replicas is ${tight.minIsr}.`,
+      detail: `${troubled.length ? `${listed(troubled, 3)}. ` : ""}If another replica fails, acks=all writes will be rejected.`,
+    };
   if (troubled.length) return { text: `${listed(troubled, 3)}, but every partition of ${topic} has a leader.`, detail };
   if (lagging) {
     const behind = lagging.nodes.filter((node) => !lagging.isr.includes(node));
     return { text: `${listed(behind)} ${are(behind.length)} not in sync with the leader of ${lagging.name}.`, detail };
   }
-  const slowest = session.editor && consumers.toSorted((a, b) => b.lag - a.lag).find(({ lag }) => lag > LAG_NOTABLE);
+  const slowest =
+    session.editor && consumers.toSorted((a, b) => b.unread - a.unread).find(({ unread }) => unread > UNREAD_NOTABLE);
   if (slowest)
     return {
-      text: `${slowest.name} is ${count(slowest.lag)} behind.`,
-      detail: "That is its lag. The topic keeps the records, and no producer waits for a consumer.",
+      text: `${slowest.name} is ${count(slowest.unread)} behind.`,
+      detail: "The topic keeps the records, and no producer waits for a consumer.",
     };
   return {
     text: `Every partition of ${topic} has a leader, and all replicas are in sync.`,

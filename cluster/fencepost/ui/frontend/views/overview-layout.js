@@ -97,7 +97,9 @@ export function layoutOf(overview, { session, width, height }) {
   /** A panel of a comparison has room for the brokers only. */
   const isCompact = isStacked && Boolean(session.other);
   const [side, gutter] = width < 1150 ? [168, 44] : [184, 64];
-  const button = isEditable && !isPlain ? BUTTON : 0;
+  /** A running cluster has controls for sample clients, topics and brokers. */
+  const isLive = Boolean(session.source.cluster);
+  const button = (isEditable && !isPlain) || isLive ? BUTTON : 0;
   const margin = isStacked && isPlain ? ARROW_MARGIN : 0;
   const left = isStacked ? 1 + margin : side + gutter;
   const perRow = margin ? 1 : Math.max(1, Math.floor(width / 172));
@@ -107,12 +109,12 @@ export function layoutOf(overview, { session, width, height }) {
   const titleY = isStacked && !isCompact ? bottomOf(stacked, 20) + button + 26 : 18;
   const rowWidth = width - left - (hasSide && !isStacked ? (isPlain && !consumers.length ? side + 20 : left) : 1);
   /** The topic's settings get a line of their own where the title's line is too short. */
-  const settingsY = !isPlain && rowWidth < (isEditable ? 720 : 520) ? titleY + 28 : titleY;
+  const settingsY = !isPlain && rowWidth < (isEditable ? 720 : isLive ? 600 : 520) ? titleY + 28 : titleY;
   const headingY = settingsY + (isPlain ? 4 : isEditable && rowWidth < 480 ? 58 : 26);
   const splitRow = isStacked ? 0 : rowsAboveSplit(overview);
   const splitGap = (isEditable && !isPlain) || splitRow ? SPLIT : 0;
   const top = headingY + 10;
-  const canGrow = session.editor?.canAdd("brokers");
+  const canGrow = session.editor?.canAdd("brokers") ?? isLive;
   const room = rowWidth - NAME_WIDTH;
   const fitting = Math.max(1, Math.floor(room / COLUMN_MIN));
   /** The playground shows every partition, in several bands of a row if need be. Elsewhere, the urgent ones are shown. */
@@ -129,11 +131,17 @@ export function layoutOf(overview, { session, width, height }) {
   const shown = partitions.filter((one) => urgent.includes(one));
   const perBand = Math.ceil(shown.length / bands);
   const rowsBottom = bottomOf(rows, top);
+  /** A producer is level with a broker where the line of a split may pass between them. */
+  const isLevel = !isLive || splitRow > 0;
+  const producerHeight = isLevel ? Math.min(PRODUCER_HEIGHT, pitch - GAP) : PRODUCER_HEIGHT;
+  /** @param {number} index */
+  const producerY = (index) => (isLevel ? rowY(index) : top + index * (producerHeight + GAP));
   return {
     isStacked,
     isCompact,
     margin,
     isEditable,
+    isLive,
     isPlain,
     showsControllers,
     /** Whether each replica names its partition, because a column has several. */
@@ -161,7 +169,7 @@ export function layoutOf(overview, { session, width, height }) {
     })),
     producers: producers.map((producer, i) => ({
       producer,
-      box: isStacked ? stacked[i] : { x: 1, y: rowY(i), width: side, height: Math.min(PRODUCER_HEIGHT, pitch - GAP) },
+      box: isStacked ? stacked[i] : { x: 1, y: producerY(i), width: side, height: producerHeight },
     })),
     side: sideOf(
       overview,

@@ -1,6 +1,6 @@
 // One column of the Overview: a partition's replicas in the brokers' rows, on one offset axis.
 
-import { epochStyle, textWidth } from "../draw/drawing.js";
+import { crossPath, diamondPath, epochStyle, textWidth } from "../draw/drawing.js";
 import { drawChanges } from "../draw/motion.js";
 import { count, number, shorten } from "../format.js";
 import { clamp } from "../model/arrays.js";
@@ -71,11 +71,13 @@ function drawReplica(d, { partition, x, width }, row, replica, axis, readers, { 
   const height = row.height < 78 ? 22 : clamp(row.height - 72, 26, 56);
   const y = row.y + (row.height - height) / 2 + 1;
   const isLeader = replica.node === partition.elected;
-  const sign = isLeader ? "solid" : partition.isr.includes(replica.node) ? "hollow" : "hollow dotted";
-  d.rect(x + 1, y - 18, 8, 11, `role ${sign}`);
+  // None of these signs is a box, which would look like a record.
+  if (isLeader) d.path(diamondPath(x + 6, y - 12.5, 5.5), "solid");
+  else if (partition.isr.includes(replica.node)) d.path(`M${x + 1} ${y - 12.5}l3.5 4l6 -8.5`, "span soft");
+  else d.path(crossPath(x + 6, y - 12.5, 3.5), "span soft");
   const roles = isPlain ? [plainRole(partition, replica)] : roleTexts(partition, replica);
   const titles = isBanded ? roles.map((role) => `${partition.name} ${role}`) : roles;
-  d.text(x + 15, y - 8, fitted(width - 22, ...titles), `small ${isLeader ? "bold" : "soft"}`);
+  d.text(x + 16, y - 8, fitted(width - 22, ...titles), `small ${isLeader ? "bold" : "soft"}`);
   if (replica.isUnknown) {
     d.text(x, y + height / 2 + 4, "log unknown", "small soft");
     return [];

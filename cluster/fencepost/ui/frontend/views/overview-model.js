@@ -2,7 +2,7 @@
 
 import { SECOND } from "../format.js";
 import { sum } from "../model/arrays.js";
-import { consumersOf, fetchPosition, producersOf } from "../model/parties.js";
+import { consumersOf, fetchPosition, idleClients, producersOf } from "../model/parties.js";
 import {
   blockingFault,
   brokerOf,
@@ -84,12 +84,13 @@ function consumerOf(player, client, partitions, all) {
   const { name, group, workload } = client;
   const sources = partitions.flatMap((one) => {
     const position = fetchPosition(get, all, client, one.name);
-    /** @type {number | undefined} */ const committed =
-      (client.owned && get(`committed/${one.name}/${group}`)) ?? undefined;
-    const isAssigned = group
-      ? (client.owned?.includes(one.name) ?? get(`owner/${one.name}/${group}`)?.client === name)
-      : position !== undefined ||
-        (!client.external && (workload.partition ?? numberOf(one.name)) === numberOf(one.name));
+    /** @type {number | undefined} */ const committed = get(`committed/${one.name}/${group}`) ?? undefined;
+    const isAssigned =
+      client.owned?.includes(one.name) ??
+      (group
+        ? get(`owner/${one.name}/${group}`)?.client === name
+        : position !== undefined ||
+          (!client.external && (workload.partition ?? numberOf(one.name)) === numberOf(one.name)));
 
     // A consumer that has not fetched the new leader's records is still waiting for the old one.
     const route = position !== undefined && position < one.hw && get(`route/${one.name}/${name}`);
@@ -101,12 +102,20 @@ function consumerOf(player, client, partitions, all) {
             position,
             committed,
             broker,
-            lag: Math.max(0, one.hw - (position ?? committed ?? one.hw)),
+            unread: Math.max(0, one.hw - (position ?? committed ?? one.hw)),
+            lag: committed === undefined ? null : Math.max(0, one.hw - committed),
           },
         ]
       : [];
   });
-  return { ...client, sources, lag: sum(sources.map((source) => source.lag)) };
+  const lags = sources.flatMap(({ lag }) => lag ?? []);
+  return {
+    ...client,
+    sources,
+    unread: sum(sources.map((source) => source.unread)),
+    /** Counts from the committed offsets, and is null without one. */
+    lag: lags.length ? sum(lags) : null,
+  };
 }
 
 /** The effects of the injected faults at one instant. @param {Get} get */
@@ -168,6 +177,7 @@ export function pictureKeys({ latest }, topic) {
   return [
     "faults",
     "controller",
+    "connected",
     ...nodes.flatMap((node) => [`node/${node}/state`, `node/${node}/fenced`, `node/${node}/phase`]),
     ...clients.flatMap((client) => [`client/${client}/state`, `client/${client}/sent`]),
     ...partitionsOf(latest, topic).flatMap((name) => [
@@ -196,6 +206,7 @@ export function overviewOf({ session, player, get, focus: topic }) {
     brokers: nodesWith(get, "broker"),
     /** @type {string | null} */ active: get("controller") ?? null,
     /** @type {Record<string, string>} */ configs: get(`topic/${topic}/configs`) ?? {},
+    idle: idleClients(player),
     producers: producersOf(player, topic).map((client) => producerOf(player, client, partitions, settingsOf(client))),
     consumers: consumersOf(player, topic).map((client, _, all) => consumerOf(player, client, partitions, all)),
   };

@@ -1,13 +1,15 @@
 // The Overview: producers, brokers with the replicas of one topic, controllers and consumers in one picture.
 // In the playground, the session's editor draws controls where this view otherwise writes settings.
 
+import { drawLiveControls, drawSampleControls } from "../console/live-controls.js";
 import { crossPath, epochStyle, textWidth } from "../draw/drawing.js";
 import { drawChanges, drawRequests } from "../draw/motion.js";
-import { count, listed, number, seconds, shorten } from "../format.js";
+import { count, duration, listed, number, seconds, shorten } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { producerNoun } from "../model/parties.js";
 import { phaseOf } from "../model/restarts.js";
 import { assignmentOf, partitionNames, partitionsOf, progressName, topicOf } from "../model/state.js";
+import { REBALANCING } from "./group.js";
 import { overviewHeadline, unreachable } from "./overview-headline.js";
 import { bottomOf, layoutOf, zoomOf } from "./overview-layout.js";
 import { drawColumn, fitted } from "./overview-logs.js";
@@ -82,7 +84,7 @@ const portY = (row, y) => clamp(y, row.y + 20, row.y + row.height - 20);
 function drawProducers(picture) {
   const { d, scene, overview, layout } = picture;
   d.text(layout.margin, 18, "Producers", "heading");
-  if (!layout.producers.length) d.text(0, 42, "none", "small soft");
+  if (!layout.producers.length && !layout.isLive) d.text(0, 42, "none", "small soft");
   for (const { producer, box } of layout.producers) {
     const { name, targets, waiting, up } = producer;
     const { x, y, width, height } = box;
@@ -91,7 +93,9 @@ function drawProducers(picture) {
     for (const row of up && (layout.margin || !layout.isStacked) ? rowsOf(layout, targets) : [])
       drawArrow(picture, name, row.name, from, { x: row.x, y: portY(row, from.y) });
     const status =
-      overview.downState(name) || (waiting ? `${number(waiting)} waiting` : isAboveLine(picture, name) ? "" : trouble);
+      overview.downState(name) ||
+      producer.problem ||
+      (waiting ? `${number(waiting)} waiting` : isAboveLine(picture, name) ? "" : trouble);
     if (scene.session.editor) {
       if (layout.isPlain && height > 70)
         d.text(x + 11, y + height - 11, status, `small bold inert ${trouble ? "fault" : "loss"}`);
@@ -99,15 +103,26 @@ function drawProducers(picture) {
         d.text(x + width + 4, y + 14, shorten(status, layout.gutter / 5.4), `tiny halo ${trouble ? "fault" : "loss"}`);
       continue;
     }
+    const rate = `${count(Math.round(producer.rate))}/s`;
+    if (layout.isLive && drawSampleControls(picture, producer, box)) {
+      d.text(
+        x + 11,
+        y + height - 11,
+        status || rate,
+        `small inert ${!status ? "" : trouble ? "bold fault" : "bold loss"}`,
+      );
+      continue;
+    }
     const names = targets.map((target) => target.partition);
-    d.text(x + 11, y + height * 0.46, `acks=${producer.acks}, ${count(Math.round(producer.rate))}/s`, "small inert");
+    d.text(x + 11, y + height * 0.46, `acks=${producer.acks}, ${rate}`, "small inert");
     d.text(
       x + 11,
       y + height * 0.67,
       shorten(`writes to ${names.length ? partitionsText(names, overview) : overview.topic}`, width / 6.8),
       "small soft inert",
     );
-    if (!status && producer.atLeast > 1) d.text(x + 11, y + height * 0.88, producerNoun(producer), "small soft inert");
+    const kind = producer.atLeast > 1 ? producerNoun(producer) : producer.software.split(" ")[0];
+    if (!status) d.text(x + 11, y + height * 0.88, shorten(kind, width / 6.8), "small soft inert");
     d.text(x + 11, y + height * 0.88, status, `small bold inert ${trouble ? "fault" : "loss"}`);
   }
 }
@@ -192,10 +207,16 @@ function drawControllers(picture) {
 function drawConsumers(picture) {
   const { d, overview, layout } = picture;
   for (const { name: group, box: panel, members } of layout.side.groups) {
-    d.text(panel.x, panel.y - 9, group ? `Group ${shorten(group, 15)}` : "Consumers", "heading");
+    d.text(
+      panel.x,
+      panel.y - 9,
+      group ? `Group ${shorten(group, 15)}` : layout.isLive ? "Without a group" : "Consumers",
+      "heading",
+    );
     d.panel(panel.x, panel.y, panel.width, panel.height);
     for (const { consumer, box } of members) {
-      const { name, sources, up, external } = consumer;
+      const { name, sources, external, lag } = consumer;
+      const up = consumer.up && !consumer.problem;
       const { x, y, width, height } = box;
       const names = sources.map((source) => source.partition);
       const reads = names.length ? partitionsText(names, overview) : "no partition";
@@ -207,7 +228,7 @@ function drawConsumers(picture) {
         fitted(room, names.length ? `reads ${reads}` : reads, reads, ""),
         "small soft end inert",
       );
-      const isRebalancing = up && picture.scene.get(`group/${group}/state`) !== "Stable" && group;
+      const isRebalancing = up && group && REBALANCING.includes(picture.scene.get(`group/${group}/state`));
       const isCommitted = sources.some(({ position, committed }) => position === undefined && committed !== undefined);
       const positions = sources.flatMap((source) => (isCommitted ? source.committed : source.position) ?? []);
       const status = positions.length
@@ -221,7 +242,7 @@ function drawConsumers(picture) {
             : "";
       if (isCommitted) d.path(`M${x + 12} ${y + 42}v-12l11 4l-9.5 4v4Z`, "solid");
       else if (positions.length) d.path(`M${x + 17} ${y + 31}l6 10h-12Z`, "solid");
-      const remark = trouble || (positions.length ? `lag ${number(consumer.lag)}` : "");
+      const remark = trouble || consumer.problem || (lag === null ? "" : `lag ${number(lag)}`);
       const free = width - 38 - (remark ? textWidth(remark, 13) + 2 : 0);
       d.text(
         x + (positions.length ? 29 : 11),
@@ -233,7 +254,7 @@ function drawConsumers(picture) {
         x + width - 9,
         y + 41,
         remark,
-        `small end inert ${trouble ? "bold fault" : consumer.lag > 2 ? "bold" : "soft"}`,
+        `small end inert ${trouble ? "bold fault" : consumer.problem ? "bold loss" : consumer.unread > 2 ? "bold" : "soft"}`,
       );
       const middle = y + height / 2;
       for (const row of up && !layout.isStacked ? rowsOf(layout, sources) : [])
@@ -306,24 +327,29 @@ function drawPlainLegend({ d }, styles, top) {
 /** @param {Scene} scene @param {string} name @returns {Lane} */
 function partitionLane({ player }, name) {
   const keys = ["leader", "isr", "min-isr", "lost", "headline"].map((key) => `partition/${name}/${key}`);
+  const segments = player.segments([...keys, "faults"], (get) => {
+    const { leader, isr, minIsr, nodes } = assignmentOf(get, name);
+    if (!nodes.length) return null;
+    if (!leader) return { text: "no leader", tone: "loss" };
+    const network = networkOf(get);
+    if (network.downState(leader)) return { text: `leader ${leader} is paused`, tone: "loss" };
+    if (network.isCutOff(leader)) return { text: `leader ${leader} is cut off`, tone: "loss" };
+    const stale = nodes.find(
+      (node) => node !== leader && get(`replica/${name}/${node}/role`) === "leader" && network.isCutOff(node),
+    );
+    if (stale) return { text: `${leader} elected, ${stale} still acts as leader`, tone: "loss" };
+    if (isr.length < minIsr) return { text: `${leader} leads, too few in sync`, tone: "loss" };
+    const absent = unreachable(network, { isr, leader });
+    if (absent.length) return { text: `acks=all writes wait for ${listed(absent)}`, tone: "open" };
+    return { text: `${leader} leads, ${isr.length} in sync` };
+  });
   return {
     name,
-    segments: player.segments([...keys, "faults"], (get) => {
-      const { leader, isr, minIsr, nodes } = assignmentOf(get, name);
-      if (!nodes.length) return null;
-      if (!leader) return { text: "no leader", tone: "loss" };
-      const network = networkOf(get);
-      if (network.downState(leader)) return { text: `leader ${leader} is paused`, tone: "loss" };
-      if (network.isCutOff(leader)) return { text: `leader ${leader} is cut off`, tone: "loss" };
-      const stale = nodes.find(
-        (node) => node !== leader && get(`replica/${name}/${node}/role`) === "leader" && network.isCutOff(node),
-      );
-      if (stale) return { text: `${leader} elected, ${stale} still acts as leader`, tone: "loss" };
-      if (isr.length < minIsr) return { text: `${leader} leads, too few in sync`, tone: "loss" };
-      const absent = unreachable(network, { isr, leader });
-      if (absent.length) return { text: `acks=all writes wait for ${listed(absent)}`, tone: "open" };
-      return { text: `${leader} leads, ${isr.length} in sync` };
-    }),
+    segments: segments.map((segment) =>
+      segment.text === "no leader"
+        ? { ...segment, text: `no leader for ${duration(segment.to - segment.from)}` }
+        : segment,
+    ),
   };
 }
 
@@ -349,7 +375,7 @@ export const overviewView = {
     drawSplit(picture);
     drawRequests(d, scene, (client, broker) => picture.arrows.get(`${client} ${broker}`));
     const { editor } = scene.session;
-    const edited = editor?.draw(picture) ?? 0;
+    const edited = editor?.draw(picture) ?? (layout.isLive ? drawLiveControls(picture) : 0);
     const sideBottom = layout.showsControllers || overview.consumers.length ? layout.side.bottom : 0;
     const legend = overview.isPlain
       ? drawPlainLegend(picture, styles, Math.max(edited, sideBottom))

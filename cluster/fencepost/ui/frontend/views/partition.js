@@ -119,8 +119,9 @@ function drawMessages(d, { player, session, rate }, partition, places) {
 }
 
 /** @param {Player} player @param {Client} client */
-function problemOf(player, { up, state, isGone, error }) {
+function problemOf(player, { up, state, isGone, problem, error }) {
   if (!up) return state;
+  if (problem) return problem;
   if (isGone) return "disconnected";
   return error && player.time - error.t < 3 * SECOND ? error.name : "";
 }
@@ -159,7 +160,7 @@ function clientsAt(scene, { name, topic }) {
       const unread = one.external || player.isLive ? "position unknown" : "nothing read yet";
       return {
         ...one,
-        role: one.owned ? `consumer in ${shorten(one.group, 12)}` : "consumer",
+        role: one.owned && one.group ? `consumer in ${shorten(one.group, 12)}` : "consumer",
         figures: position === undefined ? unread : `${progressName([one])} ${position}`,
       };
     });

@@ -6,7 +6,7 @@ import { capitalize, count, listed, number, shorten } from "../format.js";
 import { sum } from "../model/arrays.js";
 import {
   consumersOf,
-  hasSeveralMembers,
+  hasSeveralConsumers,
   hasSeveralProducers,
   positionsIn,
   producerNoun,
@@ -202,7 +202,7 @@ function written(player, { name, up, state, acks, sent, acked, appended }) {
 /** @param {Player} player @param {Client} client */
 function read(player, { name, up, state, read, brokers, external }) {
   if (!up) return state;
-  if (external && hasSeveralMembers(player.get, name)) return "";
+  if (external && hasSeveralConsumers(player.get, name)) return "";
   return read || brokers.length ? total(player, external ? "fetched" : "read", read) : "not connected";
 }
 

@@ -3,7 +3,7 @@
 import { epochStyle, textWidth } from "../draw/drawing.js";
 import { are, count, listed, number, shorten } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
-import { hasSeveralMembers, sinceText } from "../model/parties.js";
+import { hasSeveralConsumers, sinceText } from "../model/parties.js";
 import { epochAt, finalEnd, names, partitionOf } from "../model/state.js";
 import { drawingHeight } from "./events.js";
 
@@ -117,7 +117,7 @@ export function renderShareGroup(d, scene, members, top) {
     const width = d.client({ x: 0, y }, label, !problem, session.target(client.name), narrow ? 6 : 14);
     const locks = sum(rows.map((row) => row.locked.filter(([, lock]) => lock.member_id === id).length));
     const delivered =
-      narrow || hasSeveralMembers(get, client.name) ? "" : `, ${number(client.read)} received${sinceText(player)}`;
+      narrow || hasSeveralConsumers(get, client.name) ? "" : `, ${number(client.read)} received${sinceText(player)}`;
     d.text(0, y + 29, problem || `${locks} locked${delivered}`, `small halo ${problem ? "bold fault" : "soft"}`);
     /** @type {string[] | undefined} */ const assigned = get(`group/${focus}/owned`)?.[id];
     for (const [r, row] of drawn.entries())

@@ -3,7 +3,7 @@
 import { epochStyle, textWidth } from "../draw/drawing.js";
 import { count, duration, SECOND, shorten } from "../format.js";
 import { clamp } from "../model/arrays.js";
-import { consumersOf, hasSeveralMembers, hasSeveralProducers } from "../model/parties.js";
+import { consumersOf, hasSeveralConsumers, hasSeveralProducers } from "../model/parties.js";
 import {
   absenceAt,
   clientOf,
@@ -147,7 +147,7 @@ function drawReader(d, { player, get, narrow }, partition, axis, cells, level, r
       one.reads.includes(partition.topic) &&
       one.label === one.name &&
       (!one.external ||
-        (!hasSeveralMembers(get, one.name) && get(`position/${partition.name}/${one.name}`) !== undefined)),
+        (!hasSeveralConsumers(get, one.name) && get(`position/${partition.name}/${one.name}`) !== undefined)),
   );
   const position = client ? (get(`position/${partition.name}/${client.name}`) ?? 0) : limit;
   const caption = client

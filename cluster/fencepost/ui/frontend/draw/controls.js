@@ -1,8 +1,8 @@
 // Buttons that are drawn into a picture.
 
-import { h } from "../draw/dom.js";
-import { textWidth } from "../draw/drawing.js";
 import { sum } from "../model/arrays.js";
+import { h } from "./dom.js";
+import { textWidth } from "./drawing.js";
 
 /** A rounded button. @param {Drawing} d @param {string} id @param {Box} box @param {Child} content @param {Props} props */
 export function control(d, id, { x, y, width, height }, content, props, style = "") {
