@@ -114,7 +114,7 @@ def test_picture_follows_a_kill_after_a_loss(page, home_url):
     fenced_us = page.evaluate("session.player.history('node/b3/fenced').at(-1).t - session.player.zero")
     assert latest_s - 1.2 < fenced_us / 1e6 < latest_s + 0.1, "the controller checks sessions every 1.125 s"
 
-    button(page, "Topic").click()
+    button(page, "Topics").click()
     expect(page.locator("#stage")).to_contain_text("p2#")
     labels = page.locator("#stage text.cell-label").all_text_contents()
     assert len(labels) == len(set(labels))
