@@ -23,14 +23,22 @@ class ClientInvariant(Invariant):
         """Report the findings in order of time, and the doubts."""
         findings = evidence.findings
         kept = [finding for anomaly in self.anomalies for finding in findings.kept.get(anomaly, ())]
-        for one in sorted(filter(self.concerns, kept), key=lambda finding: finding.time_us):
-            record = one.partition, one.offset, str(one.value)
-            clients = tuple(filter(None, (one.process, *one.owners)))
-            owners = clients, one.consumer_group
-            is_before_mark = one.origin is not None and one.offset + one.count <= one.origin.end_before(
-                evidence.since_us
-            )
-            self.violated(
-                Violation(one.time_us, one.message, *record, one.count, *owners, one.is_pending, is_before_mark)
-            )
+        for finding in sorted(filter(self.concerns, kept), key=lambda finding: finding.time_us):
+            self.violated(_violation(finding, evidence.since_us))
         self.doubts = [doubt for anomaly in self.anomalies for doubt in findings.doubts.get(anomaly, ())]
+
+
+def _violation(finding: Finding, mark_us: int) -> Violation:
+    end_offset = finding.offset + finding.count
+    return Violation(
+        time_us=finding.time_us,
+        message=finding.message,
+        partition=finding.partition,
+        offset=finding.offset,
+        value=str(finding.value),
+        count=finding.count,
+        clients=tuple(filter(None, (finding.process, *finding.owners))),
+        group=finding.consumer_group,
+        is_pending=finding.is_pending,
+        is_before_mark=finding.origin is not None and end_offset <= finding.origin.end_before(mark_us),
+    )

@@ -1,4 +1,4 @@
-"""The base class of invariants. Each has its own file in `invariants`, and runs in time linear in the trace."""
+"""The base class of invariants. Each has its own file in `catalogue`, and runs in time linear in the trace."""
 
 from __future__ import annotations
 

@@ -59,7 +59,9 @@ def each(
     """Return the subject whose items are the events of some kinds."""
 
     def observations(evidence: Evidence) -> Observations:
-        return ((one.time_us, 1) for one in select(evidence.trace, *kinds) if where is None or where(one.event))
+        return (
+            (traced.time_us, 1) for traced in select(evidence.trace, *kinds) if where is None or where(traced.event)
+        )
 
     return Subject(noun, observations, persists)
 
@@ -68,7 +70,7 @@ def _in_scope(evidence: Evidence) -> Iterable[LedgerBatch]:
     names = evidence.ledger.connections.names
     if not evidence.scope.fields:
         return evidence.observed
-    return (one for one in evidence.observed if evidence.scope.includes(one.event.topic, names(one.connection)))
+    return (batch for batch in evidence.observed if evidence.scope.includes(batch.event.topic, names(batch.connection)))
 
 
 def _reports(evidence: Evidence, *kinds: type[TraceEvent]) -> Iterable[Traced]:
@@ -76,22 +78,27 @@ def _reports(evidence: Evidence, *kinds: type[TraceEvent]) -> Iterable[Traced]:
     reports, scope = select(evidence.trace, *kinds), evidence.scope
     if not scope.fields:
         return reports
-    return (one for one in reports if scope.includes(getattr(one.event, "topic", ""), (one.node,)))
+    return (report for report in reports if scope.includes(getattr(report.event, "topic", ""), (report.node,)))
 
 
 def _acknowledged(evidence: Evidence, only_acks_all: bool = False) -> Iterator[tuple[int, int]]:
+    """Yield the acknowledged records of workloads and of observed clients, except those of aborted transactions."""
     for traced in _reports(evidence, RecordAcknowledged):
-        yield traced.time_us, not only_acks_all or evidence.setting.client(traced.node).acks == "all"
+        is_counted = not only_acks_all or evidence.setting.client(traced.node).acks == "all"
+        yield traced.time_us, int(is_counted)
     for batch in _in_scope(evidence):
-        if batch.acknowledged_us is not None and evidence.ledger.transactions.decision(batch) is not False:
-            yield batch.acknowledged_us, 0 if only_acks_all and batch.event.acks != -1 else batch.event.count
+        is_aborted = evidence.ledger.transactions.decision(batch) is False
+        if batch.acknowledged_us is not None and not is_aborted:
+            is_counted = not only_acks_all or batch.event.acks == -1
+            yield batch.acknowledged_us, batch.event.count if is_counted else 0
 
 
 def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int, int]]:
+    """Yield the workloads' records that a consumer received, and the observed clients' records that can be read."""
     sent_us = {
-        one.event.value: one.time_us
-        for one in _reports(evidence, RecordSent)
-        if type(one.event) is RecordSent and (one.event.key or not only_keyed)
+        sent.event.value: sent.time_us
+        for sent in _reports(evidence, RecordSent)
+        if type(sent.event) is RecordSent and (sent.event.key or not only_keyed)
     }
     if sent_us:
         for traced in select(evidence.trace, RecordConsumed):
@@ -105,10 +112,10 @@ def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int,
 
 def _consumed(evidence: Evidence) -> Iterator[tuple[int, int]]:
     """Yield the records that groups consumed. Each counts once, at the time of its first fetch."""
-    for one in coverage.consumption_in_scope(evidence):
-        archived = one.records.archived if isinstance(one.records, ShareGroupRecords) else 0
-        earlier = one.earlier if evidence.scope.is_since_mark else 0
-        yield from spread(one.done + archived - earlier, one.times_us)
+    for part in coverage.consumption_in_scope(evidence):
+        archived = part.records.archived if isinstance(part.records, ShareGroupRecords) else 0
+        of_earlier_tests = part.earlier if evidence.scope.is_since_mark else 0
+        yield from spread(part.done + archived - of_earlier_tests, part.times_us)
 
 
 def spread(total: int, times_us: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
@@ -122,18 +129,21 @@ def spread(total: int, times_us: Sequence[tuple[int, int]]) -> Iterator[tuple[in
 def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
     """Return the fetched records, as the brokers report them or, without their trace, as the workloads do."""
     fetches = [
-        (one.time_us, one.event) for one in select(evidence.trace, RecordsFetched) if type(one.event) is RecordsFetched
+        (traced.time_us, traced.event)
+        for traced in select(evidence.trace, RecordsFetched)
+        if type(traced.event) is RecordsFetched
     ]
     if fetches:
-        return ((at, one.count) for at, one in fetches if one.committed_only or not only_committed)
-    subject = each("", RecordConsumed, where=lambda one: one.committed_only or one.final or not only_committed)
+        return ((time_us, fetch.count) for time_us, fetch in fetches if fetch.committed_only or not only_committed)
+    # The read-back, whose records are `final`, uses read_committed.
+    subject = each("", RecordConsumed, where=lambda event: event.committed_only or event.final or not only_committed)
     return subject.observations(evidence)
 
 
 def _fetched_by_consumers(evidence: Evidence) -> Observations:
     """Return the fetched records, except those of the read-back, which reads an idle cluster."""
     phases = select(evidence.trace, PhaseBegan)
-    end_us = next((one.time_us for one in phases if one.event == PhaseBegan("read-back")), evidence.time_us)
+    end_us = next((traced.time_us for traced in phases if traced.event == PhaseBegan("read-back")), evidence.time_us)
     return ((at, count) for at, count in _fetched(evidence) if at <= end_us)
 
 
@@ -146,7 +156,7 @@ def _transactional(evidence: Evidence) -> Iterator[tuple[int, int]]:
     for traced in _reports(evidence, RecordSent):
         if evidence.setting.client(traced.node).transactional:
             yield traced.time_us, 1
-    yield from ((one.appended_us, one.event.count) for one in _in_scope(evidence) if one.event.transactional_id)
+    yield from ((batch.appended_us, batch.event.count) for batch in _in_scope(evidence) if batch.event.transactional_id)
 
 
 def _replicated(evidence: Evidence) -> Iterator[tuple[int, int]]:
@@ -167,6 +177,8 @@ FETCHED = Subject("fetched record", _fetched_by_consumers)
 COMMITTED_READS = Subject("read_committed record", _committed_reads)
 TRANSACTIONAL = Subject("transactional record", _transactional)
 REPLICA_LOGS = Subject("replica log", _replicated, persists=True)
-LEADERS = each("leader election", PartitionRoleChanged, where=lambda one: one.role == "leader", persists=True)
+LEADERS = each("leader election", PartitionRoleChanged, where=lambda event: event.role == "leader", persists=True)
 METADATA = each("metadata update", PartitionMetadataApplied, persists=True)
-COMMITS = each("high watermark advance", HighWatermarkAdvanced, where=lambda one: one.role == "leader", persists=True)
+COMMITS = each(
+    "high watermark advance", HighWatermarkAdvanced, where=lambda event: event.role == "leader", persists=True
+)

@@ -30,50 +30,53 @@ def _reported_reads(evidence: Evidence) -> Observations:
     """Yield what consumers reported. A fetch is no evidence, because clients filter aborted records themselves."""
     if any(select(evidence.trace, TransactionResolved)):
         seen: set[tuple[str, int, str]] = set()
-        for one in select(evidence.trace, RecordConsumed):
-            client, event = evidence.setting.client(one.node), one.event
+        for traced in select(evidence.trace, RecordConsumed):
+            client, event = evidence.setting.client(traced.node), traced.event
             assert isinstance(event, RecordConsumed)
-            is_in_scope = evidence.scope.includes(event.topic, (one.node,)) and evidence.scope.group in (
-                "",
-                client.group,
-            )
+            is_group_in_scope = evidence.scope.group in ("", client.group)
+            is_in_scope = is_group_in_scope and evidence.scope.includes(event.topic, (traced.node,))
             record = event.topic, event.partition, event.value
-            is_counted = event.final and record in seen  # the read-back returns each record again
+            is_read_back_again = event.final and record in seen
             # A probe counts only if every record before it was aborted: it shows that the reader has passed them.
-            is_counted |= bool(seen) and event.value == probe_value(str(TopicPartition(event.topic, event.partition)))
-            if client.isolation == "read_committed" and is_in_scope and not is_counted:
+            is_probe = event.value == probe_value(str(TopicPartition(event.topic, event.partition)))
+            is_redundant = is_read_back_again or (is_probe and bool(seen))
+            if client.isolation == "read_committed" and is_in_scope and not is_redundant:
                 seen.add(record)
-                yield one.time_us, 1
+                yield traced.time_us, 1
     for part in _user_groups(evidence):
-        if _is_known(part):
+        if _reports_processing(part):
             yield part.times_us[-1][0], part.done + part.records.aborted
 
 
 def _user_groups(evidence: Evidence) -> list[Consumption]:
     """Return the outcomes of the user's groups and of read_committed share groups, in topics with transactions."""
-    topics = {one.event.topic for one in evidence.ledger.writes.batches if one.event.transactional_id}
-    parts = (one for one in consumption_in_scope(evidence) if one.topic in topics)
-    return [one for one in parts if not one.is_built_in or one.is_filtered_by_broker]
+    topics = {batch.event.topic for batch in evidence.ledger.writes.batches if batch.event.transactional_id}
+    parts = (part for part in consumption_in_scope(evidence) if part.topic in topics)
+    return [part for part in parts if not part.is_built_in or part.is_filtered_by_broker]
 
 
-def _is_known(part: Consumption) -> bool:
+def _reports_processing(part: Consumption) -> bool:
+    """Whether it is known which records a group processed. A share group's acknowledgements say so."""
     return part.records.is_reported or isinstance(part.records, ShareGroupRecords)
 
 
 def _unchecked(evidence: Evidence) -> str:
-    for one in consumption_in_scope(evidence):
-        if one.is_built_in and one.records.aborted and not one.is_filtered_by_broker:
-            fact = f"Group {shown(one.records.group)} processed aborted records, but was not checked"
+    """Return a caveat about the first group in scope whose processing was not checked, or an empty string."""
+    for part in consumption_in_scope(evidence):
+        if part.is_built_in and part.records.aborted and not part.is_filtered_by_broker:
+            fact = f"Group {shown(part.records.group)} processed aborted records, but was not checked"
             return f"{fact}: a built-in client is checked only with read_committed"
-    group = next((one.records.group for one in _user_groups(evidence) if not _is_known(one)), None)
+    group = next((part.records.group for part in _user_groups(evidence) if not _reports_processing(part)), None)
     return "" if group is None else f"Group {shown(group)} was not checked. To check it, {how_to_report(group)}"
 
 
 def _unfiltered_fetches(evidence: Evidence) -> Iterator[Doubt]:
     """Yield a doubt for each group without reports whose client library did not filter an aborted record."""
-    unknown = {(one.records.group, one.topic): one for one in _user_groups(evidence) if not _is_known(one)}
+    unreported = {
+        (part.records.group, part.topic): part for part in _user_groups(evidence) if not _reports_processing(part)
+    }
     for cursor in evidence.cursors:
-        if (part := unknown.get((cursor.group, cursor.key.topic))) is None:
+        if (part := unreported.get((cursor.group, cursor.key.topic))) is None:
             continue
         aborted = (
             offsets.start

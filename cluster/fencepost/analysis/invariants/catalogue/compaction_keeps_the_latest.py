@@ -97,7 +97,9 @@ class CompactionKeepsTheLatest(Invariant):
         """Check the skipped records, now that all offsets are known, and the replicas' logs."""
         for partition in self._records.partitions:
             readings = [
-                (who, one) for (who, final, where), one in self._readings.items() if final and where == partition
+                (reader, reading)
+                for (reader, final, read_partition), reading in self._readings.items()
+                if final and read_partition == partition
             ]
             for reader, reading in readings or [("the final read", _Reading(-1))]:
                 end = max(self._records.acknowledged(partition), default=-1) + 1
@@ -134,12 +136,10 @@ class CompactionKeepsTheLatest(Invariant):
     def _on_keyed(self, traced: Traced, event: RecordConsumed, reading: _Reading) -> None:
         partition = TopicPartition(event.topic, event.partition)
         record = self._records.record(event.value)
-        if record is None or (record.partition, record.key, record.tombstone) != (
-            partition,
-            event.key,
-            event.tombstone,
-        ):
-            if record is not None or self._records.history(partition, event.key) is not None:
+        received = partition, event.key, event.tombstone
+        if record is None or (record.partition, record.key, record.tombstone) != received:
+            is_key_of_workload = self._records.history(partition, event.key) is not None
+            if record is not None or is_key_of_workload:
                 what = f"{event.value or 'nothing'} with key {event.key}"
                 message = f"{traced.node} received {what} at {_at(partition, event.offset)}, which no client sent"
                 self._violated(traced.time_us, message, partition, event.offset, event.value)
@@ -202,6 +202,7 @@ class CompactionKeepsTheLatest(Invariant):
             self._violated(traced.time_us, message, partition, event.end_offset, "")
 
     def _compare(self, evidence: Evidence, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]) -> None:
+        """Check that every replica has each key's last acknowledged record, and that the replicas agree."""
         end = evidence.high_watermarks.get(partition, 0)
         latest = {node: _latest(evidence, partition, replica, end) for node, replica in sorted(by_node.items())}
         for record in self._records.last_records(partition):
@@ -228,8 +229,9 @@ def _latest(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, 
     writes, transactions = evidence.ledger.writes, evidence.ledger.transactions
     found: dict[str, tuple[int, str | None]] = {}
     for batch in replica.batches:
-        traced = [one for one in writes.at(partition, batch.base_offset) if one.leader.epoch == batch.leader_epoch]
-        is_aborted = any(not transactions.is_visible(one) for one in traced[-1:])
+        at_offset = writes.at(partition, batch.base_offset)
+        appends = [appended for appended in at_offset if appended.leader.epoch == batch.leader_epoch]
+        is_aborted = bool(appends) and not transactions.is_visible(appends[-1])
         if batch.base_offset < end and batch.is_intact and not is_aborted:
             for record in batch.records:
                 if record.key is not None and record.offset < end:

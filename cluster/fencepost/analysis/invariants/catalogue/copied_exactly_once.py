@@ -28,9 +28,10 @@ def original_name(value: str) -> str | None:
 
 
 def _copies(evidence: Evidence) -> Observations:
-    events = [one.event for one in select(evidence.trace, RecordAcknowledged, RecordConsumed)]
-    originals = {one.value for one in events if type(one) is RecordAcknowledged}
-    final = (one.value for one in events if type(one) is RecordConsumed and one.final)
+    """Return the number of copies of acknowledged records that were read back."""
+    events = [traced.event for traced in select(evidence.trace, RecordAcknowledged, RecordConsumed)]
+    originals = {event.value for event in events if type(event) is RecordAcknowledged}
+    final = (event.value for event in events if type(event) is RecordConsumed and event.final)
     return [(evidence.time_us, sum(original_name(value) in originals for value in final))]
 
 
@@ -96,7 +97,8 @@ class CopiedExactlyOnce(Invariant):
             partition = TopicPartition(original.topic, original.partition)
             message = f"{name}, which is {partition}@{original.offset}, was not copied to {output}"
             self.violated(Violation(time_us, message, partition, original.offset, name))
-        for again_us, copy in found[max(1, self._stored[name]) :]:
+        expected_count = max(1, self._stored[name])  # an original that was stored twice is copied twice
+        for again_us, copy in found[expected_count:]:
             partition = TopicPartition(copy.topic, copy.partition)
             message = f"{name} was copied twice: as {found[0][1].value} and as {copy.value}"
             self.violated(Violation(again_us, message, partition, copy.offset, copy.value))

@@ -46,7 +46,7 @@ class LogMatching(Invariant):
             self._wrong(traced, event, committed.end, "has a high watermark past what any leader committed,")
         elif (own := log.epoch_at(last)) != (epoch := committed.epoch_at(last)):
             # A leader drops the epochs of records that it deleted. The follower deletes its own on this response.
-            is_deleted = any(one.log_start_offset > last for one in partition.replicas.values())
+            is_deleted = any(replica.log_start_offset > last for replica in partition.replicas.values())
             if UNKNOWN_EPOCH not in (own, epoch) and not is_deleted:
                 self._wrong(traced, event, last, "has a different committed record at")
 

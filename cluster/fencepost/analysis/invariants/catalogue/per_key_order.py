@@ -86,7 +86,9 @@ class PerKeyOrder(Invariant):
                     key = batch.event.topic, record.key.decode("utf-8", "backslashreplace")
                     self._stored_in.setdefault(key, set()).add(batch.event.partition)
         for (topic, name), partitions in self._stored_in.items():
-            if len(partitions) > 1 and partitions not in self._consumed_from.get((topic, name), {}).values():
+            partitions_by_consumer = self._consumed_from.get((topic, name), {})
+            has_consumer_of_all = partitions in partitions_by_consumer.values()
+            if len(partitions) > 1 and not has_consumer_of_all:
                 reason = (
                     f"key {shown(name)} is in several partitions of {topic}, which have no common order. "
                     "Send each key to one partition, or check per-partition-order"
@@ -94,6 +96,7 @@ class PerKeyOrder(Invariant):
                 self.doubts.append(Doubt(reason, topic=topic))
 
     def _check_processing(self, evidence: Evidence, report: LateReport) -> None:
+        """Report a record that was processed after a later one with its key, or add a doubt if that is not certain."""
         order, late = report.order, report.late
         batch = evidence.ledger.writes.appended_by(late.origin, late.offset)
         clients = (*order.clients, *(() if batch is None else evidence.ledger.connections.names(batch.connection)))
@@ -110,6 +113,7 @@ class PerKeyOrder(Invariant):
             self.violated(Violation(late.time_us, message, order.key, late.offset, clients=clients, group=order.group))
 
     def _check_keys(self, evidence: Evidence, late: Overtaken) -> None:
+        """Report each overtaken record whose overtaker has the same key. If a key is not known, add a doubt."""
         batch, overtaker = late.batch, late.overtaker
         clients = evidence.ledger.connections.names(batch.connection)
         doubt = Doubt(late.doubt, topic=batch.event.topic, clients=clients)
@@ -119,8 +123,13 @@ class PerKeyOrder(Invariant):
             )
             self.doubts.append(replace(doubt, reason=late.doubt or reason))
             return
-        ahead = {one.key: one.offset for one in evidence.records[overtaker] if one.offset in late.overtaker_offsets}
-        if late.has_untraced_records and ahead.keys() - {None}:
+        ahead = {
+            record.key: record.offset
+            for record in evidence.records[overtaker]
+            if record.offset in late.overtaker_offsets
+        }
+        has_keyed_overtaker = bool(ahead.keys() - {None})
+        if late.has_untraced_records and has_keyed_overtaker:
             place = f"{batch.log.key}@{late.offsets[0]}"
             reason = (
                 f"{place} was resent late, and the keys of the other records in its failed batch are not known. "

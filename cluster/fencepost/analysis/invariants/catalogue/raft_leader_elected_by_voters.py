@@ -16,7 +16,7 @@ class RaftLeaderElectedByVoters(Invariant):
     """Count the votes of each election that the trace has from its start."""
 
     name = "raft-leader-elected-by-voters"
-    subject = each("Raft election", RaftRoleChanged, where=lambda one: one.role == "leader", persists=True)
+    subject = each("Raft election", RaftRoleChanged, where=lambda event: event.role == "leader", persists=True)
 
     def __init__(self) -> None:
         super().__init__()

@@ -15,7 +15,7 @@ class RaftOneVoterChangeAtATime(Invariant):
     """Compare each voter set that a leader appends with its previous one."""
 
     name = "raft-one-voter-change-at-a-time"
-    subject = each("voter set", RaftVotersChanged, where=lambda one: one.index > 1, persists=True)
+    subject = each("voter set", RaftVotersChanged, where=lambda event: event.index > 1, persists=True)
 
     def __init__(self) -> None:
         super().__init__()

@@ -17,7 +17,7 @@ class RaftVoterChangeAfterCommit(Invariant):
     """Track the leaders that have not committed yet. The first voter set, at index 1, is not a change."""
 
     name = "raft-voter-change-after-commit"
-    subject = each("voter set", RaftVotersChanged, where=lambda one: one.index > 1, persists=True)
+    subject = each("voter set", RaftVotersChanged, where=lambda event: event.index > 1, persists=True)
 
     def __init__(self) -> None:
         super().__init__()

@@ -74,20 +74,21 @@ class ReplicasIdentical(Invariant):
         (reference_node, reference), *others = committed.items()
         for node, batches in others:
             for offset in sorted({**reference, **batches}):
-                one, other = reference.get(offset), batches.get(offset)
-                if offset >= start and not _agree(one, other, has_gaps=has_gaps):
-                    message = f"{partition}@{offset}: {reference_node} has {_text(one)}, {node} has {_text(other)}"
+                expected, found = reference.get(offset), batches.get(offset)
+                if offset >= start and not _agree(expected, found, has_gaps=has_gaps):
+                    message = f"{partition}@{offset}: {reference_node} has {_text(expected)}, {node} has {_text(found)}"
                     self.violated(Violation(time_us, message, partition, offset))
                     break
 
 
-def _agree(one: ReplicaBatch | None, other: ReplicaBatch | None, *, has_gaps: bool) -> bool:
-    if one is None or other is None:
-        return one is other or has_gaps
-    is_same_batch = one.last_offset == other.last_offset and one.leader_epoch == other.leader_epoch
-    return (
-        is_same_batch and (has_gaps or one.crc == other.crc) and (one is other or (one.is_intact and other.is_intact))
-    )
+def _agree(first: ReplicaBatch | None, second: ReplicaBatch | None, *, has_gaps: bool) -> bool:
+    """Whether two replicas have the same batch at an offset. With `has_gaps`, compaction may have changed either."""
+    if first is None or second is None:
+        return first is second or has_gaps
+    is_same_batch = first.last_offset == second.last_offset and first.leader_epoch == second.leader_epoch
+    has_same_bytes = has_gaps or first.crc == second.crc
+    are_intact = first is second or (first.is_intact and second.is_intact)
+    return is_same_batch and has_same_bytes and are_intact
 
 
 def _text(batch: ReplicaBatch | None) -> str:

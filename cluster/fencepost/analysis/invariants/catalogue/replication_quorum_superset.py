@@ -55,9 +55,10 @@ class MaximalIsrCovers(Invariant):
         if leader is None or leader.role != "leader" or leader.leader_epoch != newest.leader_epoch:
             return
         waits_for, electable = leader.maximal_isr, newest.electable
-        if waits_for == electable or len(leader.isr) < self.model.min_isr(
-            leader.node, event.topic, len(newest.replicas)
-        ):
+        if waits_for == electable:
+            return
+        can_commit = len(leader.isr) >= self.model.min_isr(leader.node, event.topic, len(newest.replicas))
+        if not can_commit:
             return
         missing = [number for number in electable if number not in waits_for]
         reported = (*key, newest.partition_epoch)

@@ -69,19 +69,21 @@ class TransactionsAtomic(Invariant):
 
     def _cleaned(self, evidence: Evidence) -> set[str]:
         """Return the records that were not read back, and that deletion or compaction had reached."""
-        ledger, cleaned = evidence.ledger.writes, set()
-        unknown = {value for *_, one in self._resolved if one.outcome == "unknown" for value in one.values}
+        writes, cleaned = evidence.ledger.writes, set()
+        unknown = {
+            value for *_, resolved in self._resolved if resolved.outcome == "unknown" for value in resolved.values
+        }
         records: Iterable[Traced[Any]] = select(evidence.trace, RecordSent, RecordAcknowledged)
         for traced in records:
             event = traced.event
             if event.value in self._read:
                 continue
-            if isinstance(event, RecordAcknowledged) and ledger.is_cleaned(event, traced.time_us):
+            if isinstance(event, RecordAcknowledged) and writes.is_cleaned(event, traced.time_us):
                 cleaned.add(event.value)
             elif isinstance(event, RecordSent) and event.value in unknown:  # its offset is not known
-                own = (one for one in ledger.batches if one.appended_us >= traced.time_us)
+                later_batches = (batch for batch in writes.batches if batch.appended_us >= traced.time_us)
                 place = traced.node, (event.topic, event.partition)
-                first = next((one for one in own if (one.event.client, one.log.key) == place), None)
+                first = next((batch for batch in later_batches if (batch.event.client, batch.log.key) == place), None)
                 if first is not None and first.is_cleaned(first.offsets[0]):
                     cleaned.add(event.value)
         return cleaned
@@ -91,8 +93,8 @@ class TransactionsAtomic(Invariant):
         for traced in select(evidence.trace, RequestFailed):
             event = traced.event
             if event.error == "INVALID_TXN_STATE" and not event.injected:
-                own = [one for one in last_batches if one.event.client == event.client]
-                before = [one for one in own if one.appended_us <= traced.time_us]
+                own = [batch for batch in last_batches if batch.event.client == event.client]
+                before = [batch for batch in own if batch.appended_us <= traced.time_us]
                 if before and evidence.ledger.transactions.decision(before[-1]):
                     cause = "a delayed EndTxn request may have committed a part of its transaction"
                     self.doubts.append(
@@ -103,6 +105,7 @@ class TransactionsAtomic(Invariant):
                     )
 
     def _check_observed(self, evidence: Evidence, batches: list[LedgerBatch]) -> None:
+        """Check the acknowledged batches of one transaction of a user's client."""
         visible = [evidence.ledger.transactions.is_visible(batch) for batch in batches]
         name, clients = batches[0].event.transactional_id, evidence.ledger.connections.names(batches[0].connection)
         if False in visible and any(evidence.ledger.transactions.decision(batch) for batch in batches):
