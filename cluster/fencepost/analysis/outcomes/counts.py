@@ -47,7 +47,7 @@ class TopicRecords:
 
     def __str__(self) -> str:
         counts = {name: getattr(self, name) for name in LOG_OUTCOMES}
-        parts = [f"{n:,} {name}" for name, n in counts.items() if n or name in ("stored", "lost")]
+        parts = [f"{number:,} {name}" for name, number in counts.items() if number or name in ("stored", "lost")]
         copies = f"; {count(self.duplicates, 'duplicate')} in all" if self.duplicates else ""
         return f"{self.topic}: {', '.join(parts)}{copies}"
 
@@ -105,7 +105,9 @@ class GroupRecords:
     def _listed(self, outcomes: Sequence[str], always: Collection[str], labels: Mapping[str, str]) -> str:
         labels = {"before_subscription": "before it subscribed", "aborted": "aborted but processed", **labels}
         counts = {name: getattr(self, name) for name in outcomes}
-        return ", ".join(f"{n:,} {labels.get(name, name)}" for name, n in counts.items() if n or name in always)
+        return ", ".join(
+            f"{number:,} {labels.get(name, name)}" for name, number in counts.items() if number or name in always
+        )
 
 
 @dataclass(frozen=True, slots=True)

@@ -44,7 +44,7 @@ class KeyedRecord(Struct):
     is_acknowledged: bool = False
 
 
-class KeyHistory(Struct):
+class KeyRecords(Struct):
     """All records of one key, in the order of sending. `last` is the one with the highest known offset.
 
     `unplaced` are those that were sent, did not fail, and have no known offset.
@@ -61,9 +61,9 @@ class KeyedRecords:
     def __init__(self, setting: Setting) -> None:
         self._setting = setting
         self._records: dict[str, KeyedRecord] = {}
-        self._keys: dict[tuple[TopicPartition, str], KeyHistory] = {}
+        self._keys: dict[tuple[TopicPartition, str], KeyRecords] = {}
         self._acknowledged: dict[TopicPartition, dict[int, KeyedRecord]] = {}
-        self._clocks_lie = False
+        self._has_clock_fault = False
 
     # --- queries -----------------------------------------------------------------------------------
 
@@ -71,7 +71,7 @@ class KeyedRecords:
         """Return the keyed record with this name, or None."""
         return self._records.get(value)
 
-    def history(self, partition: TopicPartition, key: str) -> KeyHistory | None:
+    def with_key(self, partition: TopicPartition, key: str) -> KeyRecords | None:
         """Return the records that were sent to a partition with a key."""
         return self._keys.get((partition, key))
 
@@ -114,13 +114,13 @@ class KeyedRecords:
 
     def _is_old(self, record: KeyedRecord, time_us: int) -> bool:
         retention_us = self._setting.topic(record.partition.topic).delete_retention_ms * _US_PER_MS
-        return self._clocks_lie or time_us - record.sent_us >= retention_us
+        return self._has_clock_fault or time_us - record.sent_us >= retention_us
 
     # --- events ------------------------------------------------------------------------------------
 
     @property
     def handlers(self) -> Handlers:
-        """They fill the index."""
+        """The handlers that fill the index."""
         return {
             RecordSent.kind: self._on_sent,
             RecordAcknowledged.kind: self._on_acknowledged,
@@ -148,7 +148,7 @@ class KeyedRecords:
             self._keys[(record.partition, record.key)].unplaced.pop(record.value, None)
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
-        self._clocks_lie |= event.action == "clock"
+        self._has_clock_fault |= event.action == "clock"
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
         if not event.key:
@@ -158,7 +158,7 @@ class KeyedRecords:
             partition, event.key, event.value, event.tombstone, traced.node, len(self._records), traced.time_us
         )
         self._records[event.value] = record
-        known = self._keys.setdefault((partition, event.key), KeyHistory())
+        known = self._keys.setdefault((partition, event.key), KeyRecords())
         known.records.append(record)
         known.unplaced[event.value] = record
 

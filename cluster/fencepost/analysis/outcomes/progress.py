@@ -72,7 +72,9 @@ class GroupProgress:
         self._first_move = cursor.first_move or next(iter(self.moves), None)
         self._possible_reset = None if cursor.is_recorded else reads.possible_reset(cursor)
         others = () if cursor.is_recorded else reads.readers(cursor.key)
-        self.namesakes = [one for one in others if one is not cursor and one.clients.keys() & cursor.clients]
+        self.namesakes = [
+            reader for reader in others if reader is not cursor and reader.clients.keys() & cursor.clients
+        ]
         """The readers with the same client ID, whose fetches may have been mistaken for this group's."""
 
     def origins(self) -> Iterator[tuple[PartitionLog, Leadership]]:
@@ -88,7 +90,10 @@ class GroupProgress:
         offsets: range = WHOLE_LOG,
         compaction: Compaction = _unknown_compaction,
     ) -> Outcomes:
-        """Return the outcomes of the records that a leader appended at some offsets."""
+        """Return the outcomes of the records that a leader appended at some offsets.
+
+        `rest` starts as the records that are not done. Each step takes out, or classifies, a part of it.
+        """
         cursor = self._cursor
         delivered = cursor.delivered.get(origin, Ranges())
         done = cursor.processed.get(origin, Ranges()) if self.is_reported else delivered
@@ -97,63 +102,85 @@ class GroupProgress:
         records = self._in_scope(log, origin, offsets, done)
         rest = records - done
         done &= records
-
         committed = self._committed(log, origin)
+
+        # The group needs neither the records that compaction replaced, nor those from before it subscribed.
         candidates = rest.below(log.compacted_below)
         if candidates:  # a later compaction does not excuse a record that the group received and committed
             candidates -= (delivered - cursor.fetched_compacted).below(committed)
         superseded, unknown = compaction(log, candidates) if candidates and not log.removal else (candidates, Ranges())
         rest = rest - superseded - unknown
-        before = rest.below(self._subscription_offset(log, origin))
+        before_subscription = rest.below(self._subscription_offset(log, origin))
         if cursor.is_recorded:  # the application went back for the records that it polled
-            before -= delivered
-        rest -= before
+            before_subscription -= delivered
+        rest -= before_subscription
 
+        # A record is skipped if the committed offset or the position has passed it, or if it was deleted.
         unfetched = (rest - (delivered - cursor.abandoned)).below(passed(origin, self._position(log)))
         behind_seek = unfetched.within(self._abandoned_seek())
         moved_past = (unfetched - behind_seek) | rest.below(self._reset_offset(origin))
         moved_past -= self._restored(log)
-        skipped = rest.below(committed) | moved_past
+        committed_past = rest.below(committed)
         removed = (rest - delivered if self.is_running else rest).below(self._removed_below(log, origin))
-        behind_lost = (rest - removed) & self._unsettled_offsets(log, origin)
-        skipped = (skipped - behind_lost) | removed
+        behind_lost_commit = (rest - removed) & self._unsettled_offsets(log, origin)
+        skipped = ((committed_past | moved_past) - behind_lost_commit) | removed
+
+        # A record that precedes a processed one may still be in the application's queue.
         overtaken = (rest - skipped).below(done_end)
         if self.is_built_in:  # a workload processes its records in order
             skipped, overtaken = skipped | overtaken, Ranges()
         elif not self.is_running and cursor.commit is not None:  # the next member fetches them again
             overtaken = Ranges()
+
+        # Another reader with the same client ID may have made the fetches.
         if cursor.is_shared:  # only reports, commits and deletions are sure to concern the group
-            fetched = Ranges() if self.is_reported else done
-            ambiguous = ((rest & delivered) | moved_past) - rest.below(committed) - removed | fetched
+            known_from_fetches = (rest & delivered) | moved_past
+            certainly_skipped = committed_past | removed
+            done_by_fetch = Ranges() if self.is_reported else done
+            ambiguous = (known_from_fetches - certainly_skipped) | done_by_fetch
+        elif self.is_reported:
+            ambiguous = Ranges()
         else:
-            ambiguous = Ranges() if self.is_reported else self._ambiguous(origin, skipped, done.below(committed))
-        unknown, skipped, done = unknown | overtaken | ambiguous, skipped - ambiguous, done - ambiguous
+            ambiguous = self._ambiguous(origin, skipped, done.below(committed))
+        skipped, done = skipped - ambiguous, done - ambiguous
 
-        behind_commit = behind_lost | (rest - skipped).below(self._outdated_commit(log))
+        behind_commit = behind_lost_commit | (rest - skipped).below(self._outdated_commit(log))
         behind_move = (behind_seek | rest.below(passed(origin, self._possible_reset))) - skipped
-        unknown |= behind_commit | behind_move
-
-        repeated = offsets_of(cursor.repeats, origin, offsets) & done
-        pending = rest - skipped - unknown
+        unknown = unknown | overtaken | ambiguous | behind_commit | behind_move
         return Outcomes(
-            done, repeated, skipped, pending, before, unknown, overtaken, ambiguous, behind_commit, behind_move
+            done=done,
+            repeated=offsets_of(cursor.repeats, origin, offsets) & done,
+            skipped=skipped,
+            pending=rest - skipped - unknown,
+            before_subscription=before_subscription,
+            unknown=unknown,
+            overtaken=overtaken,
+            ambiguous=ambiguous,
+            behind_commit=behind_commit,
+            behind_move=behind_move,
         )
 
     # --- which records count -----------------------------------------------------------------------
 
     def _in_scope(self, log: PartitionLog, origin: Leadership, offsets: range, done: Ranges) -> Ranges:
         """Return the records that were written since the mark, and the older ones from the group's position on."""
-        writes, recent = self._ledger.writes, origin.end_before(self._since_us)
-        records, surviving = writes.consumable(log, origin, offsets), log.surviving(origin)
-        surviving = surviving.within(max(offsets.start, origin.inherited.end), offsets.stop)
-        start = self._cursor.start if self._cursor.start is not None else next((m.offset for m in self.moves), recent)
+        writes, end_at_mark = self._ledger.writes, origin.end_before(self._since_us)
+        records = writes.consumable(log, origin, offsets)
+        surviving = log.surviving(origin).within(max(offsets.start, origin.inherited.end), offsets.stop)
+        start = self._cursor.start
+        if start is None:
+            start = self.moves[0].offset if self.moves else end_at_mark
         partition = self._ledger.timeline.model.partitions.get(log.key)
-        if partition is not None and not partition.markers and not partition.transactions.unstable:
+        has_no_transactions = partition is not None and not partition.markers and not partition.transactions.unstable
+        if has_no_transactions:
             # The batches from before a mark may be forgotten. Without transactions, each offset is a record.
-            records |= surviving.below(recent if writes.is_traced else origin.end)
+            records |= surviving.below(end_at_mark if writes.is_traced else origin.end)
         elif not writes.is_traced:
             records |= done & surviving
-        return records.within(recent) | records.within(start, recent) | (done.below(recent) & log.surviving(origin))
+        written_since_mark = records.within(end_at_mark)
+        older_and_unread_at_mark = records.within(start, end_at_mark)
+        older_and_done = done.below(end_at_mark) & log.surviving(origin)
+        return written_since_mark | older_and_unread_at_mark | older_and_done
 
     def _last_done(self, log: PartitionLog, origin: Leadership, done: Ranges) -> int:
         """Return the highest offset of `done` that holds a record in scope, or -1."""
@@ -167,27 +194,32 @@ class GroupProgress:
         cursor, members = self._cursor, self._ledger.reads.members
         key = cursor.group, cursor.key.topic
         if key in members.assigned_us:
-            if log.versions and log.versions[0].time_us > members.joined_us[key]:
+            is_newer_partition = bool(log.versions) and log.versions[0].time_us > members.joined_us[key]
+            if is_newer_partition:
                 return members.joined_us[key]
-            if (cursor.first_assigned_us or 0) > members.assigned_us[key] + _ASSIGNMENT_SPREAD_US:
+            was_assigned_late = (cursor.first_assigned_us or 0) > members.assigned_us[key] + _ASSIGNMENT_SPREAD_US
+            if was_assigned_late:
                 return members.assigned_us[key]
         return members.assigned_us.get(key, 0) if self._first_move is None else self._first_move.time_us
 
     def _subscription_offset(self, log: PartitionLog, origin: Leadership) -> int:
         """Return the offset below which records were written before the group subscribed, and were passed over."""
         subscribed_us = self._subscribed_us(log)
-        deleted = max((one.below for one in log.deletions if one.time_us <= subscribed_us), default=0)
+        deleted = max((deletion.below for deletion in log.deletions if deletion.time_us <= subscribed_us), default=0)
         move, processed = self._first_move, self._cursor.processed.values()
         if move is None and not self._ledger.writes.is_traced and any(processed):  # an old trace has no fetches
-            return min(one.first for one in processed if one)
+            return min(offsets.first for offsets in processed if offsets)
         # A seek to an offset that was not looked up skips records. Without reports, any late start is a doubt.
         is_seek = move is not None and move.cause == "seek" and not self._was_listed(move)
         is_skip = is_seek and self.is_reported and not self.is_built_in
         start = deleted if move is None or is_skip else move.offset
-        rewinds = (one.offset for one in self.moves if one.cause == "operator-reset")  # they ask for older records
+        rewinds = (
+            reset.offset for reset in self.moves if reset.cause == "operator-reset"
+        )  # they ask for older records
         return passed(origin, TimedOffset(min([start, *rewinds]), subscribed_us))
 
     def _was_listed(self, move: Move) -> bool:
+        """Whether a ListOffsets response had given the client the offset that it moved to."""
         return move.offset in self._ledger.reads.listed[move.client, self._cursor.key]
 
     # --- how far the group has moved ---------------------------------------------------------------
@@ -214,54 +246,60 @@ class GroupProgress:
         if self.is_running:
             return commit.offset if is_truncated and self._is_unaware_of_leader(log) else 0
         stored = commit.offset if self._cursor.loaded is None else self._cursor.loaded
-        if any(0 <= stored < self._removed_below(log, one) for one in log.leaders):
+        if any(0 <= stored < self._removed_below(log, leader) for leader in log.leaders):
             return END_OF_LOG
         return commit.offset if is_truncated and commit.time_us < log.leaders[-1].began_us else 0
 
     def _is_unaware_of_leader(self, log: PartitionLog) -> bool:
         """Whether the histories have no move since the last election. A killed member may look like that."""
-        return self._cursor.is_recorded and all(one.time_us < log.leaders[-1].began_us for one in self.moves)
+        return self._cursor.is_recorded and all(move.time_us < log.leaders[-1].began_us for move in self.moves)
 
     def _unsettled_offsets(self, log: PartitionLog, origin: Leadership) -> Ranges:
         """Return the offsets that the group may or may not get again, because its last commit no longer holds."""
-        cursor, last = self._cursor, self._cursor.committed.get(log)
-        if last is None or log.removal is not None:
+        cursor, commit = self._cursor, self._cursor.committed.get(log)
+        if commit is None or log.removal is not None:
             return Ranges()
-        committed = self._committed(log, origin)
-        later = [one for one in self.moves if one.time_us > last.time_us]
-        if later and later[-1].time_us >= log.leaders[-1].began_us and later[-1].offset > log.leaders[-1].end:
-            return Ranges(range(later[-1].offset))  # its first fetch from there will be rejected
-        if any(one.cause in ("offset-lost", "offset-expired") for one in later):
-            return Ranges(range(min(one.offset for one in later), committed))
-        is_beyond_end = log.was_truncated(last.offset - 1) and last.offset > log.leaders[-1].end
-        is_lost = cursor.loaded is not None and cursor.loaded != last.offset
-        if self.is_running and is_beyond_end and not later:  # its member has yet to reset it
+        leader, committed = log.leaders[-1], self._committed(log, origin)
+        since_commit = [move for move in self.moves if move.time_us > commit.time_us]
+        if since_commit and since_commit[-1].time_us >= leader.began_us and since_commit[-1].offset > leader.end:
+            return Ranges(range(since_commit[-1].offset))  # its first fetch from there will be rejected
+        if any(move.cause in ("offset-lost", "offset-expired") for move in since_commit):
+            return Ranges(range(min(move.offset for move in since_commit), committed))
+
+        is_beyond_end = log.was_truncated(commit.offset - 1) and commit.offset > leader.end
+        is_lost = cursor.loaded is not None and cursor.loaded != commit.offset  # a new coordinator loaded another
+        if self.is_running and is_beyond_end and not since_commit:  # its member has yet to reset it
             return Ranges(range(committed))
-        if self.is_running and not (is_lost and cursor.is_recorded):
+        if self.is_running and not (is_lost and cursor.is_recorded):  # its member continues from its own position
             return Ranges()
+
+        # From here on, the outcome depends on where the next member starts.
         if cursor.removal is not None:
-            return Ranges(range(committed if cursor.removal[0] == "expired" else 0))
+            reason, _ = cursor.removal
+            return Ranges(range(committed if reason == "expired" else 0))
         if is_beyond_end:  # the next member resets it
             return Ranges(range(committed))
         if cursor.loaded is None or not is_lost:
             return Ranges()
-        return Ranges(range(max(0, min(cursor.loaded, last.offset)), max(cursor.loaded, last.offset)))
+        low, high = sorted((cursor.loaded, commit.offset))
+        return Ranges(range(max(0, low), high))
 
     def _abandoned_seek(self) -> int:
         """Return where the latest moves began, if they were seeks of a member that has been killed or stopped since."""
-        moves = (one for one in reversed(self.moves) if one.cause != "refetch")
-        starts = [one.previous for one in takewhile(lambda one: one.cause == "seek", moves) if one.previous >= 0]
+        moves = (move for move in reversed(self.moves) if move.cause != "refetch")
+        starts = [move.previous for move in takewhile(lambda move: move.cause == "seek", moves) if move.previous >= 0]
         if not starts or self.is_built_in:
             return END_OF_LOG
         was_interrupted = self._ledger.reads.members.was_interrupted(self._cursor, self._cursor.fetched_us)
         return min(starts) if was_interrupted else END_OF_LOG
 
     def _position(self, log: PartitionLog) -> TimedOffset | None:
+        """Return the group's position in a log: that of its latest fetch, or of a move that followed it."""
         position = self._cursor.positions.get(log)
-        if log.removal is None:
-            for move in self.moves[-1:]:
-                if position is None or move.time_us > position.time_us:
-                    return TimedOffset(move.offset, move.time_us)
+        if log.removal is None and self.moves:
+            move = self.moves[-1]
+            if position is None or move.time_us > position.time_us:
+                return TimedOffset(move.offset, move.time_us)
         return position
 
     def _reset_offset(self, origin: Leadership) -> int:
@@ -276,24 +314,26 @@ class GroupProgress:
         """Return the offsets that were deleted when a member reset to the earliest one, but that its successor gets."""
         if not log.restored_from or self.is_running or log.removal is not None:
             return Ranges()
-        starts = (one.offset for one in self.moves if one.lookup == EARLIEST and one.cause != "seek")
+        starts = (move.offset for move in self.moves if move.lookup == EARLIEST and move.cause != "seek")
         return Ranges(range(log.start_offset, max(starts, default=0)))
 
     def _removed_below(self, log: PartitionLog, origin: Leadership) -> int:
         """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
         end_us = self._ledger.reads.members.end_us or END_OF_LOG
-        deletions = [one for one in filter(None, (*log.deletions, log.removal)) if one.time_us <= end_us]
-        bounds = (TimedOffset(log.still_deleted_below(one), one.time_us) for one in deletions)
-        return max((passed(origin, one) for one in bounds), default=0)
+        deletions = [deletion for deletion in filter(None, (*log.deletions, log.removal)) if deletion.time_us <= end_us]
+        bounds = (TimedOffset(log.still_deleted_below(deletion), deletion.time_us) for deletion in deletions)
+        return max((passed(origin, bound) for bound in bounds), default=0)
 
     def _ambiguous(self, origin: Leadership, skipped: Ranges, committed: Ranges) -> Ranges:
         """Return the records whose outcome depends on which of several readers with one client ID is the group's."""
         cursor, found = self._cursor, Ranges()
         for other in self.namesakes:
-            theirs, began = other.delivered.get(origin, Ranges()), other.deliveries[0]
+            fetched_by_other, first_fetch = other.delivered.get(origin, Ranges()), other.deliveries[0]
             before_mark = min(other.start or 0, origin.end_before(self._since_us))
-            found |= (skipped & theirs) | skipped.below(before_mark)
-            is_concurrent = (cursor.first_assigned_us or 0) <= began.time_us <= (cursor.first_commit_us or END_OF_LOG)
-            if is_concurrent and any(move.offset == began.first for move in self.moves):
-                found |= committed - theirs
+            found |= (skipped & fetched_by_other) | skipped.below(before_mark)
+            is_concurrent = (
+                (cursor.first_assigned_us or 0) <= first_fetch.time_us <= (cursor.first_commit_us or END_OF_LOG)
+            )
+            if is_concurrent and any(move.offset == first_fetch.first for move in self.moves):
+                found |= committed - fetched_by_other
         return found

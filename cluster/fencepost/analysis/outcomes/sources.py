@@ -25,11 +25,11 @@ def with_client_activity(evidence: Evidence) -> Evidence:
     histories, cursors = evidence.ledger.histories, group_cursors(evidence.ledger)
     if histories.instances:
         recorded = RecordedCursors(_recorded_run(evidence))
-        cursors = [recorded.of(one) or one for one in cursors]
+        cursors = [recorded.of(cursor) or cursor for cursor in cursors]
     sent = SentRecords(histories.sends.values(), evidence.records)
     logs = FinalLogs(evidence.ledger, evidence.observed, evidence.records, evidence.since_us)
     overtaken = list(_overtaken(evidence, sent, logs))
-    before_abort = {one: reported_before_abort(logs, one) for one in cursors}
+    before_abort = {cursor: reported_before_abort(logs, cursor) for cursor in cursors}
     return replace(evidence, sent=sent, overtaken=overtaken, cursors=cursors, before_abort=before_abort)
 
 
@@ -46,14 +46,16 @@ def _recorded_run(evidence: Evidence) -> RecordedRun:
 
 
 def _overtaken(evidence: Evidence, sent: SentRecords, logs: FinalLogs) -> Iterator[Overtaken]:
+    """Yield the records that are out of order: first by the histories, then by inference for the other batches."""
     visible = list(filter(evidence.ledger.transactions.is_visible, evidence.observed))
     by_log: defaultdict[PartitionLog, list[LedgerBatch]] = defaultdict(list)
-    for batch in visible if evidence.ledger.histories.sends else ():
-        by_log[batch.log].append(batch)
+    if evidence.ledger.histories.sends:
+        for batch in visible:
+            by_log[batch.log].append(batch)
     for batches in by_log.values():
-        yield from sent.overtaken(sorted(batches, key=lambda one: one.event.base_offset))
+        yield from sent.overtaken(sorted(batches, key=lambda batch: batch.event.base_offset))
     yield from sent.possible_resends()
-    uncovered = {(one.event.client, one.log.key) for one in visible if not sent.covers(one)}
+    uncovered = {(batch.event.client, batch.log.key) for batch in visible if not sent.covers(batch)}
     for late in overtaken_records(logs, uncovered):
         if not (sent.covers(late.batch) and sent.covers(late.overtaker)):
             needs_history = evidence.is_running and not late.batch.is_confirmed

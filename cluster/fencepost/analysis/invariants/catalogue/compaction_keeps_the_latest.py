@@ -138,7 +138,7 @@ class CompactionKeepsTheLatest(Invariant):
         record = self._records.record(event.value)
         received = partition, event.key, event.tombstone
         if record is None or (record.partition, record.key, record.tombstone) != received:
-            is_key_of_workload = self._records.history(partition, event.key) is not None
+            is_key_of_workload = self._records.with_key(partition, event.key) is not None
             if record is not None or is_key_of_workload:
                 what = f"{event.value or 'nothing'} with key {event.key}"
                 message = f"{traced.node} received {what} at {_at(partition, event.offset)}, which no client sent"

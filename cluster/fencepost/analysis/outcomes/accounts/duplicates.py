@@ -28,6 +28,7 @@ def find_duplicates(evidence: Evidence) -> None:
 
 
 def _is_complete(evidence: Evidence, batch: LedgerBatch) -> bool:
+    """Whether all records of a batch were read from a replica's disk."""
     return len(evidence.records.get(batch, ())) == batch.event.count
 
 
@@ -64,9 +65,11 @@ def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> No
             evidence.findings.doubt("duplicate", batch_doubt(evidence, reason, batch))
         if is_complete:
             continue
-        if batch.acknowledged_us is None and event.acks != 0 and event.producer_id < 0:
+        may_be_resent = batch.acknowledged_us is None and event.acks != 0 and event.producer_id < 0
+        if may_be_resent:
             unacknowledged.setdefault((event.client, event.topic), batch)
-        if evidence.replicas and (event.count > 1 or event.first_record < 0):
+        is_identified_by_first_record = event.count <= 1 and event.first_record >= 0
+        if evidence.replicas and not is_identified_by_first_record:
             reason = (
                 f"{batch.log.key}@{event.base_offset} can no longer be read, so its records cannot be compared. "
                 f"{remedies.KEEP_RECORDS}"
@@ -77,6 +80,7 @@ def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> No
 def _duplicate(
     evidence: Evidence, original: LedgerBatch, offsets: Sequence[int], copy: LedgerBatch, again_at: int
 ) -> Finding:
+    """Return the finding that some records of `original` are stored again, from the offset `again_at` in `copy`."""
     place = f"{original.log.key}@{span(offsets[0], offsets[-1] + 1)}"
     message = f"{place} was stored again at {copy.log.key}@{again_at} by {shown(copy.event.client)}"
     if kind := evidence.sent.repetition(original, offsets[0], copy, again_at):

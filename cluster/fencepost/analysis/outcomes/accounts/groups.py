@@ -54,9 +54,9 @@ def group_cursors(ledger: Ledger) -> list[ReadCursor]:
 def account_for_groups(evidence: Evidence) -> list[Consumption]:
     """Return each group's outcomes by partition, and add findings and doubts about them."""
     reads, model, cursors = evidence.ledger.reads, evidence.ledger.timeline.model, evidence.cursors
-    has_consumed = {one.group for one in cursors if one.owner or (one.connection and _has_offsets(one))}
+    has_consumed = {cursor.group for cursor in cursors if cursor.owner or (cursor.connection and _has_offsets(cursor))}
     has_consumed |= reads.reporting & {client.group for client in evidence.setting.clients.values()}
-    is_current = {one.group for one in cursors if one.is_active}
+    is_current = {cursor.group for cursor in cursors if cursor.is_active}
     is_current |= {name for name, group in model.groups.items() if group.members}
     for group in sorted(reads.reporting - has_consumed):
         reason = (
@@ -64,7 +64,8 @@ def account_for_groups(evidence: Evidence) -> list[Consumption]:
             "Pass the consumer's group.id to processed()"
         )
         _doubt_reports(evidence, Doubt(reason))
-    for report in reads.unattributed[:1]:
+    if reads.unattributed:
+        report = reads.unattributed[0]
         place = f"{report.topic}-{report.partition}@{report.offset}"
         _doubt_reports(
             evidence,
@@ -74,11 +75,11 @@ def account_for_groups(evidence: Evidence) -> list[Consumption]:
             ),
         )
     subscribed = (
-        one
-        for one in cursors
-        if one.clients or one.processed or (one.group, one.key.topic) in reads.members.assigned_us
+        cursor
+        for cursor in cursors
+        if cursor.clients or cursor.processed or (cursor.group, cursor.key.topic) in reads.members.assigned_us
     )
-    return [_Account(evidence, one).settle() for one in subscribed if one.group in has_consumed & is_current]
+    return [_Account(evidence, cursor).settle() for cursor in subscribed if cursor.group in has_consumed & is_current]
 
 
 def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Consumption]:
@@ -93,7 +94,7 @@ def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Co
                 processed.setdefault((group, key), Counter()).update(offset for offset, _ in records)
                 times_us.setdefault((group, key), []).append((operation.ended_us, len(records)))
                 clients.setdefault(group, {})[operation.process] = None
-    skipped = Counter((one.consumer_group, one.key) for one in evidence.findings.kept.get("group-skip", ()))
+    skipped = Counter((skip.consumer_group, skip.key) for skip in evidence.findings.kept.get("group-skip", ()))
     found = []
     for (group, key), offsets in processed.items():
         stored = [offset for offset, value in history.versions[key].final_at.items() if value != probe_value(key)]
@@ -116,13 +117,13 @@ def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Co
 def totals(consumption: Iterable[Consumption]) -> list[GroupRecords]:
     """Add up each group's partitions."""
     by_group: dict[str, list[GroupRecords]] = {}
-    for one in consumption:
-        by_group.setdefault(one.records.group, []).append(one.records)
+    for part in consumption:
+        by_group.setdefault(part.records.group, []).append(part.records)
     return [_total(parts) for _, parts in sorted(by_group.items())]
 
 
 def _total(parts: Sequence[GroupRecords]) -> GroupRecords:
-    counts = (one.name for one in fields(parts[0]) if one.name not in ("group", "is_reported"))
+    counts = (column.name for column in fields(parts[0]) if column.name not in ("group", "is_reported"))
     sums: dict[str, Any] = {name: sum(getattr(part, name) for part in parts) for name in counts}
     return replace(parts[0], **sums)
 
@@ -178,7 +179,34 @@ class _Account:
         return is_workload(self._ledger.timeline.model, self._cursor.group)
 
     def _settle_records(self, log: PartitionLog, origin: Leadership) -> None:
+        """Count the committed records that one leader appended, and report those that were skipped."""
         cursor, found = self._cursor, self._progress.outcomes(log, origin, compaction=self._compacted)
+        self._doubt_unknown_records(log, found)
+        unfetched = self._unfetched(origin)
+        if unfetched:
+            self._doubt_report(unfetched.first, "no client had fetched it")
+        self._doubt_aborted_work(found)
+
+        # A record that is done counts as unknown if its report may be for another record, or for aborted work.
+        at_reused_offsets = (cursor.possible_repeats | self._possible_skips()) - found.repeated
+        uncertain = found.done & (unfetched | cursor.uncertain | self._possibly_undone | at_reused_offsets)
+        redone = (found.repeated & self._before_abort) - uncertain
+        self._earlier += len((found.done - uncertain).below(origin.end_before(self._evidence.since_us)))
+        uncertain |= redone
+        self._redone += len(redone)
+
+        once = found.done - found.repeated - uncertain
+        self._counts["processed" if self._progress.is_reported else "delivered"] += len(once)
+        self._counts["repeated"] += len(found.repeated - uncertain)
+        self._counts["before_subscription"] += len(found.before_subscription)
+        self._counts["skipped"] += len(found.skipped)
+        self._counts["unknown"] += len(found.unknown) + len(uncertain)
+        self._counts["pending"] += len(found.pending)
+        self._report_skips(log, origin, found.skipped, found.done)
+
+    def _doubt_unknown_records(self, log: PartitionLog, found: Outcomes) -> None:
+        """Add a doubt, with its remedy, for each kind of record that the group may or may not have skipped."""
+        cursor = self._cursor
         if found.overtaken:
             first = found.overtaken.first
             remedy = remedies.CATCH_UP if cursor.owner or cursor.commit or cursor.is_recorded else _NAME_GROUP
@@ -208,24 +236,6 @@ class _Account:
             client = shown(next(iter(cursor.clients)))
             reason = f"shares the client ID {client} with another reader of {cursor.key}: give each its own"
             self._doubt(reason, is_pending=self._progress.is_reported)
-        unfetched = self._unfetched(origin)
-        if unfetched:
-            self._doubt_report(unfetched.first, "no client had fetched it")
-        reused = cursor.possible_repeats | self._possible_skips()
-        self._doubt_aborted_work(found)
-        uncertain = found.done & (unfetched | cursor.uncertain | self._possibly_undone | (reused - found.repeated))
-        redone = (found.repeated & self._before_abort) - uncertain
-        self._earlier += len((found.done - uncertain).below(origin.end_before(self._evidence.since_us)))
-        uncertain |= redone
-        self._redone += len(redone)
-        once = found.done - found.repeated - uncertain
-        self._counts["processed" if self._progress.is_reported else "delivered"] += len(once)
-        self._counts["repeated"] += len(found.repeated - uncertain)
-        self._counts["before_subscription"] += len(found.before_subscription)
-        self._counts["skipped"] += len(found.skipped)
-        self._counts["unknown"] += len(found.unknown) + len(uncertain)
-        self._counts["pending"] += len(found.pending)
-        self._report_skips(log, origin, found.skipped, found.done)
 
     def _may_have_subscribed_earlier(self, log: PartitionLog) -> bool:
         """Whether a topic was created while its first member was in the group. The trace has no subscriptions."""
@@ -280,24 +290,31 @@ class _Account:
     # --- findings and doubts -----------------------------------------------------------------------
 
     def _report_skips(self, log: PartitionLog, origin: Leadership, skipped: Ranges, done: Ranges) -> None:
-        cursor = self._cursor
-        delivered = cursor.delivered.get(origin, Ranges())
-        cuts = {bound for one in delivered for bound in (one.start, one.stop)} if skipped else set()
-        if skipped:
-            cuts.update(bound for one in cursor.rolled_back for bound in (one.start, one.stop))
-            causes = (one for one in log.deletions if one.reason != "leader")
-            cuts.update(one.below for one, later in pairwise(causes) if one.reason != later.reason)
-            for move in self._progress.moves:
-                deleted = max((one.below for one in log.deletions if one.time_us <= move.time_us), default=0)
-                cuts.update((move.offset, deleted))
-                if earlier := bisect_left(cursor.commits, move.time_us, key=lambda one: one.time_us):
-                    cuts.add(cursor.commits[earlier - 1].offset)
+        """Add a finding for each range of skipped records that can have one cause."""
+        if not skipped:
+            return
+        delivered = self._cursor.delivered.get(origin, Ranges())
+        boundaries = self._cause_boundaries(log, delivered)
         for offsets in skipped:
-            inner = sorted(cut for cut in cuts if offsets.start < cut < offsets.stop)
+            inner = sorted(boundary for boundary in boundaries if offsets.start < boundary < offsets.stop)
             for first, end in pairwise((offsets.start, *inner, offsets.stop)):
                 self._report_skip(origin, range(first, end), done.next_from(end), was_fetched=first in delivered)
 
+    def _cause_boundaries(self, log: PartitionLog, delivered: Ranges) -> set[int]:
+        """Return the offsets at which the cause of a skip may differ from that of the record before."""
+        cursor = self._cursor
+        boundaries = {end for offsets in (*delivered, *cursor.rolled_back) for end in (offsets.start, offsets.stop)}
+        deletions = (deletion for deletion in log.deletions if deletion.reason != "leader")
+        boundaries.update(deletion.below for deletion, later in pairwise(deletions) if deletion.reason != later.reason)
+        for move in self._progress.moves:
+            deleted = max((deletion.below for deletion in log.deletions if deletion.time_us <= move.time_us), default=0)
+            boundaries.update((move.offset, deleted))
+            if earlier_commits := bisect_left(cursor.commits, move.time_us, key=lambda commit: commit.time_us):
+                boundaries.add(cursor.commits[earlier_commits - 1].offset)
+        return boundaries
+
     def _report_skip(self, origin: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool) -> None:
+        """Add the finding for consecutive skipped records. `resumed` is the next offset that the group finished."""
         cursor, evidence = self._cursor, self._evidence
         batch = self._ledger.writes.appended_by(origin, offsets.start)
         appended_us = origin.appended_us(offsets.start) if batch is None else batch.appended_us
@@ -344,7 +361,8 @@ class _Account:
     def _report_aborted(self, batch: LedgerBatch, offsets: range) -> None:
         cursor, first = self._cursor, offsets.start
         fetches = [run for run in cursor.deliveries if run.origin is batch.leader and first in run.offsets]
-        report = next(one for one in cursor.first_reports if (one.origin, one.offset) == (batch.leader, first))
+        reports = (report for report in cursor.first_reports if report.origin is batch.leader)
+        report = next(report for report in reports if report.offset == first)
         place = f"{cursor.key}@{span(first, offsets.stop)}"
         message = f"group {shown(cursor.group)} processed {place}, whose transaction was aborted"
         finding = replace(
@@ -391,7 +409,9 @@ class _Account:
         cursor, members = self._cursor, self._ledger.reads.members
         end = 0 if cursor.commit is None else cursor.commit.offset
         reports = sorted(cursor.possible_skips.items())
-        return Ranges.of(offset for offset, at in reports if offset < end and members.was_interrupted(cursor, at))
+        return Ranges.of(
+            offset for offset, time_us in reports if offset < end and members.was_interrupted(cursor, time_us)
+        )
 
     def _doubt_processing(self) -> None:
         """Add a doubt for each event after which a delivered record may not have been processed exactly once."""
@@ -418,8 +438,8 @@ class _Account:
     def _has_reset_past_deliveries(self) -> bool:
         """Whether a new member began at the log end, so that no member finishes what its predecessor had fetched."""
         first_us = next((run.time_us for run in self._cursor.deliveries), None)
-        resets = (one for one in self._progress.moves if one.is_new_owner and one.lookup == LATEST)
-        return first_us is not None and any(one.time_us > first_us for one in resets)
+        resets = (move for move in self._progress.moves if move.is_new_owner and move.lookup == LATEST)
+        return first_us is not None and any(move.time_us > first_us for move in resets)
 
     def _lost_delivery(self) -> RecordRange | None:
         """Return a fetch of records that were lost. A commit for them also passes the records that replace them."""
@@ -428,9 +448,11 @@ class _Account:
         return next((run for run in runs if not logs[run.origin].survives(run.origin, run.end - 1)), None)
 
     def _second_fetches(self) -> Iterator[int]:
+        """Yield an offset that the group fetched twice, and those that a reader with its client ID also fetched."""
         cursor = self._cursor
-        yield from (run.first for run in cursor.redeliveries[:1])
-        for other in (one for one in self._progress.namesakes if not one.group):
+        if cursor.redeliveries:
+            yield cursor.redeliveries[0].first
+        for other in (reader for reader in self._progress.namesakes if not reader.group):
             overlaps = (offsets & other.delivered.get(origin, Ranges()) for origin, offsets in cursor.delivered.items())
             yield from (overlap.first for overlap in overlaps if overlap)
 

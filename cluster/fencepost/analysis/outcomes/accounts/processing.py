@@ -73,10 +73,15 @@ def late_reports(evidence: Evidence) -> Iterator[LateReport]:
 
 
 def _position(report: Report) -> tuple[int, int]:
+    """Return a key that sorts reports in the order of the log, also across a truncation."""
     return report.origin.began_us, report.offset
 
 
 def _late_by_key(order: ProcessingOrder, keys: dict[tuple[Leadership, int], bytes | None]) -> Iterator[LateReport]:
+    """Yield the reports that follow one of a later record with the same key.
+
+    A record that is missing from `keys` could not be read, so it may have the key of any other.
+    """
     furthest = order.reports[0]
     furthest_unread: Report | None = None
     furthest_by_key: dict[bytes, Report] = {}
@@ -144,11 +149,11 @@ def repeats_of_aborted(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, Proc
 
     A producer sends the records of an aborted transaction again, so such a group does their work twice.
     """
-    groups = {one.records.group for one in evidence.consumption if one.records.aborted}
+    groups = {part.records.group for part in evidence.consumption if part.records.aborted}
     cursors = [cursor for cursor in reporting_cursors(evidence) if cursor.group in groups]
     copies = [ProcessedCopy(cursor, report) for cursor in cursors for report in cursor.first_reports]
     aborted: dict[tuple[object, ...], ProcessedCopy] = {}
-    for copy in sorted(copies, key=lambda one: one.report.time_us):
+    for copy in sorted(copies, key=lambda copy: copy.report.time_us):
         batch = evidence.ledger.writes.appended_by(copy.report.origin, copy.report.offset)
         if batch is None or (record := record_at(evidence.records.get(batch, ()), copy.report.offset)) is None:
             continue
@@ -174,7 +179,7 @@ def repeats_of_lost(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, Process
             elif batch is not None:
                 for attempt in (batch, *batch.possible_retries):
                     lost.setdefault((cursor.group, attempt), ProcessedCopy(cursor, report))
-    for batch, copy in kept if lost else ():
-        originals = (lost.get((copy.cursor.group, one)) for one in (batch, *batch.attempts, *batch.equals))
+    for batch, copy in kept:
+        originals = (lost.get((copy.cursor.group, attempt)) for attempt in (batch, *batch.attempts, *batch.equals))
         if original := next(filter(None, originals), None):
             yield original, copy

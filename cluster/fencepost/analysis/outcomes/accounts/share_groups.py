@@ -66,7 +66,7 @@ class _ShareAccount(Struct):
     def _is_built_in(self) -> bool:
         """One member of the user's makes it the user's group, whatever else has joined it."""
         ledger = self.evidence.ledger
-        return all(is_built_in(ledger.timeline.model, one) for one in ledger.shares.clients[self.cursor.group])
+        return all(is_built_in(ledger.timeline.model, client) for client in ledger.shares.clients[self.cursor.group])
 
     @property
     def _is_reported(self) -> bool:
@@ -108,6 +108,7 @@ class _ShareAccount(Struct):
         return records
 
     def _settle_finished(self, origin: Leadership, seen: SharedRecords, records: Ranges) -> None:
+        """Count the records that a member accepted or rejected. One that was accepted without a report is skipped."""
         accepted = seen.accepted & records
         unprocessed = accepted - seen.processed if self._is_reported else Ranges()
         self.counts["accepted"] += len(accepted - unprocessed)
@@ -116,6 +117,7 @@ class _ShareAccount(Struct):
         self._skip("share-unprocessed", origin, unprocessed, text, is_pending=self.evidence.is_running)
 
     def _settle_unfinished(self, origin: Leadership, seen: SharedRecords, rest: Ranges) -> None:
+        """Count the records that no member accepted or rejected. Each step takes one outcome out of `rest`."""
         cursor, evidence = self.cursor, self.evidence
         start = self._start_offset(origin)
         locked = cursor.locked(origin, evidence.time_us).within(start) & rest
@@ -138,7 +140,9 @@ class _ShareAccount(Struct):
         unworked = archived - seen.processed
         self._report("share-archived", origin, unworked, "never accepted {}, which reached the delivery limit")
         self._skip("share-removed", origin, removed, "had not finished {} when it was deleted", done=seen.processed)
-        late = Ranges.of(one for offsets in passed_over for one in offsets if self._is_appended_late(origin, one))
+        late = Ranges.of(
+            offset for offsets in passed_over for offset in offsets if self._is_appended_late(origin, offset)
+        )
         moved = "moved its start offset past {}, which no member had finished"
         self._skip("share-skip", origin, passed_over - late, moved)
         self._skip("share-skip", origin, late, "never received {}, which was appended below its start offset")
@@ -159,6 +163,7 @@ class _ShareAccount(Struct):
             )
 
     def _settle_repeats(self, origin: Leadership, seen: SharedRecords, records: Ranges) -> None:
+        """Count and report the records that were delivered or finished more than once."""
         key = self.cursor.log.key
         verb = "processed" if self._is_reported else "accepted"
         # The counts cover committed records. Work on an aborted or lost one is repeated all the same.
@@ -172,6 +177,7 @@ class _ShareAccount(Struct):
             self._doubt("group-repeat", f"received {key}@{redelivered.first} twice. {remedy}")
 
     def _settle_aborted(self, origin: Leadership, seen: SharedRecords) -> None:
+        """Count and report the finished records whose transaction was aborted. An open one adds a doubt."""
         done = seen.processed if self._is_reported else seen.accepted
         verb = "processed" if self._is_reported else "accepted"
         for _, offsets, is_aborted in uncommitted(self.evidence, origin, done):
@@ -199,7 +205,9 @@ class _ShareAccount(Struct):
     def _deleted_while_locked(self, origin: Leadership, seen: SharedRecords) -> Ranges:
         """Return the records that a member may have acknowledged after their deletion, which leaves no trace."""
         locks = seen.unanswered.items()
-        return seen.delivered & Ranges.of(at for at, until_us in locks if at < self._removed_below(origin, until_us))
+        return seen.delivered & Ranges.of(
+            offset for offset, until_us in locks if offset < self._removed_below(origin, until_us)
+        )
 
     def _is_appended_late(self, origin: Leadership, offset: int) -> bool:
         """Whether the start offset was already beyond a record when it was appended, as after a truncation."""
@@ -208,8 +216,10 @@ class _ShareAccount(Struct):
 
     def _may_have_lost_start_offset(self) -> bool:
         """Whether the log has been truncated below the last known start offset, which no leader has loaded since."""
-        log, last = self.cursor.log, self.cursor.starts[-1:]
-        return any(one.time_us < log.leaders[-1].began_us and log.was_truncated(one.offset - 1) for one in last)
+        if not self.cursor.starts:
+            return False
+        log, start = self.cursor.log, self.cursor.starts[-1]
+        return start.time_us < log.leaders[-1].began_us and log.was_truncated(start.offset - 1)
 
     def _start_offset(self, origin: Leadership) -> int:
         """Return the offset below which the group never receives a leader's records."""
@@ -227,12 +237,13 @@ class _ShareAccount(Struct):
     def _removed_below(self, origin: Leadership, until_us: int = END_OF_LOG) -> int:
         """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
         log, end_us = self.cursor.log, min(until_us, self.evidence.ledger.reads.members.end_us or END_OF_LOG)
-        deletions = [one for one in filter(None, (*log.deletions, log.removal)) if one.time_us <= end_us]
+        deletions = [deletion for deletion in filter(None, (*log.deletions, log.removal)) if deletion.time_us <= end_us]
         start = self._start_offset(origin)  # the group does not return to records that an election brought back
         bounds = (
-            TimedOffset(max(log.still_deleted_below(one), min(one.below, start)), one.time_us) for one in deletions
+            TimedOffset(max(log.still_deleted_below(deletion), min(deletion.below, start)), deletion.time_us)
+            for deletion in deletions
         )
-        return max((passed(origin, one) for one in bounds), default=0)
+        return max((passed(origin, bound) for bound in bounds), default=0)
 
     def _compacted(self, unfinished: Ranges) -> Ranges:
         """Return the records that compaction has replaced, which no member needs, or that it may have."""
@@ -259,6 +270,7 @@ class _ShareAccount(Struct):
         done: Ranges | None = None,
         is_pending: bool = False,
     ) -> None:
+        """Count records as skipped, and report those that are not `done`."""
         self.counts["skipped"] += len(records)
         self._report(anomaly, origin, records - (done or Ranges()), text, is_pending=is_pending)
 
@@ -271,14 +283,15 @@ class _ShareAccount(Struct):
             anomaly, "", str(key), 0, "", "", 0, consumer_group=group, owners=self._clients, is_pending=is_pending
         )
         for offsets in records:
-            singles = (self._at(common, origin, offset) for offset in offsets)
+            singles = (self._about_record(common, origin, offset) for offset in offsets)
             for _, same in groupby(singles, self._reason):
                 first, *rest = same
                 place = f"{key}@{span(first.offset, first.offset + 1 + len(rest))}"
                 message = f"share group {shown(group)} {text.format(place)}"
                 self.evidence.findings.add(replace(first, message=message, count=1 + len(rest)))
 
-    def _at(self, finding: Finding, origin: Leadership, offset: int) -> Finding:
+    def _about_record(self, finding: Finding, origin: Leadership, offset: int) -> Finding:
+        """Return a finding for one record, with the time at which it was repeated, deleted or passed."""
         batch = self.evidence.ledger.writes.appended_by(origin, offset)
         if finding.anomaly == "share-repeat":
             time_us = self._repeats_us(self.cursor.records[origin])[offset]
@@ -290,7 +303,10 @@ class _ShareAccount(Struct):
 
     def _deleted_us(self, offset: int, appended_us: int) -> int | None:
         deletions = filter(None, (*self.cursor.log.deletions, self.cursor.log.removal))
-        return next((one.time_us for one in deletions if one.below > offset and one.time_us >= appended_us), None)
+        return next(
+            (deletion.time_us for deletion in deletions if deletion.below > offset and deletion.time_us >= appended_us),
+            None,
+        )
 
     def _reason(self, finding: Finding) -> str:
         found = self.explain(finding)

@@ -31,7 +31,7 @@ Versions = Mapping[str, KeyVersions]
 
 _MISSING = ("unseen", "vanished", "lost-write")
 _OUTCOMES: dict[str, LogOutcome] = {"unseen": "lost", "vanished": "lost", "removed": "removed", "blocked": "blocked"}
-_FATES: dict[LogOutcome, str] = {"removed": "was deleted later", "blocked": "is stored, but cannot be read"}
+_OUTCOME_TEXTS: dict[LogOutcome, str] = {"removed": "was deleted later", "blocked": "is stored, but cannot be read"}
 
 
 def compare_reports(
@@ -50,7 +50,7 @@ def compare_reports(
     writes.aborted_reads(versions, operations, others)
     reads.poll_orders(versions, operations, others)
     writes.send_orders(versions, operations, others)
-    yield from (one for one in others.all() if not _is_order_across_deletion(evidence, one))
+    yield from (finding for finding in others.all() if not _is_order_across_deletion(evidence, finding))
 
 
 def history_findings(evidence: Evidence, history: HistoryReport, explain: Explain) -> Iterator[Finding]:
@@ -72,15 +72,17 @@ def batches_of(ledger: Ledger, versions: Versions, finding: Finding, offset: int
         return [finding.batch] if finding.batch in found else found[-1:]
     known = versions[finding.key]
     if known.final_at.get(offset) == finding.value:
-        found = [one for one in found if one.survives and one.log.removal is None]
+        found = [batch for batch in found if batch.survives and batch.log.removal is None]
     sender = known.senders.get(finding.value)
     if sender is None:
         return found
-    found = [one for one in found if one.appended_us >= sender.invoked_us]
-    found = [one for one in found if one.event.client == sender.process] or found
-    acknowledged = [one for one in found if one.acknowledged_us is not None and one.appended_us <= sender.ended_us]
+    found = [batch for batch in found if batch.appended_us >= sender.invoked_us]
+    found = [batch for batch in found if batch.event.client == sender.process] or found
+    acknowledged = [
+        batch for batch in found if batch.acknowledged_us is not None and batch.appended_us <= sender.ended_us
+    ]
     if acknowledged and (finding.key, finding.value, offset) in sender.sends:
-        return [max(acknowledged, key=lambda one: one.appended_us)]
+        return [max(acknowledged, key=lambda batch: batch.appended_us)]
     return found
 
 
@@ -88,7 +90,8 @@ def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounts, finding: Fin
     """Return the ledger's outcome of a missing value, at the offset where it was acknowledged or else first seen."""
     known = versions[finding.key]
     sender = known.senders.get(finding.value)
-    offset = finding.offset if sender is None or sender.sends[0][2] < 0 else sender.sends[0][2]
+    acknowledged_at = -1 if sender is None else sender.sends[0][2]
+    offset = acknowledged_at if acknowledged_at >= 0 else finding.offset
     batches = batches_of(ledger, versions, finding, offset) if offset >= 0 else []
     if not batches or not batches[0].survives:  # any later batch at that offset has other records
         return "lost"
@@ -97,10 +100,12 @@ def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounts, finding: Fin
         return "lost"
     if not logs.is_removed(batch, offset):
         return "blocked" if logs.is_blocked(batch) and ledger.transactions.is_visible(batch) else "lost"
-    others = (one for one in known.repeats.get(finding.value, ()) if one != offset)
-    copies = ((copy, one) for one in others for copy in batches_of(ledger, versions, finding, one)[:1])
-    lacks_copy = any(copy.survives and not logs.is_removed(copy, one) for copy, one in copies)
-    return "lost" if lacks_copy else "removed"
+    # The record was deleted on purpose. But the read-back must still have returned any other copy of it.
+    for other_offset in known.repeats.get(finding.value, ()):
+        copies = batches_of(ledger, versions, finding, other_offset) if other_offset != offset else []
+        if copies and copies[0].survives and not logs.is_removed(copies[0], other_offset):
+            return "lost"
+    return "removed"
 
 
 def _with_outcome(finding: Finding, outcome: LogOutcome) -> Iterator[Finding]:
@@ -108,7 +113,7 @@ def _with_outcome(finding: Finding, outcome: LogOutcome) -> Iterator[Finding]:
     if outcome == "lost":
         yield finding
     elif finding.acknowledged:
-        message = f"{finding.value} was acknowledged to {finding.process} and {_FATES[outcome]}"
+        message = f"{finding.value} was acknowledged to {finding.process} and {_OUTCOME_TEXTS[outcome]}"
         yield replace(finding, anomaly=outcome, message=message)
 
 
@@ -116,28 +121,29 @@ def _is_order_across_deletion(evidence: Evidence, finding: Finding) -> bool:
     """Whether a record seems to overtake its predecessor only because its topic was created again, from offset 0."""
     if finding.anomaly != "nonmonotonic-send":
         return False
-    own, earlier = (
-        [
-            batch
-            for batch in evidence.ledger.writes.at(finding.partition, offset)
-            if batch.event.client == finding.process
-        ]
-        for offset in (finding.offset, finding.previous)
-    )
-    later = [batch for batch in own if batch.appended_us <= finding.time_us][-1:]
-    if not later or not any(one.log.removal and one.appended_us < later[0].appended_us for one in earlier):
+
+    def own_batches_at(offset: int) -> list[LedgerBatch]:
+        batches = evidence.ledger.writes.at(finding.partition, offset)
+        return [batch for batch in batches if batch.event.client == finding.process]
+
+    candidates = [batch for batch in own_batches_at(finding.offset) if batch.appended_us <= finding.time_us]
+    if not candidates:
         return False
-    sent_ms = later[0].event.first_timestamp
-    return not any(one.log is later[0].log and one.event.first_timestamp <= sent_ms for one in earlier)
+    later, predecessors = candidates[-1], own_batches_at(finding.previous)
+    is_in_deleted_log = any(batch.log.removal and batch.appended_us < later.appended_us for batch in predecessors)
+    is_in_same_log = any(
+        batch.log is later.log and batch.event.first_timestamp <= later.event.first_timestamp for batch in predecessors
+    )
+    return is_in_deleted_log and not is_in_same_log
 
 
 def count_workloads(evidence: Evidence, by_key: Versions, counts: Counts) -> None:
     """Count the records that workloads sent."""
     missing = {
-        (one.key, one.value): outcome
+        (finding.key, finding.value): outcome
         for anomaly, outcome in _OUTCOMES.items()
-        for one in evidence.findings.kept.get(anomaly, ())
-        if one.batch is None and one.acknowledged
+        for finding in evidence.findings.kept.get(anomaly, ())
+        if finding.batch is None and finding.acknowledged
     }
     for key, versions in by_key.items():
         partition = TopicPartition.parse(key)
