@@ -3,10 +3,6 @@
 A configuration alone permits nothing here: acks=1 explains a loss only if a new leader started without the record
 before it was committed, and retention only if the log start offset passed it. `Causes.explain` finds the batches that
 held the record, and looks for the event that affected them. An anomaly without such an event fails the run.
-
-For example, b1 acknowledges offset 7 with acks=1 and is killed. b2 becomes leader with a log end offset of 7, and the
-record was never committed, so the loss is permitted. If b2 had the record and it is still missing at the end, that
-election does not explain it.
 """
 
 from __future__ import annotations
@@ -54,7 +50,7 @@ class Causes:
         self._losses = losses
         self._consumers = consumers = ObservedCauses(evidence, versions, losses)
         self._recorded = RecordedCauses(evidence, losses)
-        self._cursors = {(one.group, one.key): one for one in evidence.cursors}
+        self._cursors = {(cursor.group, cursor.key): cursor for cursor in evidence.cursors}
         self._producers = ProducerCauses(evidence, versions, losses)
         self._missed_marker = cache(self._find_missed_marker)  # one transaction can block thousands of records
         shares = ShareCauses(evidence, losses)
@@ -78,6 +74,7 @@ class Causes:
         return self._explainers.get(finding.anomaly, self._by_client)(finding)
 
     def _of_group(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a skip or a repeat by the histories of the group's members if there are any, or else by its fetches."""
         cursor = self._cursors.get((finding.consumer_group, finding.partition))
         if isinstance(cursor, RecordedCursor):
             return self._recorded.explain(finding, cursor)
@@ -89,6 +86,7 @@ class Causes:
         return permission(finding.anomaly, Circumstances(client, TopicSetting(), self._setting, DiskFault()))
 
     def _aborted_or_failed(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain why a consumer received a record whose send failed, or whose transaction was aborted."""
         retried = first_permission(map(self._producers.failed_retry, self._batches(finding, finding.offset)))
         return retried or self._read_uncommitted(finding) or self._transaction_lost(finding)
 
@@ -107,18 +105,21 @@ class Causes:
         return batches_of(self._evidence.ledger, self._versions, finding, offset)
 
     def _lost(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a missing record. If it was stored several times, each copy needs a cause."""
         if finding.offset < 0:
-            if self._setting.client(finding.process).acks != "0":
-                sender = self._versions[finding.key].senders.get(finding.value)
-                if sender is None:
-                    return None
-                return self._consumers.injected(
-                    finding, "DUPLICATE_SEQUENCE_NUMBER", sender.invoked_us, sender.ended_us
-                )
-            return self._lost_without_acks(finding)
+            return self._lost_without_offset(finding)
         copies = () if finding.batch else self._versions[finding.key].repeats.get(finding.value, ())
         causes = [self._removed(finding, offset) for offset in copies or [finding.offset]]
         return causes[0] if all(causes) else self._discarded(finding)
+
+    def _lost_without_offset(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a missing record whose send succeeded without an offset: with acks=0, or as a supposed duplicate."""
+        if self._setting.client(finding.process).acks == "0":
+            return self._lost_without_acks(finding)
+        sender = self._versions[finding.key].senders.get(finding.value)
+        if sender is None:
+            return None
+        return self._consumers.injected(finding, "DUPLICATE_SEQUENCE_NUMBER", sender.invoked_us, sender.ended_us)
 
     def _lost_without_acks(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a missing record that has no offset. Any later batch of its client may have held it."""
@@ -135,9 +136,10 @@ class Causes:
         may_be_deleted = self._cleaned_us.get((finding.process, finding.partition), -1) >= sender.invoked_us
         found = (contract.ACKS_0_OR_DELETED if may_be_deleted else contract.ACKS_0).because(sent)
         attempts = self._attempts.get((finding.process, finding.partition), [])
-        first = bisect_left(attempts, sender.invoked_us, key=lambda one: one.arrived_us)
-        rejected = [one for one in attempts[first : first + 1] if isinstance(one, Rejection)]
-        return found.because(*(self._producers.attempted("the next batch", one) for one in rejected))
+        next_index = bisect_left(attempts, sender.invoked_us, key=lambda attempt: attempt.arrived_us)
+        if next_index < len(attempts) and isinstance(rejection := attempts[next_index], Rejection):
+            return found.because(self._producers.attempted("the next batch", rejection))
+        return found
 
     @cached_property
     def _committed_without_acks(self) -> Mapping[tuple[str, TopicPartition], dict[object, tuple[LedgerBatch, int]]]:
@@ -147,12 +149,16 @@ class Causes:
         """
         found: dict[tuple[str, TopicPartition], dict[object, tuple[LedgerBatch, int]]] = {}
         for (client, partition), attempts in self._attempts.items():
-            batches = (one for one in attempts if isinstance(one, LedgerBatch) and one.event.acks == 0)
-            lost = [one for one in batches if not one.survives and one.log.was_committed(one.leader, one.offsets[0])]
+            batches = (batch for batch in attempts if isinstance(batch, LedgerBatch) and batch.event.acks == 0)
+            lost = [
+                batch
+                for batch in batches
+                if not batch.survives and batch.log.was_committed(batch.leader, batch.offsets[0])
+            ]
             if not lost or str(partition) not in self._versions:
                 continue
             senders = self._versions[str(partition)].senders
-            sent = [value for value, one in senders.items() if one.process == client and one.outcome == OK]
+            sent = [value for value, send in senders.items() if send.process == client and send.outcome == OK]
             positions = {value: position for position, value in enumerate(sent)}
             places = found[client, partition] = {}
             for batch in lost:
@@ -166,33 +172,40 @@ class Causes:
         """The batches that each client sent to each partition, in order of arrival."""
         found = defaultdict(list)
         attempts: list[Attempt] = [*self._writes.batches, *self._writes.rejections]
-        for one in sorted(attempts, key=lambda one: one.arrived_us):
-            found[one.event.client, TopicPartition(one.event.topic, one.event.partition)].append(one)
+        for attempt in sorted(attempts, key=lambda attempt: attempt.arrived_us):
+            found[attempt.event.client, TopicPartition(attempt.event.topic, attempt.event.partition)].append(attempt)
         return found
 
     @cached_property
     def _cleaned_us(self) -> Mapping[tuple[str, TopicPartition], int]:
         """By client and partition: when the last batch that deletion or compaction may have removed was appended."""
-        cleaned = (one for one in self._writes.batches if one.is_cleaned(one.event.base_offset))
-        return {(one.event.client, one.log.key): one.appended_us for one in cleaned}
+        cleaned = (batch for batch in self._writes.batches if batch.is_cleaned(batch.event.base_offset))
+        return {(batch.event.client, batch.log.key): batch.appended_us for batch in cleaned}
 
     def _removed(self, finding: Finding, offset: int) -> PermittedAnomaly | None:
+        """Explain why the record at an offset cannot be read: an election dropped it, or it is deleted or hidden."""
         for batch in self._batches(finding, offset):
-            if not batch.survives:
-                found = self._producers.dropped(batch, offset)
+            if batch.survives:
+                found = self._deleted_or_hidden(finding, batch, offset)
             else:
-                lacks_marker = self._transactions.decision(batch) and not self._transactions.is_visible(batch)
-                found = None
-                if finding.anomaly == "removed" or not lacks_marker:  # or else it is lost even without a deletion
-                    found = self._losses.deleted(batch, offset, self._evidence.time_us)
-                    found = found or self._compacted_without_key(batch, offset)
-                is_blocked = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
-                if found is None and (is_blocked or not self._transactions.is_visible(batch)):
-                    may_be_earlier = is_blocked or self._transactions.missed_commit_marker(batch)
-                    found = self._transaction_lost(finding, 0 if may_be_earlier else batch.appended_us)
+                found = self._producers.dropped(batch, offset)
             if found is not None:
                 return found
         return None
+
+    def _deleted_or_hidden(self, finding: Finding, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
+        """Explain a missing record that every leader had: by a deletion, or by the state of a transaction."""
+        is_visible = self._transactions.is_visible(batch)
+        lacks_marker = self._transactions.decision(batch) and not is_visible
+        if finding.anomaly == "removed" or not lacks_marker:  # or else it is lost even without a deletion
+            deleted = self._losses.deleted(batch, offset, self._evidence.time_us)
+            if found := deleted or self._compacted_without_key(batch, offset):
+                return found
+        is_blocked = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
+        if is_visible and not is_blocked:
+            return None
+        may_be_earlier = is_blocked or self._transactions.missed_commit_marker(batch)
+        return self._transaction_lost(finding, 0 if may_be_earlier else batch.appended_us)
 
     def _compacted_without_key(self, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
         """Explain a record without a key, in a topic that was changed to compaction afterwards."""
@@ -208,20 +221,19 @@ class Causes:
         partition = model.partitions.get(finding.partition)
         if partition is not None and partition.transactions.unstable:
             oldest = partition.transactions.unstable[0]
-            for batch in self._writes.at(finding.partition, oldest.first_offset)[-1:]:
-                state = model.transactions.get(batch.event.transactional_id)
+            if batches := self._writes.at(finding.partition, oldest.first_offset):
+                state = model.transactions.get(batches[-1].event.transactional_id)
                 if state is not None and (state.producer_id, state.state) == (oldest.producer_id, "Ongoing"):
-                    left_open = facts.LeftOpen(
-                        self._producers.append_of(batch), state.transactional_id, oldest.first_offset
-                    )
+                    append = self._producers.append_of(batches[-1])
+                    left_open = facts.LeftOpen(append, state.transactional_id, oldest.first_offset)
                     return contract.OPEN_TRANSACTION.because(left_open)
         return self._transaction_lost(finding)
 
     def _overwritten(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain why clients saw two different records at one offset."""
         batches = self._writes.at(finding.partition, finding.offset)
-        return first_permission(self._producers.dropped(batch, finding.offset) for batch in batches) or self._discarded(
-            finding
-        )
+        dropped = first_permission(self._producers.dropped(batch, finding.offset) for batch in batches)
+        return dropped or self._discarded(finding)
 
     def _discarded(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a record that a leader took for a retry, because its producer was given an epoch that was in use."""
@@ -235,10 +247,10 @@ class Causes:
 
     def _transaction_lost(self, finding: Finding, since_us: int = 0) -> PermittedAnomaly | None:
         """Explain a transaction that hangs or has the wrong outcome, or a record that is behind such a transaction."""
-        own = self._batches(finding, finding.offset)
-        suspects = [one for one in own if one.event.transactional_id]
+        record_batches = self._batches(finding, finding.offset)
+        suspects = [batch for batch in record_batches if batch.event.transactional_id]
         partition = self._timeline.model.partitions.get(finding.partition)
-        hanging = [one.first_offset for one in partition.transactions.unstable] if partition else []
+        hanging = [transaction.first_offset for transaction in partition.transactions.unstable] if partition else []
         for offset in (*hanging, self._evidence.stable_offsets.get(finding.partition, finding.offset)):
             if offset < finding.offset:
                 suspects += self._writes.at(finding.partition, offset)
@@ -247,10 +259,10 @@ class Causes:
             return contract.UNVERIFIED_TRANSACTION.because(
                 self._producers.appended("a late record", late, late.offsets[0])
             )
-        state = self._timeline.coordinating(TRANSACTION_TOPIC, (one.event.transactional_id for one in suspects))
+        state = self._timeline.coordinating(TRANSACTION_TOPIC, (batch.event.transactional_id for batch in suspects))
         return (
-            first_permission(map(self._aborted_by_operator, own))
-            or first_permission(map(self._ended_early, own))
+            first_permission(map(self._aborted_by_operator, record_batches))
+            or first_permission(map(self._ended_early, record_batches))
             or first_permission(map(self._missed_marker, suspects))
             or first_permission(map(self._marker_lost, suspects))
             or self._losses.state_lost({*state, finding.partition}, since_us)
@@ -272,17 +284,20 @@ class Causes:
             return None
         offset = marker.event.offset
         removals = {
-            one.node: one.time_us
-            for one in select(self._evidence.trace, MarkersCompacted)
-            if (one.event.topic, one.event.partition) == log.key and offset in one.event.offsets
+            traced.node: traced.time_us
+            for traced in select(self._evidence.trace, MarkersCompacted)
+            if (traced.event.topic, traced.event.partition) == log.key and offset in traced.event.offsets
         }
         if not removals:
             return None
         for leader in log.leaders:
             had_batch_us = self._copied_us(leader, log.key, batch.event.base_offset)
             copied_us = self._copied_us(leader, log.key, offset)
-            source = next((one.node for one in reversed(log.leaders) if one.began_us <= copied_us), "")
-            if source in removals and 0 <= had_batch_us < removals[source] < copied_us:
+            source = next(
+                (candidate.node for candidate in reversed(log.leaders) if candidate.began_us <= copied_us), ""
+            )
+            missed_marker = source in removals and 0 <= had_batch_us < removals[source] < copied_us
+            if missed_marker:  # it had the records, and caught up only after its source had removed the marker
                 when = self._losses.at(removals[source], MarkersCompacted, node=source, **log.key._asdict())
                 removed = facts.MarkerRemoved(when, log.key, offset, leader.node)
                 return contract.MARKER_EXPIRED.because(removed, self._losses.took_over(log.key, leader, offset))
@@ -291,11 +306,15 @@ class Causes:
     def _copied_us(self, leader: Leadership, key: TopicPartition, offset: int) -> int:
         """Return when a leader's log last grew past an offset before it took over, or -1."""
         found, end = -1, 0
-        for one in select(self._evidence.trace, BatchAppended):
-            event = one.event
-            if one.node == leader.node and (event.topic, event.partition) == key and one.time_us <= leader.began_us:
+        for traced in select(self._evidence.trace, BatchAppended):
+            event = traced.event
+            if (
+                traced.node == leader.node
+                and (event.topic, event.partition) == key
+                and traced.time_us <= leader.began_us
+            ):
                 if min(end, event.base_offset) <= offset <= event.last_offset:  # a compacted log has gaps
-                    found = one.time_us
+                    found = traced.time_us
                 end = event.last_offset + 1
         return found
 
@@ -303,11 +322,11 @@ class Causes:
         """Whether a batch was created before its producer's last transaction ended, and appended afterwards."""
         created_us = batch.created_us - 1000  # its age is rounded down
         return any(
-            isinstance(one.event, TransactionStateChanged)
-            and one.event.producer_id == batch.event.producer_id
-            and one.event.state in ("PrepareAbort", "PrepareCommit")
-            and created_us <= one.time_us <= batch.appended_us
-            for one in select(self._evidence.trace, TransactionStateChanged)
+            isinstance(traced.event, TransactionStateChanged)
+            and traced.event.producer_id == batch.event.producer_id
+            and traced.event.state in ("PrepareAbort", "PrepareCommit")
+            and created_us <= traced.time_us <= batch.appended_us
+            for traced in select(self._evidence.trace, TransactionStateChanged)
         )
 
     def _aborted_by_operator(self, batch: LedgerBatch) -> PermittedAnomaly | None:
@@ -316,8 +335,8 @@ class Causes:
         if marker is None or marker.event.is_commit or not marker.is_replayed:
             return None
         is_requested = False
-        for one in select(self._evidence.trace, StepFired, TransactionEnded):
-            event = one.event
+        for traced in select(self._evidence.trace, StepFired, TransactionEnded):
+            event = traced.event
             assert isinstance(event, StepFired | TransactionEnded)
             if event is marker.event:
                 break
@@ -336,15 +355,17 @@ class Causes:
         marker, client = self._transactions.marker(batch), batch.event.client
         if marker is None or marker.event.producer_epoch != batch.event.producer_epoch:
             return None  # a timeout, a successor and protocol version 2 all raise the epoch
-        past = [
-            one for one in select(self._evidence.trace, TransactionDecided, FaultHits) if one.time_us <= marker.time_us
+        events = select(self._evidence.trace, TransactionDecided, FaultHits)
+        past = [traced for traced in events if traced.time_us <= marker.time_us]
+        was_delayed = any(isinstance(traced.event, FaultHits) and client in traced.event.clients_hit for traced in past)
+        requests_us = [
+            traced.time_us
+            for traced in past
+            if isinstance(traced.event, TransactionDecided) and traced.node == client
+            if traced.event.is_commit == marker.event.is_commit
         ]
-        requests = [
-            (one.time_us, one.event) for one in past if isinstance(one.event, TransactionDecided) and one.node == client
-        ]
-        was_delayed = any(isinstance(one.event, FaultHits) and client in one.event.clients_hit for one in past)
-        times_us = [at for at, request in requests if request.is_commit == marker.event.is_commit]
-        if not was_delayed or not times_us or times_us[-1] > batch.appended_us:
+        was_requested_only_before = bool(requests_us) and requests_us[-1] <= batch.appended_us
+        if not (was_delayed and was_requested_only_before):
             return None
         when = self._losses.at(marker.time_us, TransactionEnded, offset=marker.event.offset, **batch.log.key._asdict())
         return contract.LATE_END_TXN.because(facts.EndedByEarlierRequest(when, client, marker.event.is_commit))

@@ -44,9 +44,9 @@ class ConsumerCauses(ABC):
         """Explain a skip by the deletion, move or commit that took a group past its record."""
         offset = finding.offset
         event = passing_event(cursor, moves, offset, finding.appended_us)
-        batches = [one for one in self._writes.at(cursor.key, offset) if one.appended_us == finding.appended_us]
-        was_fetched = any(offset in cursor.delivered.get(one.leader, ()) for one in batches)
-        deleted = first_permission(self._losses.deleted(one, offset, finding.time_us) for one in batches)
+        batches = [batch for batch in self._writes.at(cursor.key, offset) if batch.appended_us == finding.appended_us]
+        was_fetched = any(offset in cursor.delivered.get(batch.leader, ()) for batch in batches)
+        deleted = first_permission(self._losses.deleted(batch, offset, finding.time_us) for batch in batches)
         is_reset = isinstance(event, Move) and event.lookup is not None
         if deleted and (not was_fetched or event is None or is_reset):
             return self._then(deleted, cursor, event)
@@ -143,10 +143,11 @@ class ConsumerCauses(ABC):
         return found.because(committed, response, resumed)
 
     def _left_the_log(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
+        """Explain a move after the consumer's position was out of range, or was truncated."""
         resumed = self.events.positioned(cursor, move)
         found = self._invalidated(replace(finding, time_us=move.time_us), move.previous)
         if found is None and move.cause == "out-of-range":
-            fetched_us = max((one.time_us for one in cursor.deliveries if one.time_us < move.time_us), default=0)
+            fetched_us = max((fetch.time_us for fetch in cursor.deliveries if fetch.time_us < move.time_us), default=0)
             if injected := self.injected(finding, "OFFSET_OUT_OF_RANGE", fetched_us, move.time_us):
                 return injected.because(resumed)
             if rejection := self.events.rejection_by_follower(cursor, move, fetched_us):
@@ -176,6 +177,7 @@ class ConsumerCauses(ABC):
         return PermittedAnomaly(move.cause, reason, contract.RESET_TO_LATEST.source)
 
     def _then(self, found: PermittedAnomaly, cursor: ReadCursor, event: Move | LedgerCommit | None) -> PermittedAnomaly:
+        """Return a cause with the consumer's resulting position added to its proof, if the event shows one."""
         if isinstance(event, Move) and event.client:
             return found.because(self.events.positioned(cursor, event))
         return found
@@ -185,8 +187,8 @@ class ConsumerCauses(ABC):
     def _is_stale(self, cursor: ReadCursor, event: Move | LedgerCommit | None) -> bool:
         """Whether a committed offset follows a record that a member had fetched before the log lost it."""
         batches = [] if event is None else self._writes.at(cursor.key, event.offset - 1)
-        gone = (one for one in batches if not one.survives or one.log.removal is not None)
-        return event is not None and any(event.offset - 1 in cursor.delivered.get(one.leader, ()) for one in gone)
+        gone = (batch for batch in batches if not batch.survives or batch.log.removal is not None)
+        return event is not None and any(event.offset - 1 in cursor.delivered.get(batch.leader, ()) for batch in gone)
 
     @abstractmethod
     def _committed_ahead(
@@ -202,6 +204,7 @@ class ConsumerCauses(ABC):
         return first_permission(self._unavailable(finding, offset) for offset in nearby)
 
     def _unavailable(self, finding: Finding, offset: int) -> PermittedAnomaly | None:
+        """Explain why the record at an offset had been deleted or replaced by the time of a finding."""
         batches = self._writes.at(finding.partition, offset)
         deleted = first_permission(self._losses.deleted(batch, offset, finding.time_us) for batch in batches)
         return deleted or self._losses.rewritten(finding.partition, offset, finding.time_us)

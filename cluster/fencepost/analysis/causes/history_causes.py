@@ -26,7 +26,10 @@ def explain_in_history(
 ) -> PermittedAnomaly | None:
     """Return why the configuration permits a finding, or None."""
     client, topic = setting.client(finding.process), setting.topic_of(finding.key)
-    if not (finding.anomaly in contract.MISSING and topic.is_deleted and _may_have_expired(finding, report, topic)):
+    may_have_expired = (
+        finding.anomaly in contract.MISSING and topic.is_deleted and _may_have_expired(finding, report, topic)
+    )
+    if not may_have_expired:
         topic = replace(topic, retention_ms=None, retention_bytes=None)
     if not had_election:
         topic = replace(topic, unclean_leader_election=False, forced_election=False)
@@ -35,12 +38,14 @@ def explain_in_history(
 
 
 def _last_missing(finding: Finding, report: HistoryReport) -> int:
+    """Return the highest offset that a finding says is missing."""
     if finding.anomaly in ("poll-skip", "int-poll-skip"):
         return report.versions[finding.key].expected_between(finding.previous, finding.offset)[-1]
     return finding.offset
 
 
 def _may_have_expired(finding: Finding, report: HistoryReport, topic: TopicSetting) -> bool:
+    """Whether retention can have removed the missing records, by their age and by what the read-back found."""
     versions, offset = report.versions[finding.key], _last_missing(finding, report)
     if versions.final_at and next(iter(versions.final_at)) <= offset:
         return False  # this record or an older one was still there at the end
@@ -58,7 +63,7 @@ class PolledCauses:
         self._evidence = evidence
         self._report = report
         start_us = next(
-            (one.time_us for one in select(evidence.trace, PhaseBegan) if one.event == PhaseBegan("faults")), 0
+            (traced.time_us for traced in select(evidence.trace, PhaseBegan) if traced.event == PhaseBegan("faults")), 0
         )
         self._losses = LossCauses(evidence.ledger.timeline, evidence.setting, start_us)
         self._operations = list(select(evidence.trace, RecordsDeleted, OffsetsReset))
@@ -78,7 +83,7 @@ class PolledCauses:
         concurrent = [timeline.unrepaired(log, fault.time_us) for log in logs for fault in timeline.disk_events]
         faults = timeline.count(max(concurrent, key=len, default=[]), self._evidence.time_us)
         # Earlier elections count too, because an isolated leader still accepts records after it was replaced.
-        had_election = not logs or any(one.state.leader_epoch > 0 for log in logs for one in log.versions)
+        had_election = not logs or any(version.state.leader_epoch > 0 for log in logs for version in log.versions)
         return (
             self._by_operator(finding)
             or explain_in_history(finding, self._report, setting, faults, had_election=had_election)
@@ -95,13 +100,14 @@ class PolledCauses:
             event = traced.event
             if event.state != "started" or not sender.invoked_us <= traced.time_us <= sender.ended_us:
                 continue
-            later = (one for log in logs for one in log.versions if one.time_us >= traced.time_us)
-            if any(names.get(one.state.leader) == event.target for one in later):
+            later = (version for log in logs for version in log.versions if version.time_us >= traced.time_us)
+            if any(names.get(version.state.leader) == event.target for version in later):
                 started = Reloaded(self._losses.at(traced.time_us, NodeFaulted, target=event.target), event.target)
                 return contract.PRODUCER_STATE_RELOADED.unproven().because(started)
         return None
 
     def _by_operator(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain missing records by a step that deleted them, or that reset the group's offset past them."""
         if finding.anomaly not in contract.MISSING:
             return None
         for traced in self._operations:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from typing import Any
 
 from fencepost.analysis.causes.contract import PermittedAnomaly
@@ -75,19 +75,18 @@ class Judgement:
     @property
     def sentence(self) -> str:
         """Return a summary such as `3 acknowledged records lost: permitted, acks=1: …`."""
-        one, many = _NOUNS.get(self.anomaly, (self.anomaly, self.anomaly))
+        singular, plural = _NOUNS.get(self.anomaly, (self.anomaly, self.anomaly))
         verdict = "permitted" if self.permitted else "NOT PERMITTED"
         records = self.records or self.count
-        subject = f"{records:,} {one if records == 1 else many}"
+        subject = f"{records:,} {singular if records == 1 else plural}"
         if records < self.count:
             subject = _REPETITIONS[self.anomaly].format(count=self.count, records=subject)
         return f"{subject}: {verdict}, {self.reason}"
 
     def to_json(self) -> dict[str, Any]:
         """Return the object that `--json` prints."""
-        omitted = "first_finding", "proof", "records"
-        row = {one.name: getattr(self, one.name) for one in fields(self) if one.name not in omitted}
-        return {**row, "sentence": self.sentence}
+        names = "anomaly", "count", "permitted", "reason", "source", "first", "event", "cause", "sentence"
+        return {name: getattr(self, name) for name in names}
 
 
 def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> tuple[Judgement, ...]:
@@ -120,10 +119,12 @@ def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> t
                 len(records[key]) or None,
             )
         )
-    return tuple(sorted(judgements, key=lambda one: one.permitted))
+    return tuple(sorted(judgements, key=lambda judgement: judgement.permitted))
 
 
 def weigh(report: HistoryReport, setting: Setting, faults_of: Callable[[str], DiskFault]) -> tuple[Judgement, ...]:
     """Return the judgements of a history file. `faults_of` gives the disk faults of a partition's replicas."""
     findings = report.findings.all()
-    return summarize((one, explain_in_history(one, report, setting, faults_of(one.key))) for one in findings)
+    return summarize(
+        (finding, explain_in_history(finding, report, setting, faults_of(finding.key))) for finding in findings
+    )

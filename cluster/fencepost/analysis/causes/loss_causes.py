@@ -97,7 +97,10 @@ class LossCauses:
                 if log.removal is not None and log.removal.time_us <= until_us:
                     return self._describe(log, log.removal)
                 # The first leader without it may learn of its election only after its successor has taken over.
-                is_gone = any(one.began_us <= until_us and not has for one, has in log.possession(origin, offset))
+                is_gone = any(
+                    leader.began_us <= until_us and not has_record
+                    for leader, has_record in log.possession(origin, offset)
+                )
                 if is_gone and log.was_committed(origin, offset) and (found := self.dropped(log, origin, offset)):
                     return found
         return None
@@ -110,9 +113,11 @@ class LossCauses:
         return first_permission(found for log in logs for found in self._committed_losses(log, since_us, until_us))
 
     def _committed_losses(self, log: PartitionLog, since_us: int, until_us: float) -> Iterator[PermittedAnomaly | None]:
+        """Yield the cause of each loss of committed records that may have happened in a period."""
         for origin, offset in log.dropped_commits():
             droppers = log.droppers(origin, offset)
-            if max(origin.appended_us(offset), droppers[-1].began_us) >= since_us and droppers[0].began_us <= until_us:
+            latest_us = max(origin.appended_us(offset), droppers[-1].began_us)
+            if latest_us >= since_us and droppers[0].began_us <= until_us:
                 yield self.dropped(log, origin, offset)
 
     def deleted(self, batch: LedgerBatch, offset: int, until_us: int) -> PermittedAnomaly | None:
@@ -129,14 +134,18 @@ class LossCauses:
     ) -> PermittedAnomaly | None:
         """Explain the violation of a broker invariant, which may be noticed before a new leader takes over."""
         logs = [] if partition is None else self._timeline.logs.get(partition, [])
-        log = next((one for one in logs if one.removal is None or one.removal.time_us >= time_us), None)
+        log = next((log for log in logs if log.removal is None or log.removal.time_us >= time_us), None)
         if anomaly != COMMITTED_LOST or log is None:
             faults = self._timeline.count([], time_us)
             return permission(anomaly, Circumstances(STRICT_CLIENT, TopicSetting(), self._setting, faults))
-        led = max((one.epoch for one in log.leaders if one.began_us < time_us), default=-1)
-        elected = max((one.state.leader_epoch for one in log.versions_during(time_us, time_us)), default=-1)
-        writers = [(one.node, one.appended_us(offset)) for one in log.appenders(offset)] or [("", time_us)]
-        pending = (self._unsafe(log, *writer, time_us, range(led + 1, elected + 1)) for writer in writers)
+        last_led_epoch = max((leader.epoch for leader in log.leaders if leader.began_us < time_us), default=-1)
+        last_elected_epoch = max(
+            (version.state.leader_epoch for version in log.versions_during(time_us, time_us)), default=-1
+        )
+        writers = [(leader.node, leader.appended_us(offset)) for leader in log.appenders(offset)] or [("", time_us)]
+        pending = (
+            self._unsafe(log, *writer, time_us, range(last_led_epoch + 1, last_elected_epoch + 1)) for writer in writers
+        )
         return self.rewritten(log.key, offset, time_us) or first_permission(pending)
 
     def _unsafe(
@@ -156,6 +165,7 @@ class LossCauses:
         def permitted(counts: DiskFault) -> PermittedAnomaly | None:
             return permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, setting, counts))
 
+        # Disk faults are a cause only if the configuration permits something else with them than without them.
         counts, by_legacy = self._timeline.count(faults, time_us), permitted(DiskFault())
         by_disks = None
         if (found := permitted(structs.replace(counts, damaged_voters=0))) != by_legacy:
@@ -168,13 +178,14 @@ class LossCauses:
         return by_election or by_legacy or by_disks
 
     def _unclean_election(self, log: PartitionLog, epochs: range, faults: list[DiskEvent]) -> PermittedAnomaly | None:
+        """Return why a replica outside the ISR could be elected in one of some epochs, or None if none was."""
         for before, after in log.unclean_elections():
             if after.state.leader_epoch not in epochs:
                 continue
             leader, at_us = self._timeline.model.name(after.state.leader), after.time_us
             configs = self._timeline.configs.during(log.key.topic, after.node, at_us, at_us)
             topic = TopicSetting(
-                unclean_leader_election=any(one.unclean_leader_election for one in configs),
+                unclean_leader_election=any(config.unclean_leader_election for config in configs),
                 forced_election=any(
                     0 <= at_us - requested_us <= _ELECTION_REQUEST_US
                     and (request.topic, request.partition) in (log.key, ("", -1))
@@ -185,28 +196,32 @@ class LossCauses:
             election = ElectedUncleanly(when, leader)
             if found := permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, Setting(), DiskFault())):
                 return found.because(election)
-            own = [fault for fault in faults if fault.node == leader]
-            if own and not before.state.elr and after.state.leader in before.state.last_known_elr:
-                return LAST_LEADER.because(*self._disk_facts(own), election)
+            leader_faults = [fault for fault in faults if fault.node == leader]
+            was_last_known_leader = not before.state.elr and after.state.leader in before.state.last_known_elr
+            if leader_faults and was_last_known_leader:
+                return LAST_LEADER.because(*self._disk_facts(leader_faults), election)
         return None
 
     def _weakest(self, log: PartitionLog, node: str, since_us: int, until_us: int) -> TopicSetting:
         """Return the least durable replication settings that a partition had in a period."""
         configs = self._timeline.configs.during(log.key.topic, node, since_us, until_us)
-        sizes = [len(one.state.replicas) for one in log.versions_during(since_us, until_us)]
+        sizes = [len(version.state.replicas) for version in log.versions_during(since_us, until_us)]
         return TopicSetting(
             replication_factor=min(sizes, default=configs[0].replication_factor),
-            min_insync_replicas=min(one.min_insync_replicas for one in configs),
-            flush_messages=1 if all(one.flush_messages == 1 for one in configs) else None,
+            min_insync_replicas=min(config.min_insync_replicas for config in configs),
+            flush_messages=1 if all(config.flush_messages == 1 for config in configs) else None,
         )
 
     def _is_due(self, batch: LedgerBatch, deletion: Deletion) -> bool:
+        """Whether the topic's retention allowed a batch's deletion. With a skewed clock, any age is possible."""
         age_ms = batch.event.age_ms + (deletion.time_us - batch.appended_us) // 1000 + _CLOCK_TOLERANCE_MS
         clocks = self._timeline.clock_faults
         is_skewed = any(
             node in clocks and clocks[node] <= deletion.time_us for node in (deletion.node, batch.leader.node)
         )
-        for topic in self._timeline.configs.during(batch.event.topic, deletion.node, *[deletion.time_us] * 2):
+        for topic in self._timeline.configs.during(
+            batch.event.topic, deletion.node, deletion.time_us, deletion.time_us
+        ):
             is_old = topic.retention_ms is not None and (is_skewed or age_ms >= topic.retention_ms)
             if topic.is_deleted and (is_old or topic.retention_bytes is not None):
                 return True

@@ -33,9 +33,9 @@ class ObservedCauses(ConsumerCauses):
     def skipped(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that a group did not process. The next one that it did is at `again_at`, if there is one."""
         cursor = self._cursor(finding)
-        return (
-            contract.SHARED_CLIENT_ID if cursor.is_shared else self._skipped(finding, cursor, self._reads.moves(cursor))
-        )
+        if cursor.is_shared:
+            return contract.SHARED_CLIENT_ID
+        return self._skipped(finding, cursor, self._reads.moves(cursor))
 
     def repeated(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that a group processed again."""
@@ -62,29 +62,30 @@ class ObservedCauses(ConsumerCauses):
         if len(fetches) < 2 or processed.when.time_us < fetches[-1].fact.when.time_us:
             return None
         *earlier, last = fetches
-        is_only_reader = all(self.events.has_closed(one, last.fact.when.time_us) for one in earlier)
+        is_only_reader = all(self.events.has_closed(fetch, last.fact.when.time_us) for fetch in earlier)
         return contract.FETCHED_TWICE.because(earlier[-1].fact, last.fact, processed) if is_only_reader else None
 
     def _by_former_owner(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
         """Explain a repeat by two members that both fetched a record, one of which lost the partition to the other."""
         fetches = self.events.fetches_by_members(cursor, finding.offset, finding.time_us)[-2:]
-        if not fetches[1:] or not fetches[0].is_of_other_instance(fetches[1]):
+        if len(fetches) < 2 or not fetches[0].is_of_other_instance(fetches[1]):
             return None
-        assigned = self.events.reassignment(cursor, {one.fact.client for one in fetches}, finding.time_us)
-        return None if assigned is None else contract.FORMER_OWNER.because(assigned, *(one.fact for one in fetches))
+        assigned = self.events.reassignment(cursor, {fetch.fact.client for fetch in fetches}, finding.time_us)
+        return None if assigned is None else contract.FORMER_OWNER.because(assigned, *(fetch.fact for fetch in fetches))
 
     def _repeated_without_move(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
         """Explain a repeat that no change of the group's position accounts for."""
         fetches = self.events.fetches_by_members(cursor, finding.offset, finding.time_us)[-2:]
-        observed = [one.fact for one in fetches]
+        observed = [fetch.fact for fetch in fetches]
         if former_owner := self._by_former_owner(finding, cursor):
             return former_owner
         if self._reads.is_built_in(cursor):
             return None
-        if not any(finding.offset in one.offsets and one.time_us <= finding.time_us for one in cursor.redeliveries):
+        refetches = (fetch for fetch in cursor.redeliveries if fetch.time_us <= finding.time_us)
+        if not any(finding.offset in fetch.offsets for fetch in refetches):
             return contract.PROCESSED_TWICE.because(*observed[-1:])
         processed = self.events.earlier_report(cursor, finding.offset, finding.time_us)
-        is_one_instance = fetches[1:] and not fetches[0].is_of_other_instance(fetches[1])
+        is_one_instance = len(fetches) == 2 and not fetches[0].is_of_other_instance(fetches[1])
         if is_one_instance and processed is not None and processed.when.time_us <= observed[1].when.time_us:
             # A library fetches again only what it has not handed to the application yet.
             return contract.SEEK.because(processed, observed[1])
@@ -98,14 +99,14 @@ class ObservedCauses(ConsumerCauses):
         if causes and all(causes):
             return causes[0]
         last = max(skipped, default=finding.previous)
-        moves = (one for one in self._own_moves(finding, cursor) if one.offset > last)
-        return first_permission(self._moved(finding, cursor, one) for one in moves) or self._by_legacy(finding)
+        moves = (move for move in self._own_moves(finding, cursor) if move.offset > last)
+        return first_permission(self._moved(finding, cursor, move) for move in moves) or self._by_legacy(finding)
 
     def rewound(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a built-in consumer that went back to `offset` after `previous`."""
         cursor = self._cursor(finding)
-        moves = [one for one in self._own_moves(finding, cursor) if one.previous > one.offset]
-        found = first_permission(self._moved(finding, cursor, one) for one in moves[:1])
+        moves = [move for move in self._own_moves(finding, cursor) if move.previous > move.offset]
+        found = first_permission(self._moved(finding, cursor, move) for move in moves[:1])
         return found or self._invalidated(finding, finding.previous + 1) or self._by_legacy(finding)
 
     def _cursor(self, finding: Finding) -> ReadCursor:
@@ -116,16 +117,18 @@ class ObservedCauses(ConsumerCauses):
     def _own_moves(self, finding: Finding, cursor: ReadCursor) -> list[Move]:
         """Return the moves that can have led a finding's consumer to its record, latest first."""
         return [
-            one
-            for one in reversed(self._reads.moves(cursor))
-            if one.client == finding.process and one.time_us <= finding.time_us and one.offset <= finding.offset
-            if one.cause != "refetch"
+            move
+            for move in reversed(self._reads.moves(cursor))
+            if move.client == finding.process and move.time_us <= finding.time_us and move.offset <= finding.offset
+            if move.cause != "refetch"
         ]
 
     def _sought(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
         # aiokafka treats an OffsetFetch error as a missing offset, so even a built-in consumer may look one up.
         if not self._reads.is_built_in(cursor) or (cursor.group and move.lookup in ENDS):
-            lookups = [one for one in self.events.lookups(cursor, move) if one.end == ENDS.get(move.lookup or 0)]
+            lookups = [
+                lookup for lookup in self.events.lookups(cursor, move) if lookup.end == ENDS.get(move.lookup or 0)
+            ]
             return contract.SEEK.because(*lookups[-1:], self.events.positioned(cursor, move))
         return self._invalidated(replace(finding, time_us=move.time_us), move.previous)
 
@@ -144,10 +147,10 @@ class ObservedCauses(ConsumerCauses):
                 return contract.END_COMMITTED.because(lookup, commit)
             may_be_seek = may_have_sought_over(cursor, finding.offset, finding.again_at, event.offset, seek)
             return (contract.PASSED_OVER if may_be_seek else contract.UNPROCESSED_COMMIT).because(commit)
-        members = [one for one in self._setting.clients.values() if one.group == cursor.group]
+        members = [member for member in self._setting.clients.values() if member.group == cursor.group]
         # A workload abandons records only when it exits, so another member must resume before any record is processed.
-        resumptions = [one for one in self._reads.moves(cursor) if finding.offset < one.offset <= finding.again_at]
-        if any(one.commit == "before" for one in members) and (finding.again_at < 0 or resumptions):
+        resumptions = [move for move in self._reads.moves(cursor) if finding.offset < move.offset <= finding.again_at]
+        if any(member.commit == "before" for member in members) and (finding.again_at < 0 or resumptions):
             return self._then(contract.EARLY_COMMIT.because(commit), cursor, next(iter(resumptions), None))
         return None
 
@@ -157,13 +160,15 @@ class ObservedCauses(ConsumerCauses):
         The loss of an earlier record at that offset is no explanation if the consumer fetched the new one.
         """
         batches = self._writes.at(finding.partition, offset)
-        held = [one for one in batches if one.appended_us <= finding.time_us]
-        if len(held) < len(batches) and all(self._transactions.decision(one) is False for one in held):
+        held = [batch for batch in batches if batch.appended_us <= finding.time_us]
+        if len(held) < len(batches) and all(self._transactions.decision(batch) is False for batch in held):
             # The consumer passed a marker or an aborted record, whose offset was reused later.
             return self._losses.rewritten(finding.partition, offset, batches[-1].appended_us)
-        for batch in batches[1:][-1:]:
-            runs = (one for one in cursor.deliveries if one.origin is batch.leader and one.time_us <= finding.time_us)
-            if batch.appended_us <= finding.time_us and any(offset in one.offsets for one in runs):
+        if len(batches) > 1:  # the offset was reused
+            batch = batches[-1]
+            fetches = (fetch for fetch in cursor.deliveries if fetch.origin is batch.leader)
+            was_fetched = any(offset in fetch.offsets and fetch.time_us <= finding.time_us for fetch in fetches)
+            if batch.appended_us <= finding.time_us and was_fetched:
                 deleted = self._losses.deleted(batch, offset, finding.time_us)
                 return deleted or self._losses.dropped(batch.log, batch.leader, offset, batch.event.acks)
         return self._unavailable(finding, offset) or self._commit_lost(finding, offset)

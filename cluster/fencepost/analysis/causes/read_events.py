@@ -72,8 +72,8 @@ class ReadEvents:
         """Yield the events of one kind in a partition, up to a time."""
         if kind not in self._indexes:
             index = self._indexes[kind] = defaultdict(list)
-            for one in select(self._trace, kind):
-                index[one.event.topic, one.event.partition].append(one)
+            for traced in select(self._trace, kind):
+                index[traced.event.topic, traced.event.partition].append(traced)
         for traced in self._indexes[kind][key]:
             if traced.time_us <= until_us and isinstance(traced.event, kind):
                 yield traced, traced.event
@@ -94,9 +94,9 @@ class ReadEvents:
         kinds = RecordsFetched, OffsetFetched, OffsetListed, OffsetCommitted, OffsetsReset, RecordsPolled, SeekCalled
         time_us = move.time_us
         if move.lookup is not None and move.cause != "seek":
-            for one, event in self._of_members(OffsetListed, cursor, move.time_us):
+            for traced, event in self._of_members(OffsetListed, cursor, move.time_us):
                 if (event.client, event.timestamp, event.offset) == (move.client, move.lookup, move.offset):
-                    time_us = one.time_us
+                    time_us = traced.time_us
         when = self._at(time_us, *kinds, client=move.client, **cursor.key._asdict())
         return facts.Positioned(
             when, move.client, cursor.key, move.offset, move.cause in ("seek", "refetch", "unknown")
@@ -105,20 +105,20 @@ class ReadEvents:
     def lookups(self, cursor: ReadCursor, move: Move) -> list[facts.LookedUp]:
         """Return a consumer's lookups of the log's ends between its previous fetch and a move."""
         fetches = self._of_members(RecordsFetched, cursor, move.time_us - 1)
-        since_us = max((one.time_us for one, event in fetches if event.client == move.client), default=0)
+        since_us = max((traced.time_us for traced, event in fetches if event.client == move.client), default=0)
         return [
-            facts.LookedUp(self._refer(one, client=event.client, **cursor.key._asdict()), event.client, end)
-            for one, event in self._of_members(OffsetListed, cursor, move.time_us)
-            if event.client == move.client and one.time_us >= since_us and (end := ENDS.get(event.timestamp))
+            facts.LookedUp(self._refer(traced, client=event.client, **cursor.key._asdict()), event.client, end)
+            for traced, event in self._of_members(OffsetListed, cursor, move.time_us)
+            if event.client == move.client and traced.time_us >= since_us and (end := ENDS.get(event.timestamp))
         ]
 
     def end_lookup(self, cursor: ReadCursor, commit: facts.Committed) -> facts.LookedUp | None:
         """Return the lookup of the log's end from which a consumer took the offset that it committed."""
         listings = self._of_members(OffsetListed, cursor, commit.when.time_us)
-        for one, event in reversed(list(listings)):
+        for traced, event in reversed(list(listings)):
             if (event.client, event.timestamp, event.offset) == (commit.client, LATEST, commit.offset):
                 return facts.LookedUp(
-                    self._refer(one, client=event.client, **cursor.key._asdict()), event.client, "latest"
+                    self._refer(traced, client=event.client, **cursor.key._asdict()), event.client, "latest"
                 )
         return None
 
@@ -131,29 +131,29 @@ class ReadEvents:
     @cached_property
     def _closings(self) -> Mapping[tuple[str, ClientDisconnected], list[int]]:
         found = defaultdict(list)
-        for one in select(self._trace, ClientDisconnected):
-            found[one.node, one.event].append(one.time_us)
+        for traced in select(self._trace, ClientDisconnected):
+            found[traced.node, traced.event].append(traced.time_us)
         return found
 
     def fetches(self, key: TopicPartition, offset: int, clients: Collection[str], until_us: int) -> list[Fetch]:
         """Return the responses in which some clients got an offset."""
         return [
             Fetch(
-                facts.Fetched(self._refer(one, client=event.client, **key._asdict()), event.client, key, offset),
+                facts.Fetched(self._refer(traced, client=event.client, **key._asdict()), event.client, key, offset),
                 event.committed_only,
                 event.connection,
-                self._host(one, event),
+                self._host(traced, event),
             )
-            for one, event in self._in(RecordsFetched, key, until_us)
+            for traced, event in self._in(RecordsFetched, key, until_us)
             if event.client in clients and event.first_offset <= offset <= event.last_offset
         ]
 
     def fetches_by_members(self, cursor: ReadCursor, offset: int, until_us: int) -> list[Fetch]:
         """Return the responses in which a group got an offset. A reader on another host may share its client ID."""
         return [
-            one
-            for one in self.fetches(cursor.key, offset, cursor.clients, until_us)
-            if cursor.may_be_member(ObservedConnection(one.fact.when.node, one.fact.client, one.host))
+            fetch
+            for fetch in self.fetches(cursor.key, offset, cursor.clients, until_us)
+            if cursor.may_be_member(ObservedConnection(fetch.fact.when.node, fetch.fact.client, fetch.host))
         ]
 
     def _host(self, traced: Traced, event: RecordsFetched | OffsetListed | GroupAssigned | ConsumerAssigned) -> str:
@@ -163,91 +163,88 @@ class ReadEvents:
     @cached_property
     def _connections(self) -> Mapping[tuple[str, int, str], list[tuple[int, str]]]:
         found = defaultdict(list)
-        for one in select(self._trace, ClientConnected):
-            found[one.node, one.event.connection, one.event.client].append((one.time_us, one.event.host))
+        for traced in select(self._trace, ClientConnected):
+            found[traced.node, traced.event.connection, traced.event.client].append((traced.time_us, traced.event.host))
         return found
 
     def earlier_report(self, cursor: ReadCursor, offset: int, until_us: int) -> facts.Processed | None:
         """Return the last report of a record by a group's application before the one at a time, which repeats it."""
         reports = [
-            one
+            report
             for group in (cursor.group, "")
-            for one in self._reports.get(RecordProcessed(group, *cursor.key, offset), ())
-            if one.time_us <= until_us
+            for report in self._reports.get(RecordProcessed(group, *cursor.key, offset), ())
+            if report.time_us <= until_us
         ]
-        if not reports[1:]:
+        if len(reports) < 2:
             return None
-        earlier = sorted(reports, key=lambda one: one.time_us)[-2]
+        earlier = sorted(reports, key=lambda report: report.time_us)[-2]
         return facts.Processed(self._refer(earlier, offset=offset, **cursor.key._asdict()), cursor.key, offset)
 
     def was_processed(self, cursor: ReadCursor, offset: int, until_us: int) -> bool:
         """Whether a group's application, or one of its built-in members, had processed a record by a time."""
         reports = (self._reports.get(RecordProcessed(group, *cursor.key, offset), ()) for group in (cursor.group, ""))
-        consumed = (one for one in self._consumed.get((*cursor.key, offset), ()) if one.node in cursor.clients)
-        return any(one.time_us <= until_us for one in chain(*reports, consumed))
+        consumed = (traced for traced in self._consumed.get((*cursor.key, offset), ()) if traced.node in cursor.clients)
+        return any(traced.time_us <= until_us for traced in chain(*reports, consumed))
 
     @cached_property
     def _consumed(self) -> Mapping[tuple[str, int, int], list[Traced[RecordConsumed]]]:
         found = defaultdict(list)
-        for one in select(self._trace, RecordConsumed):
-            found[one.event.topic, one.event.partition, one.event.offset].append(one)
+        for traced in select(self._trace, RecordConsumed):
+            found[traced.event.topic, traced.event.partition, traced.event.offset].append(traced)
         return found
 
     @cached_property
     def _reports(self) -> Mapping[RecordProcessed, list[Traced[RecordProcessed]]]:
         found = defaultdict(list)
-        for one in select(self._trace, RecordProcessed):
-            event = one.event
-            found[RecordProcessed(event.group, event.topic, event.partition, event.offset)].append(one)
+        for traced in select(self._trace, RecordProcessed):
+            event = traced.event
+            found[RecordProcessed(event.group, event.topic, event.partition, event.offset)].append(traced)
         return found
 
     def reassignment(self, cursor: ReadCursor, clients: Collection[str], until_us: int) -> facts.Assigned | None:
         """Return the last assignment by a time that moved a partition from one of some clients' members to another."""
         found: facts.Assigned | None = None
         owner: tuple[str, str, str] | None = None
-        for one in select(self._trace, GroupAssigned, ConsumerAssigned):
-            event = one.event
+        for traced in select(self._trace, GroupAssigned, ConsumerAssigned):
+            event = traced.event
             assert isinstance(event, GroupAssigned | ConsumerAssigned)
-            is_relevant = event.group == cursor.group and event.client in clients and one.time_us <= until_us
+            is_relevant = event.group == cursor.group and event.client in clients and traced.time_us <= until_us
             if is_relevant and str(cursor.key) in event.partitions:
-                previous, owner = owner, (event.member, event.client, self._host(one, event))
+                previous, owner = owner, (event.member, event.client, self._host(traced, event))
                 if previous not in (None, owner):
-                    found = facts.Assigned(self._refer(one, member=event.member), event.client, cursor.key)
+                    found = facts.Assigned(self._refer(traced, member=event.member), event.client, cursor.key)
         return found
 
     def injected_error(self, client: str, error: str, since_us: int, until_us: int) -> facts.ErrorSent | None:
         """Return the first time in a period that a fault sent a client an error."""
-        for one in select(self._trace, RequestFailed):
-            event = one.event
-            if (
-                event.injected
-                and (event.client, event.error) == (client, error)
-                and since_us <= one.time_us <= until_us
-            ):
-                return facts.ErrorSent(self._refer(one, client=client, error=error), client, event.api, error)
+        for traced in select(self._trace, RequestFailed):
+            event = traced.event
+            is_injected_error = event.injected and (event.client, event.error) == (client, error)
+            if is_injected_error and since_us <= traced.time_us <= until_us:
+                return facts.ErrorSent(self._refer(traced, client=client, error=error), client, event.api, error)
         return None
 
     def rejection_by_follower(self, cursor: ReadCursor, move: Move, since_us: int) -> facts.RejectedByFollower | None:
         """Return the error before a move with which a follower rejected a position beyond its log end."""
-        for one in select(self._trace, RequestFailed):
-            event = one.event
+        for traced in select(self._trace, RequestFailed):
+            event = traced.event
             is_rejection = (event.client, event.error, event.injected) == (move.client, "OFFSET_OUT_OF_RANGE", False)
-            if is_rejection and since_us <= one.time_us <= move.time_us:
-                end = self._follower_log_end(one.node, cursor.key, one.time_us)
+            if is_rejection and since_us <= traced.time_us <= move.time_us:
+                end = self._follower_log_end(traced.node, cursor.key, traced.time_us)
                 if end is not None and end < move.previous:
-                    when = self._refer(one, client=event.client, error=event.error)
+                    when = self._refer(traced, client=event.client, error=event.error)
                     return facts.RejectedByFollower(when, event.client, move.previous, end)
         return None
 
     def _follower_log_end(self, node: str, key: TopicPartition, time_us: int) -> int | None:
         """Return a replica's log end offset at a time, or None if it was no follower then."""
         role, end = "", 0
-        for one in select(self._trace, PartitionRoleChanged, BatchAppended, LogTruncated):
-            event = one.event
+        for traced in select(self._trace, PartitionRoleChanged, BatchAppended, LogTruncated):
+            event = traced.event
             assert isinstance(event, PartitionRoleChanged | BatchAppended | LogTruncated)
-            if one.time_us > time_us:
+            if traced.time_us > time_us:
                 break
-            if one.node != node or (event.topic, event.partition) != key:
+            if traced.node != node or (event.topic, event.partition) != key:
                 continue
             if isinstance(event, LogTruncated):
                 end = event.to_offset
@@ -260,12 +257,12 @@ class ReadEvents:
 
     def last_commit(self, cursor: ReadCursor, until_us: int, offset: int | None = None) -> facts.Committed | None:
         """Return a group's last commit by a time. A commit of a given offset counts even if it got no response."""
-        commits = [one for one in self._commits(cursor, until_us) if offset in (None, one.offset)]
+        commits = [commit for commit in self._commits(cursor, until_us) if offset in (None, commit.offset)]
         if not commits and offset is not None:
             requests = self._in(OffsetCommitAsked, cursor.key, until_us)
             commits = [
-                self._committed(one, event, event.client)
-                for one, event in requests
+                self._committed(traced, event, event.client)
+                for traced, event in requests
                 if (event.group, event.offset) == (cursor.group, offset)
             ]
         return commits[-1] if commits else None
@@ -273,20 +270,20 @@ class ReadEvents:
     def commit_beyond(self, cursor: ReadCursor, offset: int, until_us: int) -> facts.Committed | None:
         """Return the commit that covered a record, if the one at a time replaced it by a lower offset."""
         earlier = self._commits(cursor, until_us)[-2:-1]
-        return next((one for one in earlier if one.offset > offset), None)
+        return next((commit for commit in earlier if commit.offset > offset), None)
 
     def _commits(self, cursor: ReadCursor, until_us: int) -> list[facts.Committed]:
         plain = [
-            self._committed(one, event, event.client)
-            for one, event in self._in(OffsetCommitted, cursor.key, until_us)
+            self._committed(traced, event, event.client)
+            for traced, event in self._in(OffsetCommitted, cursor.key, until_us)
             if event.group == cursor.group
         ]
         transactional = [
-            self._committed(one, event, "")
-            for one, event in self._in(TxnOffsetResolved, cursor.key, until_us)
+            self._committed(traced, event, "")
+            for traced, event in self._in(TxnOffsetResolved, cursor.key, until_us)
             if event.group == cursor.group and event.is_commit
         ]
-        return sorted(plain + transactional, key=lambda one: one.when.time_us)
+        return sorted(plain + transactional, key=lambda commit: commit.when.time_us)
 
     def _committed(
         self, traced: Traced, event: OffsetCommitAsked | OffsetCommitted | TxnOffsetResolved, client: str
@@ -308,15 +305,17 @@ class ReadEvents:
         commits = self._in(OffsetCommitted, cursor.key, move.cause_us)
         latest_epoch = max((event.epoch for _, event in commits if event.group == cursor.group), default=0)
         responses = [
-            (one, event)
-            for one, event in self._in(OffsetFetched, cursor.key, move.time_us)
-            if (event.group, event.client) == (cursor.group, move.client) and one.time_us >= move.cause_us
+            (traced, event)
+            for traced, event in self._in(OffsetFetched, cursor.key, move.time_us)
+            if (event.group, event.client) == (cursor.group, move.client) and traced.time_us >= move.cause_us
             if event.offset == (move.offset if move.lookup is None else -1)
         ]
-        if not responses or responses[-1][1].epoch >= latest_epoch:
+        if not responses:
             return None
-        one, event = responses[-1]
-        return facts.StaleOffsetReturned(self._refer(one, group=event.group, **cursor.key._asdict()), event.offset)
+        traced, event = responses[-1]
+        if event.epoch >= latest_epoch:
+            return None
+        return facts.StaleOffsetReturned(self._refer(traced, group=event.group, **cursor.key._asdict()), event.offset)
 
     def offset_gone(self, cursor: ReadCursor, move: Move) -> facts.OffsetGone:
         """Return the removal of the offset that a consumer would have resumed at."""

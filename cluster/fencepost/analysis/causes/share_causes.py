@@ -69,8 +69,11 @@ class ShareCauses:
     # --- records that were not processed -----------------------------------------------------------
 
     def _archived(self, finding: Finding) -> PermittedAnomaly:
-        last = [one for one in self._acquisitions(finding) if one[1].delivery_count >= one[1].delivery_limit]
-        return contract.DELIVERY_LIMIT.because(self._delivered(finding, *last[-1])) if last else contract.UNPROCESSED
+        acquisitions = self._acquisitions(finding)
+        at_limit = [(traced, lock) for traced, lock in acquisitions if lock.delivery_count >= lock.delivery_limit]
+        if not at_limit:
+            return contract.UNPROCESSED
+        return contract.DELIVERY_LIMIT.because(self._delivered(finding, *at_limit[-1]))
 
     def _removed(self, finding: Finding) -> PermittedAnomaly:
         found = finding.batch and self._losses.deleted(finding.batch, finding.offset, self._evidence.time_us)
@@ -85,8 +88,12 @@ class ShareCauses:
     def _passed(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain why the start offset is beyond a record that no member finished."""
         events = self._of_partition(finding)
-        starts = [one for one in events if isinstance(one.event, SharePartitionLoaded | ShareStartOffsetStored)]
-        last_below = max((at for at, one in enumerate(starts) if _start_offset(one) <= finding.offset), default=-1)
+        starts = [
+            traced for traced in events if isinstance(traced.event, SharePartitionLoaded | ShareStartOffsetStored)
+        ]
+        last_below = max(
+            (index for index, start in enumerate(starts) if _start_offset(start) <= finding.offset), default=-1
+        )
         since_us = starts[last_below].time_us if last_below >= 0 else 0
         passing = next(iter(starts[last_below + 1 :]), None)
         if passing is None:
@@ -108,7 +115,7 @@ class ShareCauses:
             return None
         appended_us = finding.batch.appended_us
         earlier = self._events_of(finding).records.get(finding.offset, [])[:1]
-        if all(one.time_us >= appended_us for one in (passing, *earlier)):
+        if all(traced.time_us >= appended_us for traced in (passing, *earlier)):
             return None
         found = self._losses.rewritten(finding.partition, finding.offset, appended_us)
         return found and replace(found, code="truncation")
@@ -121,7 +128,7 @@ class ShareCauses:
 
     @staticmethod
     def _was_stored(starts: list[Traced]) -> bool:
-        return any(isinstance(one.event, ShareStartOffsetStored) for one in starts)
+        return any(isinstance(traced.event, ShareStartOffsetStored) for traced in starts)
 
     # --- records that were processed again ---------------------------------------------------------
 
@@ -131,51 +138,56 @@ class ShareCauses:
         A report names no delivery. If those that it can be for ended in different ways, the cause is unknown.
         """
         done = self._reports(finding) or self._acknowledgements(finding, "accept")
-        deliveries = [one for one in self._acquisitions(finding) if one[0].time_us <= finding.time_us]
-        observed = [self._delivered(finding, *one) for one in deliveries[-2:]]
+        deliveries = [
+            (traced, lock) for traced, lock in self._acquisitions(finding) if traced.time_us <= finding.time_us
+        ]
+        observed = [self._delivered(finding, *delivery) for delivery in deliveries[-2:]]
         if len(deliveries) < 2 or len(done) < 2:
             return contract.PROCESSED_TWICE.because(*observed)
         periods = self._work_periods(finding, [traced for traced, _ in deliveries])
-        first, second = ([at for at, period in enumerate(periods) if one.time_us in period] for one in done[:2])
+        # The deliveries that each of the first two reports can be for, by their index.
+        for_first, for_second = (
+            [index for index, period in enumerate(periods) if report.time_us in period] for report in done[:2]
+        )
         causes = []
-        for number in sorted({min(one, other) for one in first for other in second if one != other}):
-            earlier, again = deliveries[number : number + 2]
+        for index in sorted({min(first, second) for first in for_first for second in for_second if first != second}):
+            earlier, again = deliveries[index : index + 2]
             found = self._unlocked(finding, *earlier, again[0])
             causes.append(found and found.because(self._delivered(finding, *again)))
-        is_certain = len({one and one.code for one in causes}) == 1
+        is_certain = len({cause and cause.code for cause in causes}) == 1
         return (causes[-1] if is_certain else None) or contract.FETCHED_TWICE.because(*observed)
 
     def _work_periods(self, finding: Finding, deliveries: list[Traced]) -> list[range]:
         """Return when a member may have worked on each delivery. Only its acknowledgement ends that period."""
         periods = []
         for traced, again in pairwise(deliveries):
-            ends_us = [one.time_us for one in self._answers(finding, traced, again, "release")]
-            if self._answers(finding, traced, again, "accept"):  # some accept a record before the work
+            ends_us = [release.time_us for release in self._acknowledgements_of(finding, traced, again, "release")]
+            if self._acknowledgements_of(finding, traced, again, "accept"):  # some accept a record before the work
                 ends_us.append(again.time_us)
             periods.append(range(traced.time_us, min(ends_us, default=finding.time_us) + 1))
         return [*periods, range(deliveries[-1].time_us, finding.time_us + 1)]
 
-    def _answers(self, finding: Finding, delivery: Traced, again: Traced, *kinds: str) -> list[Traced]:
+    def _acknowledgements_of(self, finding: Finding, delivery: Traced, again: Traced, *kinds: str) -> list[Traced]:
         """Return the acknowledgements of one delivery before the next. A former leader may take those of another."""
         events, holder = list(self._of_record(finding)), (delivery.node, _member(delivery))
         between = events[events.index(delivery) : events.index(again)]  # one request's events have the same time
         return [
-            one
-            for one in self._acknowledgements(finding, *kinds)
-            if one in between and (one.node, _member(one)) == holder
+            traced
+            for traced in self._acknowledgements(finding, *kinds)
+            if traced in between and (traced.node, _member(traced)) == holder
         ]
 
     def _unlocked(
         self, finding: Finding, traced: Traced, lock: ShareRecordsAcquired, again: Traced
     ) -> PermittedAnomaly | None:
         """Return what made a delivered record available again."""
-        until_us, renewals = again.time_us, self._answers(finding, traced, again, "renew")
-        expiry_us = max(one.time_us for one in (traced, *renewals)) + lock.lock_ms * 1000
-        decisions = self._answers(finding, traced, again, "accept", "release")
-        others = [one for one in self._of_partition(finding) if traced.time_us < one.time_us <= until_us]
-        loads = [one for one in others if isinstance(one.event, SharePartitionLoaded)]
-        closes = [one for one in others if one.node == traced.node and _closes_session(one, lock.member)]
-        end = min((*decisions, *loads, *closes), key=lambda one: one.time_us, default=None)
+        until_us, renewals = again.time_us, self._acknowledgements_of(finding, traced, again, "renew")
+        expiry_us = max(grant.time_us for grant in (traced, *renewals)) + lock.lock_ms * 1000
+        decisions = self._acknowledgements_of(finding, traced, again, "accept", "release")
+        others = [event for event in self._of_partition(finding) if traced.time_us < event.time_us <= until_us]
+        loads = [event for event in others if isinstance(event.event, SharePartitionLoaded)]
+        closes = [event for event in others if event.node == traced.node and _closes_session(event, lock.member)]
+        end = min((*decisions, *loads, *closes), key=lambda event: event.time_us, default=None)
         if end in decisions and end in self._acknowledgements(finding, "accept"):
             return self._acceptance_undone(finding, end, loads)
         # The broker's timer is in whole milliseconds.
@@ -199,15 +211,17 @@ class ShareCauses:
             return reset
         proof = self._acknowledged(finding, accepted, "accepted"), self._loaded(finding, loads[-1])
         confirmations = self._acknowledgements(finding, "accept", is_confirmed=True)
-        if not any(accepted.time_us <= one.time_us <= loads[-1].time_us for one in confirmations):
+        if not any(accepted.time_us <= confirmation.time_us <= loads[-1].time_us for confirmation in confirmations):
             return contract.ACKNOWLEDGEMENT_FAILED.because(*proof)
         loss = self._state_lost(accepted.time_us)
         return loss and contract.SHARE_STATE_LOST.because(proof[0], *loss.proof)
 
     def _reset(self, finding: Finding, since_us: int, until_us: int) -> PermittedAnomaly | None:
-        for one in reversed(self._of_partition(finding)):
-            if isinstance(one.event, ShareStateReset) and since_us <= one.time_us <= until_us:
-                return contract.OPERATOR_RESET.because(facts.ShareReset(self._refer(finding, one), finding.partition))
+        for traced in reversed(self._of_partition(finding)):
+            if isinstance(traced.event, ShareStateReset) and since_us <= traced.time_us <= until_us:
+                return contract.OPERATOR_RESET.because(
+                    facts.ShareReset(self._refer(finding, traced), finding.partition)
+                )
         return None
 
     def _state_lost(self, since_us: int) -> PermittedAnomaly | None:
@@ -241,25 +255,31 @@ class ShareCauses:
     def _of_record(self, finding: Finding) -> Iterator[Traced]:
         """Yield the events of a finding's record, without those of an earlier record at its offset."""
         since_us = 0 if finding.batch is None else finding.batch.appended_us
-        return (one for one in self._events_of(finding).records.get(finding.offset, ()) if one.time_us >= since_us)
+        return (
+            traced for traced in self._events_of(finding).records.get(finding.offset, ()) if traced.time_us >= since_us
+        )
 
     def _acquisitions(self, finding: Finding) -> list[tuple[Traced, ShareRecordsAcquired]]:
-        return [(one, one.event) for one in self._of_record(finding) if isinstance(one.event, ShareRecordsAcquired)]
+        return [
+            (traced, traced.event)
+            for traced in self._of_record(finding)
+            if isinstance(traced.event, ShareRecordsAcquired)
+        ]
 
     def _acknowledgements(self, finding: Finding, *kinds: str, is_confirmed: bool = False) -> list[Traced]:
         return [
-            one
-            for one in self._of_record(finding)
-            if isinstance(one.event, ShareRecordsAcknowledged)
-            and one.event.acknowledgement in kinds
-            and one.event.is_confirmed == is_confirmed
+            traced
+            for traced in self._of_record(finding)
+            if isinstance(traced.event, ShareRecordsAcknowledged)
+            and traced.event.acknowledgement in kinds
+            and traced.event.is_confirmed == is_confirmed
         ]
 
     def _reports(self, finding: Finding) -> list[Traced]:
         """Return the reports of a record's processing. One without a group is the only group's."""
         own = self._of_record(finding), self._of_record(replace(finding, consumer_group=""))
-        reports = (one for events in own for one in events if _is_report(one))
-        return sorted(reports, key=lambda one: one.time_us)
+        reports = (traced for events in own for traced in events if _is_report(traced))
+        return sorted(reports, key=lambda traced: traced.time_us)
 
     def _refer(self, finding: Finding, traced: Traced) -> facts.Reference:
         fields = {"group": finding.consumer_group, **finding.partition._asdict()}
