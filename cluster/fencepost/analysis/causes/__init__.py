@@ -3,7 +3,7 @@
 Kafka permits some anomalies, such as the loss of a record that was written with acks=1. Any other one is a bug in the
 brokers. Two rules separate them:
 
-1. The configuration must permit the anomaly. `contract` lists what it permits, with Kafka's documentation as the source.
+1. The configuration must permit the anomaly. `contract` lists what Kafka's documentation permits.
 2. Trace events must connect that permission to this record. Each becomes a fact in the cause's proof (`facts`).
 
 With the first and without the second, the cause is `unknown`, and the result shows only what was observed. For example:

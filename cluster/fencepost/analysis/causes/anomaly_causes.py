@@ -74,7 +74,7 @@ class Causes:
         return self._explainers.get(finding.anomaly, self._by_client)(finding)
 
     def _of_group(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain a skip or a repeat by the histories of the group's members if there are any, or else by its fetches."""
+        """Explain a skip or a repeat by the histories of the group's members, or without them by its fetches."""
         cursor = self._cursors.get((finding.consumer_group, finding.partition))
         if isinstance(cursor, RecordedCursor):
             return self._recorded.explain(finding, cursor)

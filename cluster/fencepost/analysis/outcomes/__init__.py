@@ -15,7 +15,7 @@ For example, in one partition:
     orders: 12 stored, 2 lost
     billing: 4 processed, 2 skipped, 6 pending
 
-A bad outcome, such as lost or skipped, becomes a `Finding`. `analysis.causes` explains it, and an invariant fails on it.
+A lost or skipped record becomes a `Finding`. `analysis.causes` explains it, and an invariant fails on it.
 
     counts       the outcomes, and their totals in a result
     progress     the outcomes for one group in one partition, also while a run continues

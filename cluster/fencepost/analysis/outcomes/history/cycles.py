@@ -17,7 +17,11 @@ Edges = list[list[int]]
 
 def cycles(versions: Mapping[str, KeyVersions], operations: list[HistoryOperation], findings: Findings) -> None:
     """Find g0, g1c and g1c-with-ww; a component counts once, by the strongest anomaly that it shows."""
-    nodes = [one for one in operations if one.outcome != FAIL and one.sends and len(one.sends) + len(one.polls) > 1]
+    nodes = [
+        operation
+        for operation in operations
+        if operation.outcome != FAIL and operation.sends and len(operation.sends) + len(operation.polls) > 1
+    ]
     if len(nodes) < 2:
         return
     numbers = {node.number: place for place, node in enumerate(nodes)}

@@ -76,10 +76,14 @@ def group_deliveries(
 
 def _skipped(versions: KeyVersions, given: Mapping[int, _Given]) -> list[tuple[int, _Given]]:
     """Return the offsets between a group's first and last that no member received, each with the next delivery."""
-    worked = {one.value for one in given.values()}
+    worked = {record.value for record in given.values()}
     # After a loss, offsets are reused: having processed the old record at an offset proves nothing about the new one.
     end = max(versions.final_at, default=max(given))
-    current = {at: one for at, one in given.items() if at <= end and versions.final_at.get(at, one.value) == one.value}
+    current = {
+        at: record
+        for at, record in given.items()
+        if at <= end and versions.final_at.get(at, record.value) == record.value
+    }
     if not current:
         return []
     first, last = versions.indexes[min(given)], versions.indexes[max(current)]

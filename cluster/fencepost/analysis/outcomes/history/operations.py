@@ -206,17 +206,17 @@ class HistoryReader:
     def _sends(self, given: object) -> tuple[tuple[str, Value, int], ...]:
         if not isinstance(given, list):
             raise self._wrong("'send' must be a list of [key, value] or [key, value, offset]")
-        return tuple([self._send(one) for one in given])
+        return tuple([self._send(item) for item in given])
 
-    def _send(self, one: object) -> tuple[str, Value, int]:
-        match one:
+    def _send(self, item: object) -> tuple[str, Value, int]:
+        match item:
             case [str(key), str() | int() as value]:
                 return key, str(value), -1
             case [str(key), str() | int() as value, None]:
                 return key, str(value), -1
             case [str(key), str() | int() as value, int(offset)]:
                 return key, str(value), offset
-        raise self._wrong(f"a send is [key, value] or [key, value, offset], not {json.dumps(one)}")
+        raise self._wrong(f"a send is [key, value] or [key, value, offset], not {json.dumps(item)}")
 
     def _polls(self, given: object) -> tuple[tuple[str, tuple[tuple[int, Value], ...]], ...]:
         if not isinstance(given, dict):
@@ -226,30 +226,30 @@ class HistoryReader:
     def _records(self, key: str, given: object) -> tuple[tuple[int, Value], ...]:
         if not isinstance(given, list):
             raise self._wrong(f"the poll of {key} must be a list of [offset, value]")
-        return tuple([self._record(key, one) for one in given])
+        return tuple([self._record(key, item) for item in given])
 
-    def _record(self, key: str, one: object) -> tuple[int, Value]:
-        match one:
+    def _record(self, key: str, item: object) -> tuple[int, Value]:
+        match item:
             case [int(offset), str() | int() as value] if offset >= 0:
                 return offset, str(value)
-        raise self._wrong(f"a record of {key} is [offset, value], not {json.dumps(one)}")
+        raise self._wrong(f"a record of {key} is [offset, value], not {json.dumps(item)}")
 
     def _record_keys(self, given: object, count: int) -> tuple[str | None, ...]:
         if (
             isinstance(given, list)
             and len(given) == count
-            and all(one is None or isinstance(one, str) for one in given)
+            and all(item is None or isinstance(item, str) for item in given)
         ):
             return tuple(given)
         raise self._wrong("'record_keys' must be a list with a key, or null, for each record of 'send'")
 
     def _tombstones(self, given: object) -> tuple[Value, ...]:
-        if isinstance(given, list) and all(type(one) in (str, int) for one in given):
+        if isinstance(given, list) and all(type(item) in (str, int) for item in given):
             return tuple(map(str, given))
         raise self._wrong("'tombstones' must be a list of values")
 
     def _keys(self, given: object) -> tuple[str, ...]:
-        if isinstance(given, list) and all(isinstance(one, str) for one in given):
+        if isinstance(given, list) and all(isinstance(item, str) for item in given):
             return tuple(given)
         raise self._wrong("'rebalanced' must be a list of keys")
 
@@ -293,13 +293,23 @@ class _Line(msgspec.Struct, omit_defaults=True, gc=False):
 def to_lines(operations: Sequence[HistoryOperation]) -> Iterator[str]:
     """Serialize operations as lines for `HistoryReader`, with invocations and completions in time order."""
     numbered = sorted(operations, key=attrgetter("number"))
-    unended = sorted((one for one in numbered if not one.is_open), key=attrgetter("ended_us"))[::-1]
-    for one in sorted(numbered, key=attrgetter("invoked_us")):
-        while unended and unended[-1].ended_us < one.invoked_us:
+    unended = sorted((operation for operation in numbered if not operation.is_open), key=attrgetter("ended_us"))[::-1]
+    for operation in sorted(numbered, key=attrgetter("invoked_us")):
+        while unended and unended[-1].ended_us < operation.invoked_us:
             yield _ended(unended.pop())
-        sends = [send[:2] for send in one.sends] or None
-        keys, tombstones = one.record_keys or None, one.tombstones or None
-        line = _Line(one.invoked_us, one.process, INVOKE, one.name, one.number, sends, keys, tombstones, one.final)
+        sends = [send[:2] for send in operation.sends] or None
+        keys, tombstones = operation.record_keys or None, operation.tombstones or None
+        line = _Line(
+            operation.invoked_us,
+            operation.process,
+            INVOKE,
+            operation.name,
+            operation.number,
+            sends,
+            keys,
+            tombstones,
+            operation.final,
+        )
         yield _encode(line).decode()
     yield from map(_ended, reversed(unended))
 

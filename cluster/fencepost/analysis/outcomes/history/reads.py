@@ -100,7 +100,9 @@ def worst_realtime_lag_us(versions: Versions, operations: list[HistoryOperation]
 
 def _superseded(versions: Versions, operations: list[HistoryOperation]) -> dict[str, list[int | None]]:
     """For each index of each key, return when a later record was first seen, or None if none was."""
-    known: dict[str, list[int | None]] = {key: [None] * len(one.indexes) for key, one in versions.items()}
+    known: dict[str, list[int | None]] = {
+        key: [None] * len(key_versions.indexes) for key, key_versions in versions.items()
+    }
     for operation in operations:
         if operation.outcome != OK:
             continue

@@ -59,7 +59,7 @@ def check_history(
     versions = version_orders(history, setting or Setting(), read_us)
     findings = Findings()
     has_final_reading = read_us is not None or any(
-        one.final and one.outcome == OK and one.name in ("poll", "txn") for one in history
+        operation.final and operation.outcome == OK and operation.name in ("poll", "txn") for operation in history
     )
     lost_writes(versions, findings)
     if has_final_reading:
@@ -86,9 +86,9 @@ def check_history(
         acked=outcomes[OK],
         failed=outcomes[FAIL],
         unknown=sent - outcomes[OK] - outcomes[FAIL],
-        read=sum(len(records) for one in history if one.outcome == OK for _, records in one.polls),
+        read=sum(len(records) for operation in history if operation.outcome == OK for _, records in operation.polls),
         has_final_reading=has_final_reading,
         history=history,
         versions=versions,
-        end_us=max([read_us or 0, *(one.ended_us for one in history)]),
+        end_us=max([read_us or 0, *(operation.ended_us for operation in history)]),
     )

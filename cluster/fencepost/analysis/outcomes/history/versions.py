@@ -83,11 +83,17 @@ class KeyVersions:
 
     def expected_between(self, after: int, before: int) -> list[int]:
         """Return the offsets between two known ones that every consumer should receive."""
-        return [one for one in self._sorted[self.indexes[after] + 1 : self.indexes[before]] if self._is_expected(one)]
+        return [
+            offset
+            for offset in self._sorted[self.indexes[after] + 1 : self.indexes[before]]
+            if self._is_expected(offset)
+        ]
 
     def _is_expected(self, offset: int) -> bool:
         values = (self.at[offset], *self.others.get(offset, ()))
-        return any(one in self.read and not (self.may_have_failed(one) or self.may_be_compacted(one)) for one in values)
+        return any(
+            value in self.read and not (self.may_have_failed(value) or self.may_be_compacted(value)) for value in values
+        )
 
     def may_have_failed(self, value: Value) -> bool:
         """Whether a value may be absent, because its send failed or its transaction may have been aborted."""

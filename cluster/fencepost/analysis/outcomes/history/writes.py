@@ -150,7 +150,10 @@ def send_orders(versions: Versions, operations: list[HistoryOperation], findings
     received no offset may still be located by a read. For a value at several offsets, the first counts.
     """
     last: dict[tuple[str, str], int] = {}
-    in_order = sorted((one for one in operations if one.sends and one.outcome != FAIL), key=attrgetter("number"))
+    in_order = sorted(
+        (operation for operation in operations if operation.sends and operation.outcome != FAIL),
+        key=attrgetter("number"),
+    )
     for operation in in_order:
         process, time_us = operation.process, operation.ended_us
         within: set[str] = set()
