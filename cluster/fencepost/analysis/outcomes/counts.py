@@ -103,7 +103,7 @@ class GroupRecords:
         return f"{shown(self.group)}: {self._listed(GROUP_OUTCOMES, always, {})}"
 
     def _listed(self, outcomes: Sequence[str], always: Collection[str], labels: Mapping[str, str]) -> str:
-        labels = {"before_subscription": "before it subscribed", "aborted": "aborted but processed", **labels}
+        labels = {"before_subscription": "before its first position", "aborted": "aborted but processed", **labels}
         counts = {name: getattr(self, name) for name in outcomes}
         return ", ".join(
             f"{number:,} {labels.get(name, name)}" for name, number in counts.items() if number or name in always
