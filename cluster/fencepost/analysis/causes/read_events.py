@@ -72,8 +72,8 @@ class ReadEvents:
         """Yield the events of one kind in a partition, up to a time."""
         if kind not in self._indexes:
             index = self._indexes[kind] = defaultdict(list)
-            for traced in select(self._trace, kind):
-                index[traced.event.topic, traced.event.partition].append(traced)
+            for selected in select(self._trace, kind):
+                index[selected.event.topic, selected.event.partition].append(selected)
         for traced in self._indexes[kind][key]:
             if traced.time_us <= until_us and isinstance(traced.event, kind):
                 yield traced, traced.event
