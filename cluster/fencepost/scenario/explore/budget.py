@@ -114,12 +114,12 @@ def _with_schedule(document: Document, plan: Plan, promises: Guarantees, duratio
     }
     if scenario.cluster.restarts.grace is not None and _loses_data(changed):  # a kill would count as one more loss
         changed["cluster"]["restarts"] = {key: value for key, value in cluster["restarts"].items() if key != "grace"}
+    rates = swarm.rates()
     changed["clients"] = {
-        name: client
-        if name in scenario.programs or not scenario.clients[name].writes
-        else {**client, "rate": swarm.pace(scenario.clients[name].rate)}
+        name: {**client, "rate": rates[name]} if name in rates else client
         for name, client in changed.get("clients", {}).items()
     }
+    changed["cluster"] |= swarm.shape()
     changed["expect"] = expectations(promises)
     return changed
 

@@ -44,6 +44,8 @@ class ChainGenerator:
         self._member_session_ms = configs.integer("group.consumer.session.timeout.ms")
         self._lock_ms = configs.integer("group.share.record.lock.duration.ms")
         self._election_ms = configs.integer("controller.quorum.election.timeout.ms")
+        self.has_elections = False
+        """Whether a chain is about the controllers' elections, which need a quorum of several."""
         self.count = max(1, steps.duration_ms // (CHAIN_SESSIONS * self._session_ms))
         """How many chains fit into the run."""
 
@@ -101,6 +103,7 @@ class ChainGenerator:
 
     def _elections(self, at_ms: float) -> None:
         """Fail each new active controller, while the quorum is slow and has metadata to commit."""
+        self.has_elections = True
         lasts_ms, election_ms = CHAIN_SESSIONS * self._session_ms, self._election_ms
         if self._rng.random() < 0.6:
             latency = self._latency(election_ms / 2, election_ms * 4)

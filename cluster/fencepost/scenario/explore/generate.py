@@ -42,6 +42,10 @@ LATENCIES = ("100us", "500us", "2ms", "10ms", "40ms")
 PACES = (0.2, 1.0, 1.0, 3.0)
 """Multipliers for the clients' rates."""
 
+WITH_FEW_RECORDS, FEW_RECORDS_PACE = 0.75, 0.25
+WITH_ONE_CONTROLLER = 0.8
+"""Most bugs need few records, and those outside Raft need one controller. Both make a run much cheaper."""
+
 LOSSES = ("power-off", "wipe")
 """The faults that destroy data, of which a run uses one. Both are unclean shutdowns, which Kafka's guarantee counts.
 
@@ -77,6 +81,7 @@ class ScheduleGenerator(FaultGenerator):
             self._draw["move-replica"] = self._move_replica
         backend = "local" if scenario.programs else "sim"
         available = [kind for kind in self._draw if backend in BY_VERB[kind].on]
+        self._has_elections = False
         self._losses = LossBudget()
         losses = LOSSES[:1] if scenario.cluster.combined else LOSSES  # a wipe would also erase a voter's log
         losses_available = [one for one in losses if backend in BY_VERB[one].on]
@@ -101,6 +106,7 @@ class ScheduleGenerator(FaultGenerator):
         count = rng.randint(FAULTS_MIN, FAULTS_MAX)
         if rng.random() >= WITHOUT_CHAINS / chains.count:  # a few faults would leave a long run mostly undisturbed
             chains.fill()
+            self._has_elections = chains.has_elections
             count = rng.randint(0, FAULTS_MIN)  # more would leave no working cluster for the chains
         for _ in range(count):
             self._kind = rng.choice(self._kinds)
@@ -122,9 +128,19 @@ class ScheduleGenerator(FaultGenerator):
         """Return random network latency settings for this run."""
         return {"latency": self.rng.choice(LATENCIES), "jitter": self.rng.choice(LATENCIES)}
 
-    def pace(self, rate_per_second: float) -> str:
-        """Return a random multiple of a client's rate, to exercise different batch sizes and timers."""
-        return f"{max(1, round(rate_per_second * self.rng.choice(PACES)))}/s"
+    def rates(self) -> dict[str, str]:
+        """Return a random multiple of each producer's rate, to exercise different batch sizes and timers."""
+        clients = self._scenario.clients.items()
+        rates = {name: client.rate * self.rng.choice(PACES) for name, client in clients if client.writes}
+        scale = FEW_RECORDS_PACE if self.rng.random() < WITH_FEW_RECORDS else 1
+        return {name: f"{max(1, round(rate * scale))}/s" for name, rate in rates.items()}
+
+    def shape(self) -> Document:
+        """Return the keys by which this run's cluster differs from the scenario's. Call it after `steps`."""
+        cluster = self._scenario.cluster
+        is_plain_quorum = isinstance(cluster.controllers, int) and not cluster.voters and not cluster.combined
+        may_shrink = is_plain_quorum and not self._has_elections and not self._scenario.programs
+        return {"controllers": 1} if may_shrink and self.rng.random() < WITH_ONE_CONTROLLER else {}
 
     # --- step generators ---------------------------------------------------------------------------
 

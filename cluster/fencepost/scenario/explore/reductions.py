@@ -7,7 +7,7 @@ candidate is strictly smaller by some measure, so shrinking terminates.
 from __future__ import annotations
 
 import copy
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import Any
 
 from fencepost.base.units import US_PER_SECOND
@@ -63,6 +63,17 @@ def _trigger(step: Document) -> tuple[str, float]:
 def fewer_checks(document: Document) -> Iterator[Document]:
     """Remove checks, in halves down to single checks."""
     yield from _shorter_lists(document, ("expect",))
+
+
+def only_checks(failed: Collection[str]) -> Reduction:
+    """Return the reduction that removes all checks but those that failed, which halving would reach in many trials."""
+
+    def reduce(document: Document) -> Iterator[Document]:
+        checks = document.get("expect", [])
+        if (kept := [check for check in checks if check["id"] in failed]) != checks:
+            yield _with(document, ("expect",), kept)
+
+    return reduce
 
 
 def fewer_clients(document: Document) -> Iterator[Document]:

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Protocol
 
 from fencepost.scenario.explore.budget import explored, guarantees_of, keeps_guarantees, schedules_of
+from fencepost.scenario.explore.reductions import REDUCTIONS, only_checks
 from fencepost.scenario.explore.reproducer import found_text
 from fencepost.scenario.explore.shrink import shrink
 from fencepost.scenario.explore.trial import Failure, Trial, try_document
@@ -100,6 +101,7 @@ class Exploration:
             lambda documents: self._pool.first_alike(documents, trial.seed, failure),
             tries_max=SHRINKING_TRIES_MAX,
             batch=self._pool.jobs,
+            reductions=(only_checks(failure.checks), *REDUCTIONS),
             is_allowed=partial(keeps_guarantees, guarantees),
         )
         path = RUNS / "found" / f"{small.document['name']}-{trial.seed}.yaml"

@@ -36,16 +36,28 @@ def shrink(
 ) -> Shrunk:
     """Apply reductions until none helps or `tries_max` documents have been tried.
 
-    Candidates that are not allowed are skipped without a trial.
+    Candidates that are not allowed are skipped without a trial, and so are those that have passed before.
 
     The result is deterministic for any `batch`, because the first candidate in order wins, not the first to finish.
     """
+    passed: set[str] = set()
+
+    def is_wanted(candidate: Document) -> bool:
+        return repr(candidate) not in passed and is_allowed(candidate)
+
+    def first_new_alike(candidates: Sequence[Document]) -> int | None:
+        winner = first_alike(candidates)
+        passed.update(map(repr, candidates[:winner]))
+        return winner
+
     tried = 0
     has_shrunk = True
     while has_shrunk:
         has_shrunk = False
         for reduction in reductions:
-            smaller, used = _exhaust(_filtered(reduction, is_allowed), document, first_alike, tries_max - tried, batch)
+            smaller, used = _exhaust(
+                _filtered(reduction, is_wanted), document, first_new_alike, tries_max - tried, batch
+            )
             tried += used
             has_shrunk = has_shrunk or smaller is not document
             document = smaller
