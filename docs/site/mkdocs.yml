@@ -55,6 +55,7 @@ nav:
       - reference/results.md
       - reference/causes.md
       - reference/python.md
+      - reference/random-faults.md
       - reference/http.md
       - reference/service-tests.md
       - reference/compose.md

@@ -31,11 +31,11 @@ def test_example_with_real_brokers_runs() -> None:
 def test_goal_example_passes_until_it_requires_exactly_once() -> None:
     def run(example):
         names = {"__name__": "page"}
-        exec(example.replace("seeds=20", "seeds=1"), names)
-        names["test_billing_survives_a_crash"]()
+        exec(example.replace("seeds=20", "seeds=4"), names)
+        names["test_billing_survives_faults"]()
 
     run(GOAL)
-    with pytest.raises(CheckFailed, match="1 duplicate"):
+    with pytest.raises(CheckFailed, match="duplicate"):
         run(GOAL.replace('output="invoices"', 'output="invoices", guarantee="exactly-once"'))
 
 

@@ -78,6 +78,7 @@ def test_failure_is_shrunk_to_faults_that_repeat_it_and_that_the_fix_survives():
     with pytest.raises(CheckFailed) as found:
         simulated_test(name, False, ["clients"], **SMALL)()
     notes = "\n".join(found.value.__notes__)
+    assert "History of" in str(found.value)
     seed = int(re.search(r"FENCEPOST_SEED=(\d+)", notes)[1])
     faults = literal_eval(re.search(r"faults=(\[.*)", notes)[1])
     assert [fault.get("stop") for fault in faults] == ["billing"]
