@@ -31,7 +31,7 @@ def test_example_with_real_brokers_runs() -> None:
 def test_goal_example_passes_until_it_requires_exactly_once() -> None:
     def run(example):
         names = {"__name__": "page"}
-        exec(example.replace("seeds=20", "seeds=4"), names)
+        exec(example.replace("seeds=20", "seeds=5"), names)
         names["test_billing_survives_faults"]()
 
     run(GOAL)

@@ -174,4 +174,5 @@ class ApplicationFaultGenerator(FaultGenerator):
 
 def _duration(milliseconds: float) -> str:
     """Round, so that a pasted fault is easy to read."""
-    return f"{milliseconds / 1000:.0f}s" if milliseconds >= 2_000 else f"{round(milliseconds, -2):.0f}ms"
+    rounded = int(round(milliseconds, -3 if milliseconds >= 2_000 else -2))
+    return f"{rounded}ms" if rounded % 1000 else f"{rounded // 1000}s"

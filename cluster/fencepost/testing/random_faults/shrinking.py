@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from traceback import extract_tb
 
 from fencepost.analysis.cluster.wording import count
@@ -17,6 +18,17 @@ from fencepost.testing.simulated_run import SimulatedRun
 _TRIES_MAX = 30
 
 Failed = tuple[SimulatedRun, BaseException]
+
+
+def _without_delays(document: Document) -> Iterator[Document]:
+    """Fire a fault at its moment itself, where it may not need the fault that held the window open."""
+    faults = document["steps"]
+    for index, fault in enumerate(faults):
+        if fault.delay_ms:
+            yield {"steps": [*faults[:index], replace(fault, delay_ms=0), *faults[index + 1 :]]}
+
+
+_REDUCTIONS = (fewer_steps, _without_delays)
 
 
 def shrunk_failure(
@@ -46,7 +58,7 @@ def shrunk_failure(
         return next((number for number, kept in enumerate(candidates) if fails_alike(kept["steps"])), None)
 
     fired = [firing.fault for firing in firings]
-    needed = shrink({"steps": fired}, first_alike, tries_max=_TRIES_MAX, reductions=[fewer_steps]).document["steps"]
+    needed = shrink({"steps": fired}, first_alike, tries_max=_TRIES_MAX, reductions=_REDUCTIONS).document["steps"]
     if not needed:  # the first run is the one to trust
         conclusion = (
             "The test failed in the same way when it was run again without faults. "
