@@ -50,6 +50,7 @@ nav:
       - reference/capacity.md
       - reference/log-directories.md
       - reference/runs.md
+      - reference/why.md
       - reference/quorum.md
       - reference/invariants.md
       - reference/results.md

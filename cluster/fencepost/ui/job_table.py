@@ -38,6 +38,7 @@ JOBS = {
     "assignment": JobDefinition("fencepost.ui.assignment_jobs:grade_answer", runs_code=True),
     "run": JobDefinition("fencepost.ui.run_jobs:play"),
     "save": JobDefinition("fencepost.ui.run_jobs:save"),
+    "why": JobDefinition("fencepost.ui.why_job:explain"),
     "grade": JobDefinition("fencepost.ui.course.grading:grade"),
 }
 

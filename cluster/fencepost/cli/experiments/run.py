@@ -49,8 +49,19 @@ def run(
     allow_exec: AllowExec = False,
     port: Port = 0,
     seed: Annotated[int | None, typer.Option(help="The random seed. Default: the scenario's.")] = None,
-    seeds: Annotated[int | None, typer.Option(help="Run this many seeds on all cores, and summarize.", min=1)] = None,
+    seeds: Annotated[
+        int | None,
+        typer.Option(help="Run this many seeds on all cores, and summarize. With --why: for each change.", min=1),
+    ] = None,
     as_csv: Annotated[bool, typer.Option("--csv", help="With --seeds: one CSV row per run.")] = False,
+    why: Annotated[
+        bool, typer.Option("--why", help="Find what the harm needs and what helps, by repeating the run with changes.")
+    ] = False,
+    budget: Annotated[int | None, typer.Option(help="With --why: at most this many runs. Default: 200.", min=1)] = None,
+    save_variants: Annotated[
+        Path | None,
+        typer.Option(metavar="FILE", dir_okay=False, help="With --why: write the changes that helped as a scenario."),
+    ] = None,
     variant: Annotated[str | None, typer.Option(help="Run one variant.")] = None,
     all_variants: Annotated[bool, typer.Option("--all-variants", help="Run and compare all variants.")] = False,
     jobs: Annotated[
@@ -74,11 +85,16 @@ def run(
     from fencepost.scenario import ScenarioError, make_all_plans, make_plan
 
     backends = _backends("sim" if on is None else on)
-    has_seeds, has_backends = seeds is not None, len(backends) > 1
+    has_seeds, has_backends = seeds is not None and not why, len(backends) > 1
     for is_misused, message in (
         (no_report and report is not None, "--report and --no-report are mutually exclusive."),
         (ui and (no_report or has_seeds), "--ui needs a saved run: omit --no-report and --seeds."),
         (has_seeds and (report is not None or has_backends), "--seeds runs on one backend and saves no report."),
+        (why and (all_variants or as_csv), "--why explains one run: omit --all-variants and --csv."),
+        (why and seeds is not None and seeds < 3, "--why needs at least 3 seeds to tell an effect from chance."),
+        (not why and (budget or save_variants), "--budget and --save-variants require --why."),
+        (save_variants and save_variants.exists(), f"{save_variants} exists: give --save-variants a new file."),
+        (save_variants and not save_variants.parent.is_dir(), f"The folder of {save_variants} does not exist."),
         (as_csv and not has_seeds, "--csv requires --seeds."),
         (all_variants and variant is not None, "--variant and --all-variants are mutually exclusive."),
         (command_config is not None and not bootstrap, "--command-config requires --bootstrap-server."),
@@ -92,6 +108,13 @@ def run(
     try:
         document = load(file)
         plans = make_all_plans(document, overrides) if all_variants else [make_plan(document, variant, overrides)]
+        explain = None
+        if why:
+            from fencepost.cli.runs.why_output import WhyRequest
+            from fencepost.scenario.why.experiment import require_simulation
+
+            require_simulation(plans[0], backends)
+            explain = WhyRequest(seeds, budget, jobs, save_variants, as_json=as_json, verbose=verbose).explain
         if on is None and any(plan.programs for plan in plans):
             backends = ("local",)
         plans = [with_consent(plan, backends, allow_exec=allow_exec, port=port) for plan in plans]
@@ -103,11 +126,11 @@ def run(
         request = RunRequest(
             file, document, overrides, plans, backends, seed, image, kafka, bootstrap, command_config, jobs
         )
-        if seeds is not None:
+        if seeds is not None and not why:
             raise typer.Exit(request.run_seeds(seeds, as_json=as_json, as_csv=as_csv))
         keep_existing_objects()
         saved = None if no_report else request.saved_runs(report)
-        code = request.run(saved, as_json=as_json, verbose=verbose, compares_variants=all_variants)
+        code = request.run(saved, as_json=as_json, verbose=verbose, compares_variants=all_variants, explain=explain)
     except ScenarioError as error:
         exit_with_problems(file, error.problems, overrides)
     if ui and saved is not None and saved.newest is not None:

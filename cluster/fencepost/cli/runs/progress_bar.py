@@ -7,10 +7,10 @@ import sys
 _WIDTH = 24
 
 
-def draw_progress(done: int, total: int) -> None:
+def draw_progress(done: int, total: int, unit: str = "runs") -> None:
     """Draw the bar over the previous one."""
     filled = _WIDTH * done // total
-    _replace_line(f"[{'#' * filled}{'-' * (_WIDTH - filled)}] {done} of {total} runs")
+    _replace_line(f"[{'#' * filled}{'-' * (_WIDTH - filled)}] {done} of {total} {unit}")
 
 
 def clear_progress() -> None:

@@ -49,14 +49,24 @@ class RunRequest:
         has_variants, has_targets = len(self.plans) > 1, len(self.backends) > 1
         return SavedRuns.of(directory, first, self._seed_of(first), has_variants=has_variants, has_targets=has_targets)
 
-    def run(self, saved: SavedRuns | None, *, as_json: bool, verbose: bool, compares_variants: bool) -> int:
-        """Run each plan on each backend."""
+    def run(
+        self,
+        saved: SavedRuns | None,
+        *,
+        as_json: bool,
+        verbose: bool,
+        compares_variants: bool,
+        explain: Callable[[Plan, RunResult, SavedRuns | None], None] | None = None,
+    ) -> int:
+        """Run each plan on each backend. `explain` is called with the result of a single run."""
         try:
             if len(self.backends) > 1:
                 code, last_line = self._compare_backends(saved, as_json=as_json)
             else:
                 output = self._output(as_json=as_json, verbose=verbose, compares_variants=compares_variants)
                 code, last_line = self._run_variants(saved, output)
+                if explain is not None:
+                    explain(self.plans[0], output.results[0], saved)
         finally:
             if saved is not None:
                 saved.finish()  # the finished variants get their report even if another is interrupted

@@ -9,7 +9,7 @@ No fault destroys data, and a broker goes down only if the topics can do without
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from random import Random
 
@@ -136,7 +136,7 @@ class ApplicationFaultGenerator(FaultGenerator):
             return {"apis": list(_COMMIT_APIS), "error": "COORDINATOR_LOAD_IN_PROGRESS"}
         return {"apis": ["OffsetCommit", "EndTxn"]}
 
-    def _pair(self, target: str, step: Document) -> Sequence[tuple[Document, float]]:
+    def _pair(self, target: str, step: Document) -> list[tuple[Document, float]]:
         """Return a fault that opens a window and one that strikes inside it, or nothing if the kinds lack either."""
         if target in ("links", "requests") and self._allows("clients"):
             stuck = {key: value for key, value in step.items() if key != "count"} | {"for": _duration(_STUCK_MS)}
@@ -146,7 +146,7 @@ class ApplicationFaultGenerator(FaultGenerator):
             link = f"{leader} -> {leader.replace('leader(', 'followers(', 1)}"
             behind_ms = log_uniform(self.rng, 500, 3_000)
             return [({"hold": link, "apis": ["Fetch"], "for": _duration(behind_ms + 1_000)}, 0), (step, behind_ms)]
-        return ()
+        return []
 
     def _broker(self) -> str:
         return "brokers"

@@ -1,0 +1,78 @@
+"""One change to a scenario, as a merge patch that can also be saved as a variant."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import reduce
+from typing import Any, Literal
+
+from fencepost.analysis.cluster.wording import listed
+from fencepost.base.plain_text import shown
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.document import Document, patched
+from fencepost.scenario.language.planning.planner import make_plan
+
+Path = tuple[str, ...]
+
+_NAMES_MAX = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """`label` continues "this run ...", as in `without step deploy`.
+
+    `steps` are the steps that it omits on purpose, and `dependents` those that cannot run without what it omits.
+    """
+
+    kind: Literal["step", "client", "setting", "remedy"]
+    label: str
+    patch: Document
+    steps: tuple[str, ...] = ()
+    dependents: tuple[str, ...] = ()
+
+    def applied_to(self, document: Document) -> Document:
+        """Return the changed scenario."""
+        changed: Document = patched(document, self.patch)
+        return changed
+
+
+def patch_of(values: Mapping[Path, Any]) -> Document:
+    """Return the patch that sets each path to its value. None removes a key."""
+    patch: Document = {}
+    for path, value in values.items():
+        reduce(lambda place, key: place.setdefault(key, {}), path[:-1], patch)[path[-1]] = value
+    return patch
+
+
+def paths_of(patch: Document) -> Iterator[Path]:
+    """Yield the path of each value that a patch sets or removes."""
+    for key, value in patch.items():
+        yield from ((key, *rest) for rest in paths_of(value)) if isinstance(value, dict) else [(key,)]
+
+
+def runnable(change: Change, document: Document) -> Change | None:
+    """Return the change without the checks that it makes invalid, or None if the scenario is invalid anyway."""
+    changed = change.applied_to(document)
+    if _is_valid(changed):
+        return change
+    if not _is_valid({**changed, "expect": []}):
+        return None
+    invalid = [check["id"] for check in changed["expect"] if not _is_valid({**changed, "expect": [check]})]
+    return replace(change, patch={**change.patch, "expect": dict.fromkeys(invalid)})
+
+
+def _is_valid(document: Document) -> bool:
+    try:
+        make_plan(document)
+    except ScenarioError:
+        return False
+    return True
+
+
+def names_text(names: Iterable[str]) -> str:
+    """Format a few names, such as `w1, w2 and 4 others`."""
+    texts: Sequence[str] = [shown(name) for name in names]
+    if len(texts) > _NAMES_MAX:
+        texts = [*texts[: _NAMES_MAX - 1], f"{len(texts) - _NAMES_MAX + 1} others"]
+    return listed(texts)

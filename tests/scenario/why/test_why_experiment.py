@@ -1,0 +1,154 @@
+"""An experiment finds the change that matters, shows what a remedy costs, and says what it could not decide."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from fencepost.cli.runs.why_output import findings_text
+from fencepost.scenario import make_all_plans, make_plan, read_document, run_in_simulation
+from fencepost.scenario.explore import process_pool
+from fencepost.scenario.why.experiment import Experiment
+from fencepost.scenario.why.findings import findings_of
+from fencepost.scenario.why.html import findings_html
+from fencepost.scenario.why.variants import variants_text
+from fencepost.ui.why_job import explain
+
+CLUSTER = """
+lab: v2
+name: small
+duration: 6s
+cluster:
+  controllers: 1
+  profile: fast
+  config: {offsets.topic.num.partitions: 1}
+  topics: {orders: {replicas: [[b1, b2]]}}
+clients:
+  shop: {produce: orders, rate: 5/s}
+"""
+ONE_OF_TWO = f"""{CLUSTER}
+steps:
+  - {{id: blip, at: 500ms, slow: shop -> brokers, latency: 20ms, for: 500ms}}
+  - {{id: cut, at: 2s, isolate: shop, for: 2s}}
+expect: [{{id: prompt, finally: outage(shop) < 1s, verdict: violated}}]
+"""
+EITHER = f"{ONE_OF_TWO.partition('expect')[0]}  - {{id: stall, at: 2s, hold: shop -> brokers, for: 2s}}"
+LAST_REPLICA = f"""{CLUSTER}
+steps:
+  - {{id: follower, at: 500ms, stop: b2, for: 4s}}
+  - {{id: disk, at: 3s, wipe: b1, for: 1s}}
+"""
+
+
+@pytest.fixture(autouse=True)
+def without_processes(monkeypatch):
+    monkeypatch.setattr(process_pool, "_IS_IN_PROCESS", True)
+
+
+def experiment_on(text, **options):
+    plan = make_plan(read_document(text))
+    return Experiment(plan, run_in_simulation(plan, 1, "").result, seeds=3, **options)
+
+
+def finished(text, **options):
+    experiment = experiment_on(text, **options)
+    experiment.run(1)
+    return experiment, findings_of(experiment)
+
+
+@pytest.mark.thorough
+def test_only_the_step_that_matters_is_listed_and_its_variant_passes():
+    experiment, findings = finished(ONE_OF_TWO)
+    assert [row.label for row in findings.changes] == ["without step cut"]
+    assert {row.label: row.seeds for row in findings.others}["without step blip"] == 1
+    assert max(map(len, findings_text(findings, verbose=True).splitlines())) <= 80
+    plans = make_all_plans(read_document(variants_text(experiment)))
+    assert [plan.variant for plan in plans] == [None, "without-step-cut"]
+    assert {run_in_simulation(plan, 1, "").result.verdict for plan in plans} == {"as-expected"}
+
+
+@pytest.mark.thorough
+def test_two_faults_that_each_suffice_are_shown_as_smallest_sets():
+    _, findings = finished(EITHER)
+    assert sorted(findings.smallest_sets) == [("cut",), ("stall",)]
+    assert [row.label for row in findings.changes] == ["without steps cut and stall"]
+    assert "No single change helps" in findings.remarks[0]
+
+
+@pytest.mark.thorough
+def test_remedy_that_trades_loss_for_a_wait_shows_both():
+    _, findings = finished(LAST_REPLICA)
+    remedy = next(row for row in findings.changes if row.label == "with min.insync.replicas=2")
+    assert (remedy.figures[0].kind, remedy.figures[0].is_reduced) == ("lost", True)
+    assert "wait" in [figure.kind for figure in remedy.new_harms]
+
+
+def test_run_without_harm_needs_no_trial():
+    _, findings = finished(f"{CLUSTER}  mailer: {{consume: orders, group: mail}}")
+    assert (findings.as_written, findings.runs) == (None, 0)
+    assert "no harm" in findings_text(findings)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("runs_max", [1, 3, 6])
+def test_budget_is_kept_and_no_conclusion_is_drawn_from_part_of_the_seeds(runs_max):
+    _, findings = finished(ONE_OF_TWO, runs_max=runs_max)
+    assert (findings.runs, findings.is_finished) == (runs_max, False)
+    assert [row.label for row in findings.changes] == (["without step cut"] if runs_max == 6 else [])
+    assert "No single change" not in findings_text(findings)
+
+
+@pytest.mark.thorough
+def test_interrupt_keeps_the_finished_trials_and_names_stay_text():
+    experiment = experiment_on(ONE_OF_TWO)
+
+    def interrupt():
+        if experiment.run_count == 7:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        experiment.run(1, interrupt)
+    findings = findings_of(experiment)
+    assert ([row.label for row in findings.changes], findings.is_finished) == (["without step cut"], False)
+    assert "shop&#39;s longest wait" in findings_html(findings)
+
+
+@pytest.mark.thorough
+def test_web_job_emits_each_trial_and_returns_the_variants(tmp_path):
+    (tmp_path / "small.yaml").write_text(ONE_OF_TWO)
+    messages = []
+    end = explain({"query": f"scenario={tmp_path / 'small.yaml'}&seed=4"}, messages.append)
+    assert len(messages) == end["findings"]["runs"]
+    saved = read_document(end["variants"])
+    assert (saved["seed"], list(saved["variants"])) == (4, ["without-step-cut"])
+
+
+def run_command(folder, *options):
+    (folder / "small.yaml").write_text(ONE_OF_TWO)
+    command = [Path(sys.executable).with_name("fencepost"), "run", "small.yaml", "--why", *options]
+    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+def test_command_prints_and_saves_its_findings(tmp_path):
+    done = run_command(tmp_path, "--seeds=3", "--json", "--report=run", "--save-variants=variants.yaml")
+    assert done.returncode == 0, done.stderr
+    result, why = map(json.loads, done.stdout.splitlines())
+    assert result["verdict"] == "as-expected"
+    assert why["why"] == json.loads((tmp_path / "run" / "why.json").read_text())
+    assert "without step cut" in (tmp_path / "run" / "report.html").read_text()
+    assert "without-step-cut" in (tmp_path / "variants.yaml").read_text()
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+@pytest.mark.parametrize(
+    ("option", "message"), [("--on=local", "needs the simulator"), ("--save-variants=small.yaml", "small.yaml exists")]
+)
+def test_misuse_is_rejected_before_any_run(tmp_path, option, message):
+    done = run_command(tmp_path, option)
+    assert (done.returncode, done.stdout) == (2, "")
+    assert message in done.stderr
