@@ -9,7 +9,7 @@ from fencepost.scenario import ScenarioError, make_plan, read_document, run_in
 from fencepost.scenario.language.planning.target_support import require_release, unsupported_features
 
 
-def plan_of(cluster, steps="[]", duration="3s"):
+def plan_of(cluster, steps="[]", duration="3s", overrides=()):
     text = f"""
 lab: v2
 name: release
@@ -17,7 +17,7 @@ duration: {duration}
 cluster: {{controllers: 1, profile: fast, {cluster}}}
 steps: {steps}
 """
-    return make_plan(read_document(text))
+    return make_plan(read_document(text), overrides=overrides)
 
 
 def during_faults(trace, kind):
@@ -75,8 +75,8 @@ def test_apache_kafka_runs_only_its_own_version():
     ("release", "cluster", "overrides"),
     [
         ("4.2.0", "brokers: 1", ()),
-        ("4.4.0", "brokers: 1", ("cluster.version=4.4",)),
-        ("4.2.1", "version: 4.4", ("cluster.version=4.2",)),
+        ("4.4.0", "brokers: 1", ("cluster/version=4.4",)),
+        ("4.2.1", "version: 4.4", ("cluster/version=4.2",)),
         ("5.0.0", "version: 4.4", ()),
     ],
 )
@@ -85,6 +85,7 @@ def test_comparison_uses_the_release_that_it_runs(release, cluster, overrides, t
     (tmp_path / "libs" / f"kafka_2.13-{release}.jar").touch()
     monkeypatch.setattr("shutil.which", lambda name: name)
     assert version_overrides(tmp_path, [plan_of(cluster)]) == overrides
+    require_release(plan_of(cluster, overrides=overrides), tuple(map(int, release.split(".")[:2])))
 
 
 @pytest.mark.thorough

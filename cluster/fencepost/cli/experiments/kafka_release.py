@@ -47,5 +47,5 @@ def version_overrides(directory: Path | None, plans: Sequence[Plan]) -> tuple[st
     version = version_of_release(distribution.release)
     if all((plan.scenario.cluster.version or DEFAULT_VERSION) == version for plan in plans):
         return ()
-    typer.echo(f"Comparing with Apache Kafka {distribution.version}, so cluster.version is set to {version}.", err=True)
-    return (f"cluster.version={version}",)
+    typer.echo(f"Comparing with Apache Kafka {distribution.version}, so cluster/version is set to {version}.", err=True)
+    return (f"cluster/version={version}",)

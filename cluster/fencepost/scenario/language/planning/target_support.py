@@ -67,7 +67,7 @@ def require_release(plan: Plan, release: tuple[int, int]) -> None:
     stated, installed = plan.cluster.brokers[0].version, version_of_release(release)
     if stated and stated != installed:
         problem = f"the scenario is for Kafka {stated}, but this installation is {release[0]}.{release[1]}"
-        raise ScenarioError([f"version: {problem}: pass --fetch-kafka {stated}, or --set cluster.version={installed}"])
+        raise ScenarioError([f"version: {problem}: pass --fetch-kafka {stated}, or --set cluster/version={installed}"])
 
 
 def ignored_on_kafka(plan: Plan) -> list[str]:
