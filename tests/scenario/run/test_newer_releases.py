@@ -88,6 +88,12 @@ def test_comparison_uses_the_release_that_it_runs(release, cluster, overrides, t
     require_release(plan_of(cluster, overrides=overrides), tuple(map(int, release.split(".")[:2])))
 
 
+def test_outage_of_a_partition_ends_when_its_topic_is_deleted():
+    steps = "[{id: down, at: 0s, kill: b2}, {id: delete, at: 3s, delete-topic: {topic: doomed}}]"
+    result = run_in("sim", plan_of("brokers: 2, topics: {doomed: {replicas: [[b2]]}}", steps, "6s"), 1, "").result
+    assert [round(outage.end_s) for outage in result.outages if outage.name == "doomed-0"] == [3]
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize(("outage", "takes_effect"), [("20s", True), ("90s", False)])
 def test_deletion_that_timed_out_takes_effect_within_a_minute(outage, takes_effect):
