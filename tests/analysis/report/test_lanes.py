@@ -10,8 +10,10 @@ from tests.scenario.run.test_what_a_result_says import run
 
 from fencepost.analysis.outages.delay import Lane
 from fencepost.analysis.report import terminal_text
+from fencepost.analysis.report.harm import harms
 from fencepost.analysis.report.html.lane_chart import lane_chart
 from fencepost.analysis.report.lanes import lane_lines
+from fencepost.analysis.report.layout import columns_of
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.analysis.report.timeline import Interruption, Leadership, StateLane, StepLane, Timeline
 from fencepost.analysis.report.variants import compare, variants_text
@@ -141,3 +143,13 @@ def test_comparison_shows_the_client_that_differs_and_not_only_the_slowest():
 def test_variants_with_several_differences_keep_their_names():
     other = replace(variant("1", delay()), changes=("clients/shop/acks=1", "duration=9s"))
     assert compare([variant("all", delay()), other]).labels == ["as written", "acks-1"]
+
+
+def test_longest_wait_leads_the_summary():
+    result = result_with(delay(waits=[9] * 10), delay("billing", [25] * 10, kind="group"))
+    assert harms(result) == ["Records waited up to 25 s for group billing.", "Sends of shop waited up to 9.0 s."]
+
+
+def test_wide_characters_in_a_name_keep_the_lanes_aligned():
+    _, wide, narrow, _ = lane_lines(result_with(delay("注文" * 9, [5] * 10), delay(waits=[20] * 10)))
+    assert columns_of(wide) == columns_of(narrow)

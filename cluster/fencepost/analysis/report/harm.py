@@ -111,19 +111,17 @@ def _failures(result: RunResult) -> Iterator[str]:
 
 
 def _longest_waits(result: RunResult) -> Iterator[str]:
-    """Describe the longest wait of a producer, and that of a reader if it is notably longer.
+    """Describe the longest wait of a producer, after that of a reader if the reader's is notably longer.
 
     A wait that a client's own settings or a group's first join account for is only drawn.
     """
-    delayed = [delay for delay in result.delays if delay.unusual_s]
-    producers = [delay for delay in delayed if delay.kind == "producer"]
-    readers = [delay for delay in delayed if delay.kind != "producer"]
-    stated_s = 0.0
-    for delays in (producers, readers):
-        worst = max(delays, key=lambda delay: delay.longest_s or 0, default=None)
-        if worst is not None and (worst.longest_s or 0) >= stated_s + NOTABLE_WAIT_S:
-            stated_s = worst.longest_s or 0
-            yield wait_sentence(worst)
+    delayed = sorted((delay for delay in result.delays if delay.unusual_s), key=lambda delay: -(delay.longest_s or 0))
+    producer = next((delay for delay in delayed if delay.kind == "producer"), None)
+    reader = next((delay for delay in delayed if delay.kind != "producer"), None)
+    if reader and (not producer or (reader.longest_s or 0) >= (producer.longest_s or 0) + NOTABLE_WAIT_S):
+        yield wait_sentence(reader)
+    if producer:
+        yield wait_sentence(producer)
 
 
 def wait_sentence(delay: Delay) -> str:

@@ -19,7 +19,7 @@ from typing import NamedTuple, TypeVar
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import Problem
 from fencepost.analysis.report.harm import arrival_text, wait_text
-from fencepost.analysis.report.layout import WIDTH, padded, shortened
+from fencepost.analysis.report.layout import WIDTH, columns_of, padded, shortened
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.timeline import StateLane, StepLane
 from fencepost.base.plain_text import shown
@@ -90,7 +90,7 @@ def lane_lines(result: RunResult, *, verbose: bool = False) -> list[str]:
     if not labels:
         return []
     is_crowded = len(timeline.states) > 1 or len(result.delays) > 2  # a shared row has a longer label
-    label_width = min(max(*map(len, labels), 17 if is_crowded else 0), _LABEL_WIDTH_MAX)
+    label_width = min(max(*map(columns_of, labels), 17 if is_crowded else 0), _LABEL_WIDTH_MAX)
     axis = _Axis(timeline.length_s, WIDTH - label_width - len(_FIGURES_HEADING) - 6)
     rows = [
         *_state_rows(timeline.states, axis, None if verbose else _STATE_ROWS_MAX),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import textwrap
+import unicodedata
 from collections.abc import Sequence
 
 WIDTH = 80
@@ -38,6 +39,13 @@ def shortened(text: str, width: int, *, keeps_end: bool = False) -> str:
     return f"{start[: last_space + 1] if last_space >= width // 2 else start}…"
 
 
+def columns_of(text: str) -> int:
+    """Return the columns that a text takes. An East Asian character takes two."""
+    return len(text) + sum(unicodedata.east_asian_width(character) in ("W", "F") for character in text)
+
+
 def padded(name: str, width: int) -> str:
-    """Return a name in exactly `width` characters."""
-    return shortened(name, width, keeps_end=True).ljust(width)
+    """Return a name in exactly `width` columns."""
+    candidates = (shortened(name, length, keeps_end=True) for length in range(width, 0, -1))
+    text = next((candidate for candidate in candidates if columns_of(candidate) <= width), "")
+    return text + " " * (width - columns_of(text))

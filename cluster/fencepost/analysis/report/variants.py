@@ -260,4 +260,4 @@ def _topic_lines(results: Sequence[RunResult]) -> list[str]:
 
 
 def _downtime(seconds: float) -> str:
-    return f"down {max(seconds, 0.1):.1f}s" if seconds else "up"
+    return f"down {max(seconds, 0.1):.1f}s" if seconds else "-"
