@@ -116,6 +116,7 @@ def test_changes_of_a_variant_take_one_line():
 
 def test_run_that_lost_records_is_not_only_a_pass():
     assert closing_line([replace(crash(), lost=4)]) == "PASS: 3 checks hold. 4 of 60 acknowledged records were lost."
+    assert closing_line([crash(), replace(crash(), lost=4)]).endswith("expected. 1 of them lost or skipped records.")
 
 
 def variant(acks, *delays, **fields):

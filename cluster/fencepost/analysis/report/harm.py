@@ -128,9 +128,10 @@ def wait_sentence(delay: Delay) -> str:
     """Return a sentence such as `Records waited up to 30 s for group pricing.`"""
     name, length = shown(delay.name), wait_text(delay.longest_s or 0)
     if delay.kind == "producer":
-        start = f"Sends of {name} waited up to {length}{' in brokers' if delay.source == 'brokers' else ''}"
+        wait = f"sends of {name} waited up to {length}"
     else:
-        start = f"Records waited up to {length} for {'group ' if delay.kind == 'group' else ''}{name}"
+        wait = f"records waited up to {length} for {'group ' if delay.kind == 'group' else ''}{name}"
+    start = f"As brokers saw it, {wait}" if delay.source == "brokers" else wait[0].upper() + wait[1:]
     last_age_s = next((age_s for age_s in reversed(delay.lane.waited_s) if age_s is not None), 0)
     has_backlog = delay.pending and last_age_s >= NOTABLE_WAIT_S
     ending = f", and {delay.pending:,} {_were(delay.pending)} still waiting at the end" if has_backlog else ""

@@ -111,7 +111,10 @@ def _step_rows(steps: Sequence[StepLane], axis: _Axis, limit: int | None) -> Ite
     if limit is not None and len(steps) > limit:
         rest = steps[limit - 1 :]
         periods = tuple(period for step in rest for period in step.periods)
-        steps = [*steps[: limit - 1], StepLane(f"{len(rest)} more steps", ", ".join(s.name for s in rest), periods)]
+        steps = [
+            *steps[: limit - 1],
+            StepLane(f"{len(rest)} more steps", ", ".join(step.name for step in rest), periods),
+        ]
     for step in steps:
         cells = [" "] * axis.columns
         for start_s, end_s in sorted(step.periods, key=lambda period: period[0] == period[1]):
@@ -253,7 +256,8 @@ def _worst(lanes: Iterable[str]) -> str:
 
 def _legend(rows: Sequence[_Row], indent: int) -> list[str]:
     """Explain the marks that were used. The legend is aligned with the lanes if it fits there."""
-    used = {mark for row in rows for mark in row.marks} | ({_LEADER_CHANGE} & {c for row in rows for c in row.cells})
+    used = {mark for row in rows for mark in row.marks}
+    used.update(_LEADER_CHANGE for row in rows if _LEADER_CHANGE in row.cells)
     entries = [f"{mark} {meaning}" for mark, meaning in _MEANINGS.items() if mark in used]
     if not used.isdisjoint(_WAIT_MARKS.values()):
         entries[0] = f"waited {entries[0]}"

@@ -157,7 +157,9 @@ def closing_line(results: Sequence[RunResult]) -> str:
     if len(results) != 1:
         number = sum(result.verdict == verdict.run for result in results)
         outcome = {PASS: "went as expected", FAIL: "did not go as expected"}.get(verdict, "could not be decided")
-        return verdict.closing_line(f"{number} of {count(len(results), 'run')} {outcome}.")
+        with_loss = sum(bool(unchecked_loss(result)) for result in results) if verdict is PASS else 0
+        note = f" {with_loss} of them lost or skipped records." if with_loss else ""
+        return verdict.closing_line(f"{number} of {count(len(results), 'run')} {outcome}.{note}")
     (result,) = results
     is_unlimited = verdict is PASS and result.outages and not any(check.may_limit_outage for check in result.checks)
     notes = [unchecked_loss(result), "None of them limits outages." if is_unlimited else ""]

@@ -55,7 +55,7 @@ class Figure(NamedTuple):
 
     def is_worse(self, index: int) -> bool:
         """Whether a variant has harm that is, for a time, notably more than the least of any variant."""
-        value, least = self.values[index] or 0, min((v for v in self.values if v is not None), default=0)
+        value, least = self.values[index] or 0, min((other for other in self.values if other is not None), default=0)
         is_notable = not self.is_time or (self.differs and value - least >= NOTABLE_WAIT_S)
         return self.is_harm and value > 0 and is_notable
 
@@ -72,12 +72,13 @@ class Comparison(NamedTuple):
 
 def compare(results: Sequence[RunResult]) -> Comparison:
     """Return the losses and the longest wait of each variant, and the other figures in which they differ."""
-    lost = _count("Lost", results, lambda run: run.lost if run.is_read_back else None, "lost {}")
     damage = [
         _count("Skipped", results, lambda run: sum(group.skipped for group in run.groups), "skipped {}"),
         _count("Never arrived", results, _never_arrived, "had {} that never arrived"),
         _count("Failed", results, lambda run: sum(delay.failed for delay in run.delays), "had {}", "failed send"),
     ]
+    noun = "acknowledged record" if any(any(figure.values) for figure in damage) else "record"
+    lost = _count("Lost", results, lambda run: run.lost if run.is_read_back else None, "lost {}", noun)
     waits = _waits(results)
     others = [
         *_outages(results),
@@ -87,7 +88,12 @@ def compare(results: Sequence[RunResult]) -> Comparison:
         _count("Repeated", results, lambda run: sum(group.repeated for group in run.groups), "repeated {}"),
         _count("Acked", results, lambda run: run.acked, "acknowledged {}")._replace(is_harm=False),
     ]
-    figures = [lost, *(f for f in damage if f.differs), *waits.values(), *(f for f in others if f.differs)]
+    figures = [
+        lost,
+        *(figure for figure in damage if figure.differs),
+        *waits.values(),
+    ]
+    figures += [figure for figure in others if figure.differs]
     has_targets = len({result.target for result in results}) > 1
     names = [f"{name_of(result)} on {result.target}" if has_targets else name_of(result) for result in results]
     labels = _labels(results, names)
@@ -138,7 +144,9 @@ def _waits(results: Sequence[RunResult]) -> dict[tuple[str, str], Figure]:
     """Return the waits of the clients that differ most. If none differs, return the client that waited longest."""
     clients = dict.fromkeys((delay.kind, delay.name) for result in results for delay in result.delays)
     figures = {client: _wait(results, client) for client in clients}
-    differing = sorted((c for c in clients if figures[c].differs), key=lambda client: -figures[client].spread)
+    differing = sorted(
+        (client for client in clients if figures[client].differs), key=lambda client: -figures[client].spread
+    )
     longest = sorted(clients, key=lambda client: -max(value or 0 for value in figures[client].values))
     return {client: figures[client] for client in differing[:_WAIT_COLUMNS_MAX] or longest[:1]}
 
@@ -161,11 +169,13 @@ def _also_reads(results: Sequence[RunResult], name: str) -> bool:
 
 def _outages(results: Sequence[RunResult]) -> Iterator[Figure]:
     for kind, heading in (("partition", "Partition outage"), ("controllers", "Controller outage")):
-        lengths_s = [
-            max((o.duration_s for o in result.outages if o.kind == kind and not o.is_internal), default=0.0)
-            for result in results
-        ]
+        lengths_s = [_longest_outage_s(result, kind) for result in results]
         yield Figure(heading, lengths_s, _outage_predicate(heading.lower()), is_time=True)
+
+
+def _longest_outage_s(result: RunResult, kind: str) -> float:
+    outages = (outage for outage in result.outages if outage.kind == kind and not outage.is_internal)
+    return max((outage.duration_s for outage in outages), default=0.0)
 
 
 def _outage_predicate(noun: str) -> Callable[[float], str]:
