@@ -1,14 +1,19 @@
-"""A common interface for confluent-kafka, kcat, aiokafka and kafka-python, with default options unless noted."""
+"""A common interface for the tested client libraries and kcat, with default options unless noted."""
 
 from __future__ import annotations
 
 import asyncio
+import atexit
+import base64
 import json
 import shutil
 import subprocess
+import tempfile
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from functools import cache
+from pathlib import Path
 from typing import Any, Literal, Protocol
 
 import pytest
@@ -246,6 +251,62 @@ class KafkaPython:
         return Got(record.offset, record.value, record.key, tuple(record.headers), record.timestamp)
 
 
+@cache
+def go_client() -> Path:
+    """Build the program in `go/`, once for each process."""
+    program = Path(_BUILD_DIRECTORY.name) / "client"
+    subprocess.run(["go", "build", "-o", program, "."], cwd=Path(__file__).parent / "go", check=True)
+    return program
+
+
+@dataclass(frozen=True, slots=True)
+class GoLibrary:
+    """franz-go or Sarama, through the program in `go/`."""
+
+    name: str
+
+    def produce(
+        self, bootstrap: str, to: TopicPartition, records: Sequence[Given], codec: str = "none", acks: Acks = "all"
+    ) -> None:
+        rows = [
+            {
+                "Key": _encoded(record.key),
+                "Value": _encoded(record.value),
+                "Headers": [{"Key": name, "Value": _encoded(value)} for name, value in record.headers],
+                "TimestampMs": record.timestamp_ms,
+            }
+            for record in records
+        ]
+        self._run(bootstrap, to, Records=rows, Codec=codec, Acks=acks)
+
+    def read(self, bootstrap: str, of: TopicPartition, start: Start, count: int) -> list[Got]:
+        rows = self._run(bootstrap, of, Start=start.place, TimestampMs=start.timestamp_ms, Count=count)
+        return [self._got(row) for row in rows]
+
+    def _run(self, bootstrap: str, at: TopicPartition, **request: object) -> Any:
+        request |= {"Library": self.name, "Brokers": bootstrap.split(","), "Topic": at.topic, "Partition": at.partition}
+        program, text = go_client(), json.dumps(request)
+        run = subprocess.run([program], input=text, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+        assert run.returncode == 0, run.stderr
+        return json.loads(run.stdout)
+
+    def _got(self, row: Any) -> Got:
+        headers = tuple((header["Key"], _decoded(header["Value"])) for header in row["Headers"] or ())
+        return Got(row["Offset"], _decoded(row["Value"]), _decoded(row["Key"]), headers, row["TimestampMs"])
+
+
+def _encoded(content: bytes | None) -> str | None:
+    return None if content is None else base64.b64encode(content).decode()
+
+
+def _decoded(text: str | None) -> bytes | None:
+    return None if text is None else base64.b64decode(text)
+
+
+_BUILD_DIRECTORY = tempfile.TemporaryDirectory(prefix="go-client-")
+atexit.register(_BUILD_DIRECTORY.cleanup)
+NEEDS_GO = pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
+GO_LIBRARIES = [GoLibrary("franz-go"), GoLibrary("sarama")]
 NEEDS_KCAT = pytest.mark.skipif(shutil.which("kcat") is None, reason="kcat is not installed")
 
 CLIENTS = [

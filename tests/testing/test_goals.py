@@ -9,6 +9,7 @@ from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 
 from fencepost import CheckFailed, Inconclusive, LabError, PartialPass, simulated
 from fencepost.testing.expectations import GoalKeys
+from fencepost.testing.goals import in_simulation
 from fencepost.testing.goals.goal import Goal, read_goal
 
 TOPICS = {"orders": 1, "invoices": 1, "dead": 1}
@@ -95,6 +96,20 @@ CASES = {
         "passed",
         "",
     ),
+    "batches": (
+        lambda n: [("invoices", {"ids": [n - 1, n]})] * (n % 2),
+        INVOICES | {"output_id": "ids"},
+        {},
+        "passed",
+        "",
+    ),
+    "mentions-one": (
+        lambda n: [("invoices", {"previous": f"#{n - 1}", "order": f"#{n}"})] * (n != 1),
+        INVOICES | {"output_id": "value", "id_pattern": r"-?\d+"},
+        {},
+        "CheckFailed",
+        "1 record lost: orders-0 offset 1",
+    ),
     "shared-id": (invoice, {"output": "invoices"}, {}, "Inconclusive", "have the same ID in key"),
     "shared-id-of-firsts": (invoice, {"output": "invoices", "first_per": "order"}, {}, "Inconclusive", "same ID"),
     "second-output": (
@@ -132,6 +147,56 @@ def test_verdict(name):
     text = outcome(billing, handle=handle, goal=goal, **options)
     assert text.startswith(verdict), text
     assert reason in text
+
+
+def test_total_of_a_consumer_without_a_group_must_include_the_input_that_it_never_fetched():
+    @once
+    async def test(sim):
+        await feed(sim, [0])
+        async with (
+            AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, auto_offset_reset="earliest") as consumer,
+            AIOKafkaProducer(bootstrap_servers=sim.bootstrap) as producer,
+        ):
+            await producer.send_and_wait("invoices", b'{"sum": 5}', key=(await consumer.getone()).key)
+        await feed(sim, [1])
+        await sim.verify(**GOAL | TOTAL | {"group": ""}, timeout="500ms")
+
+    assert outcome(test).startswith("CheckFailed: The goal is not met. stalled")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("dead_letters", "expected"),
+    [(2, "passed"), (3, "Inconclusive: The goal is undecided: the last inputs"), (12, "not met. did not recover")],
+)
+def test_dead_letters_after_the_faults_are_no_recovery(dead_letters, expected):
+    @once
+    async def test(sim):
+        await feed(sim, [0])
+        await sim.slow("app -> brokers", latency="1ms", for_="100ms", optional=True)
+        await asyncio.sleep(1)
+        await feed(sim, range(1, 1 + dead_letters))
+        async with (
+            AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **BILLING) as consumer,
+            AIOKafkaProducer(bootstrap_servers=sim.bootstrap) as producer,
+        ):
+            for number in range(1 + dead_letters):
+                await producer.send_and_wait("dead" if number else "invoices", (await consumer.getone()).value)
+            await consumer.commit()
+        await sim.verify(**GOAL | DEAD, timeout="500ms")
+
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        assert expected in outcome(test)
+    assert any("may not have recovered" in str(warning.message) for warning in caught) == (expected == "passed")
+
+
+def test_goal_replays_the_trace_once_however_long_it_waits(monkeypatch):
+    replays = []
+    real = in_simulation.evaluate_trace
+    monkeypatch.setattr(in_simulation, "evaluate_trace", lambda *args, **keys: replays.append(1) or real(*args, **keys))
+    assert "1 record lost" in outcome(billing, handle=lambda n: invoice(n) * (n != 2), goal=INVOICES)
+    assert len(replays) == 1
 
 
 @pytest.mark.parametrize(("rewinds", "expected"), [(True, "passed"), (False, "2 records lost")])

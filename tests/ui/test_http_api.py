@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -158,6 +159,14 @@ def test_node_example_passes(environment, tmp_path: Path) -> None:
     (tmp_path / "orders.test.mjs").write_text(EXAMPLES["js"])
     run(environment, "npm", "install", "--prefix", str(tmp_path), "--prefer-offline", "--no-audit", "kafkajs@2.2.4")
     assert "pass 1" in run(environment, "node", "--test", "orders.test.mjs", cwd=tmp_path)
+
+
+@pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
+def test_go_example_passes(environment, tmp_path: Path) -> None:
+    (tmp_path / "orders_test.go").write_text(EXAMPLES["go"])
+    for name in ("go.mod", "go.sum"):
+        shutil.copy(Path(__file__).parents[1] / "clients" / "go" / name, tmp_path)
+    assert "--- PASS" in run(environment, "go", "test", "-v", "-vet=off", cwd=tmp_path)
 
 
 def test_goals_and_histories_are_validated_and_evaluated(api) -> None:

@@ -23,7 +23,7 @@ from fencepost.runtime.sim.patches import current_loop, patched
 from fencepost.scenario import Document, Lab, Run, run_story
 from fencepost.scenario.run.evaluation import evaluate_trace
 from fencepost.testing.background_tasks import BackgroundTasks
-from fencepost.testing.expectations import CheckFailed, verdict_error, warn_of_caveats
+from fencepost.testing.expectations import CheckFailed, Inconclusive, verdict_error, warn_of_caveats
 from fencepost.testing.html_report import write_report
 from fencepost.testing.random_faults.argument import FaultChoice
 from fencepost.testing.random_faults.player import FaultPlayer
@@ -161,12 +161,9 @@ class SimulatedRun:
         for what, crash in self._crashes[:_CRASHES_SHOWN_MAX]:
             details = "" if crash is error else "".join(["\n", *format_exception(crash)]).rstrip()
             error.add_note(f"The {what} crashed with {type(crash).__name__}, and nothing handled it.{details}")
-        has_own_report = "findings" in getattr(error, "result", ()) if isinstance(error, CheckFailed) else False
-        if (
-            result is not None
-            and not has_own_report
-            and (result.verdict == "different" or result.lost or result.duplicates)
-        ):
+        has_own_report = isinstance(error, CheckFailed | Inconclusive) and "findings" in error.result
+        has_harm = result is not None and (result.verdict == "different" or result.lost or result.duplicates)
+        if result is not None and has_harm and not has_own_report:
             error.add_note(f"What the brokers observed:\n{terminal_text(result)}")
         return error.with_traceback(_from_application(error.__traceback__))
 

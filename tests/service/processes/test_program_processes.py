@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
-from fencepost.service.processes.process import Instance, Launch
+from fencepost.service.processes.process import Instance, Launch, exit_quotation
 
 pytestmark = pytest.mark.live
 
@@ -62,10 +62,27 @@ def test_stop_reaches_the_child_of_a_wrapper_script(tmp_path, setup, grace_s, lo
 def test_a_program_ends_when_fencepost_is_killed():
     script = """
 import os, sys
-from fencepost.service.processes.process import Launch, ProcessTree
+from fencepost.service.processes.process import exit_quotation, Launch, ProcessTree
 tree = ProcessTree(Launch(["sh", "-c", "sleep 600 & sleep 600"], os.environ), sys.stdout, sys.stdout)
 os.kill(os.getpid(), 9)
 """
     # The output ends only when every process that inherited the pipe is gone.
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, timeout=120, check=False)
     assert done.returncode == -signal.SIGKILL
+
+
+@pytest.mark.parametrize(
+    ("lines", "quotation"),
+    [
+        (["started", "Traceback (most recent call last):", "  File x", "KeyError: 'id'"], "KeyError: 'id'"),
+        (["a.js:3", "TypeError: x is null", "    at f", "Node.js v22"], "a.js:3 | TypeError: x is null | Node.js v22"),
+        (
+            ["panic: nil map", "goroutine 1:", "main.f()", "main.main()"],
+            "panic: nil map | ... | goroutine 1: | main.f() | main.main()",
+        ),
+        (["a", "b", "c", "d"], "b | c | d"),
+        ([], ""),
+    ],
+)
+def test_exit_is_quoted_from_its_error_or_with_its_last_lines(lines, quotation):
+    assert exit_quotation(lines) == quotation

@@ -161,7 +161,7 @@ def test_transaction_decides_its_writes_and_offsets(cluster, ending):
     else:
         cluster.accept(ApiKey.END_TXN, 3, PRODUCER | {"committed": ending == "commit"})
     assert not activity.has_open_transaction(99, 99)
-    assert activity.fate(activity.batches[0]).may_be_visible == bool(activity.commits) == (ending == "commit")
+    assert activity.outcome(activity.batches[0]).may_be_visible == bool(activity.commits) == (ending == "commit")
 
 
 def test_client_is_offered_only_versions_that_can_be_observed(cluster):

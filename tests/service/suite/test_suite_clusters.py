@@ -45,16 +45,35 @@ def test_leader_loss_stalls_the_writes_that_can_be_lost_and_none_that_would_bloc
 def test_each_of_several_outputs_has_a_schedule_that_rejects_only_its_writes(suite):
     standard, profile = list(suite.values()), Profile(capabilities=("output",), contract={"expect": {"a": 1, "b": 1}})
     variants = output_schedules(standard, ["a", "b", "c"])
-    assert [each.name for each in variants if each.skip_reason(SERVICE, profile)] == ["sigkill-writing-c"]
+    skipped = [variant.name for variant in variants if variant.skip_reason(SERVICE, profile)]
+    assert skipped == ["sigkill-writing-c", "write-errors-c"]
     assert variants[2].skip_reason(SERVICE, replace(profile, contract={**profile.contract, "dead-letter": "c"}))
     document = make_plan(variants[1].bind(SERVICE, profile)).document
     assert [name for name, topic in document["cluster"]["topics"].items() if topic["replicas"][0][0] == "b2"] == ["b"]
-    assert [step["fail"] for step in document["steps"] if "fail" in step] == ["leader(b-0)"]
-    assert len(select([*standard, *variants], [], [], ["sigkill-writing"])) == len(select(standard, [], [], [])) - 1
+    for variant in (variants[1], variants[4]):
+        assert [step["topics"] for step in variant.bind(SERVICE, profile)["steps"] if "fail" in step] == [["b"]]
+    selected = select([*standard, *variants], [], [], ["sigkill-writing", "write-errors"])
+    assert len(selected) == len(select(standard, [], [], [])) - 2
     assert output_schedules(standard, ["a"]) == []
     for variant in output_schedules(standard, ["_a.", "-", "x" * 249]):
         assert make_plan(variant.bind(SERVICE)).scenario.name == variant.name
-    assert len({each.name for each in output_schedules(standard, ["A.b", "a_b"])}) == 2
+    assert len({each.name for each in output_schedules(standard, ["A.b", "a_b"])}) == 4
+
+
+def test_single_topic_is_rejected_alone_only_beside_another_destination(suite):
+    variants = output_schedules(list(suite.values()), ["a"], has_other_destination=True)
+    assert [variant.name for variant in variants] == ["write-errors-a"]
+
+
+def test_dead_letter_topic_fails_during_malformed_input_on_request(suite):
+    standard = list(suite.values())
+    (variant,) = output_schedules(standard, ["a"], ["c"])
+    assert variant not in select([*standard, variant], [], [], [])
+    assert variant in select([*standard, variant], [], ["malformed-input"], [])
+    profile = Profile(capabilities=("input", "input-topic"), contract={"expect": {"a": 1}}, unused_outputs=("c",))
+    assert variant.skip_reason(SERVICE, profile) == ""
+    steps = make_plan(variant.bind(SERVICE, profile)).document["steps"]
+    assert [step["topics"] for step in steps if "fail" in step] == [["c"]]
 
 
 @pytest.mark.parametrize(("is_new_protocol", "skipped"), [(False, []), (True, ["second-instance", "long-pause"])])

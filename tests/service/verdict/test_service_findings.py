@@ -300,22 +300,22 @@ def test_only_input_from_before_the_first_fetch_may_be_skipped():
 def test_order_check_needs_two_records_of_a_key_in_one_partition():
     tracker = tracker_of([0])
     comparison = Comparison(Verify(input="in", output=["out"]), tracker, activity_of([]))
-    assert "share a key" in comparison.order_doubt()
+    assert "share a key" in comparison.why_order_is_unchecked()
     tracker.add_output(ServiceRecord(None, b"1", (), "out", 0, 1), [1], 99)
-    assert comparison.order_doubt() == ""
+    assert comparison.why_order_is_unchecked() == ""
     tracker.add_output(ServiceRecord(None, b"2", (), "out", 1, 0), [2], 99)
-    assert "spread" in comparison.order_doubt()
+    assert "spread" in comparison.why_order_is_unchecked()
 
 
 def test_dead_letters_count_beside_a_data_store_but_do_not_replace_it():
     tracker = tracker_of([0, 1])
     tracker.add_output(ServiceRecord(None, b"a row of another run"), [], 99)
     comparison = Comparison(Verify(input="in", output=["out"], results=["ids"]), tracker, activity_of([]))
-    assert "the results have no input's ID" in comparison.main_output_doubt()
+    assert "the results have no input's ID" in comparison.why_main_output_is_untested()
     for _ in range(2):
         tracker.clear_outputs(rows_only=True)
         tracker.add_output(ServiceRecord(None, b"2"), [2], 99)
-    assert comparison.main_output_doubt() == ""
+    assert comparison.why_main_output_is_untested() == ""
     assert check(tracker, [FETCH, COMMIT], results=["ids"], guarantee="exactly-once") == []
 
 

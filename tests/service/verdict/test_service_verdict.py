@@ -13,8 +13,10 @@ from tests.service.service_histories import (
 )
 
 from fencepost.base.trace.groups import GroupAssigned, OffsetCommitted
+from fencepost.base.trace.programs import BatchReceived
 from fencepost.base.trace.transactions import TransactionEnded
 from fencepost.service.recording.records import ServiceRecord
+from fencepost.service.recording.sightings import SentBatch
 from fencepost.service.verdict.missing_output import lost_or_late
 
 IN_TRANSACTION = appended(0, producer_id=7, transactional_id="t")
@@ -86,6 +88,20 @@ def test_output_that_was_seen_and_is_gone_is_lost_unless_the_service_stalled():
 )
 def test_record_in_a_retry_topic_is_late_until_the_service_has_consumed_it(later, expected):
     assert decide(tracker_of([0, 1]), [SUBSCRIBED, FETCH, appended(0, topic="retry"), COMMIT, *later]) == expected
+
+
+@pytest.mark.parametrize(
+    ("numbers", "expected"),
+    [([()], {"lost": [2]}), ([(1,), (2,)], {"lost": [2]}), ([(2,)], {"late": [2], "in": "retry"})],
+    ids=["changelog", "changelog with IDs", "retry topic"],
+)
+def test_topic_without_a_commit_is_a_backlog_only_if_it_holds_only_unfinished_inputs(numbers, expected):
+    activity = activity_of([SUBSCRIBED, FETCH, appended(0, topic="retry"), COMMIT])
+    activity.sightings.batches = [SentBatch(3, "b2", BatchReceived("app", "retry", 0, 0, -1), numbers)]
+    tracker = tracker_of([0, 1])
+    missing = lost_or_late(tracker, activity, tracker.inputs, healed_us=0, ended_us=100)
+    outcomes = {"lost": [entry.number for entry in missing.lost], "late": [entry.number for entry in missing.late]}
+    assert {name: found for name, found in (outcomes | {"in": missing.retry_topic}).items() if found} == expected
 
 
 def test_unconsumed_topic_cannot_hold_pending_output():

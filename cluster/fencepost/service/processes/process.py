@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -27,6 +28,8 @@ _BACKOFF_S = (0.5, 1.0, 2.0, 4.0)
 _DOCKER_S = 60.0
 _TAIL_BYTES = 16_384
 _PART_LINES_MIN = 5
+_QUOTED_LINES, _ERROR_SEARCH_LINES = 3, 40
+_ERROR = re.compile(r"(Error|Exception)\b|^panic: |panicked at|\b(FATAL|ERROR)\b|^fatal\b")
 _GUARD = 'read _; kill -s KILL -- "-$0"'
 """Kills a process group when standard input closes, which happens even if Fencepost itself gets SIGKILL."""
 
@@ -196,6 +199,8 @@ class Instance:
         self._grace_s = grace_s
         self._emit = emit
         self._launches: Sequence[Launch] = ()
+        self._log_starts: dict[str, int] = {}
+        """Where the output of each part's current process begins in its log."""
         self._trees: dict[str, ProcessTree] = {}
         self._supervisors: list[asyncio.Task[None]] = []
         self._turn = asyncio.Lock()
@@ -304,6 +309,7 @@ class Instance:
 
     def _spawn(self, launch: Launch) -> None:
         with self.logs[launch.part].open("ab") as log:
+            self._log_starts[launch.part] = log.tell()
             tree = self._trees[launch.part] = (ContainerTree if launch.container else ProcessTree)(launch, log, log)
         self._emit(ProgramStarted(self.name))
         if self.state == "paused":
@@ -322,16 +328,30 @@ class Instance:
 
     def _reap(self, part: str, *, requested: bool) -> None:
         status = self._trees.pop(part).close()
-        # Skip indented lines: they are stack frames, which are less informative than the error message.
-        last = next((line for line in reversed(_tail(self.logs[part])) if not line.startswith(" ")), "")
-        self._emit(ProgramExited(self.name, status, requested, _labelled(part, last)))
+        last_words = exit_quotation(_tail(self.logs[part], self._log_starts[part]))
+        self._emit(ProgramExited(self.name, status, requested, _labelled(part, last_words)))
 
 
-def _tail(path: Path) -> list[str]:
+def exit_quotation(lines: Sequence[str]) -> str:
+    """Return what a process wrote before it ended: its error if that is the last line, and otherwise several lines.
+
+    A runtime may print stack frames and its version after the error, so the latest line that names one comes first.
+    """
+    # Indented lines are stack frames, which are less informative than the error message.
+    messages = [line for line in lines if not line.startswith(" ")][-_ERROR_SEARCH_LINES:]
+    errors = [line for line in messages if _ERROR.search(line)]
+    if errors and errors[-1] == messages[-1]:
+        return errors[-1]
+    last = messages[-_QUOTED_LINES:]
+    return " | ".join([*errors[-1:], "...", *last] if errors and errors[-1] not in last else last)
+
+
+def _tail(path: Path, start: int = 0) -> list[str]:
     if not path.exists():
         return []
     with path.open("rb") as log:
-        log.seek(max(0, log.seek(0, os.SEEK_END) - _TAIL_BYTES))
+        size = log.seek(0, os.SEEK_END)
+        log.seek(max(start if start <= size else 0, size - _TAIL_BYTES))  # the log may have been trimmed
         lines = log.read().decode(errors="replace").expandtabs(4).splitlines()
     return [shown(line, 300) for line in lines if line.strip()]
 

@@ -19,7 +19,7 @@ from fencepost.base.trace.events import NodeFaulted, StepFired, Traced, TraceEve
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.base.trace.selection import Trace, select
-from fencepost.service.recording.sightings import Sightings
+from fencepost.service.recording.sightings import IdObservations
 
 _E = TypeVar("_E", bound=TraceEvent)
 
@@ -82,7 +82,7 @@ class Write(Struct, frozen=True, eq=False, array_like=True):
         return range(self.event.base_offset, self.event.base_offset + self.event.count)
 
 
-class Fate(NamedTuple):
+class WriteOutcome(NamedTuple):
     """What became of a write. `decided_us` is when its transaction ended, or None if that is still open."""
 
     survives: bool
@@ -134,7 +134,7 @@ class Activity(ABC):
     def __init__(self, name: str) -> None:
         self.name = name
         self.dependencies: set[str] = set()
-        self.sightings = Sightings()
+        self.sightings = IdObservations()
         self.faults: Sequence[InjectedFault] = ()
         self.began_us, self.ended_us = 0, NEVER_US
         """When the schedule began, and when the wait for the program ended."""
@@ -159,7 +159,7 @@ class Activity(ABC):
         """Return the batch that holds an output or a relayed record now, whichever client wrote it."""
 
     @abstractmethod
-    def fate(self, batch: Write) -> Fate:
+    def outcome(self, batch: Write) -> WriteOutcome:
         """Return what has become of a batch."""
 
     @abstractmethod
@@ -186,15 +186,15 @@ class Activity(ABC):
 
     def events(self, kind: type[_E]) -> list[_E]:
         """Return the events of one kind, without their times and nodes."""
-        return [one.event for one in self.select(kind)]
+        return [traced.event for traced in self.select(kind)]
 
     def latest_us(self, kind: type[TraceEvent]) -> int:
         """Return the time of the latest event of one kind, or 0."""
-        return max((one.time_us for one in self.select(kind)), default=0)
+        return max((traced.time_us for traced in self.select(kind)), default=0)
 
     def exits(self) -> list[tuple[int, ProgramExited]]:
         """Return the exits that the run did not request."""
-        return [(one.time_us, one.event) for one in self.select(ProgramExited) if not one.event.requested]
+        return [(ended.time_us, ended.event) for ended in self.select(ProgramExited) if not ended.event.requested]
 
     def was_killed(self) -> bool:
         """Whether a fault sent SIGKILL to one of the program's instances."""
@@ -205,15 +205,19 @@ class Activity(ABC):
         """Whether all the connections that the program had at the first SIGKILL are still open."""
         names = self.target_names()
         kills_us = [
-            one.time_us
-            for one in self.select(StepFired)
-            if one.event.action == "kill" and names & set(one.event.targets)
+            step.time_us
+            for step in self.select(StepFired)
+            if step.event.action == "kill" and names & set(step.event.targets)
         ]
         if not kills_us or self.select(NodeFaulted):  # a broker that is killed does not report its connections
             return False
-        closed_us = {(one.node, one.event.connection): one.time_us for one in self.select(ClientDisconnected)}
+        closed_us = {
+            (closed.node, closed.event.connection): closed.time_us for closed in self.select(ClientDisconnected)
+        }
         earlier = {
-            (one.node, one.event.connection) for one in self.select(ClientConnected) if one.time_us < kills_us[0]
+            (opened.node, opened.event.connection)
+            for opened in self.select(ClientConnected)
+            if opened.time_us < kills_us[0]
         }
         open_at_kill = {key for key in earlier if closed_us.get(key, kills_us[0]) >= kills_us[0]}
         return bool(open_at_kill) and open_at_kill.isdisjoint(closed_us)
@@ -240,16 +244,16 @@ class Activity(ABC):
 
         A group that another one has succeeded does not count: some programs choose a new name on each start.
         """
-        cursors = [one for one in self.cursors(partition) if one.first_assigned_us is not None]
-        newest_us = max((one.first_assigned_us or 0 for one in cursors), default=0)
-        restarts_us = [one.time_us for one in self.select(ProgramExited) if one.time_us < newest_us]
+        cursors = [cursor for cursor in self.cursors(partition) if cursor.first_assigned_us is not None]
+        newest_us = max((cursor.first_assigned_us or 0 for cursor in cursors), default=0)
+        restarts_us = [ended.time_us for ended in self.select(ProgramExited) if ended.time_us < newest_us]
 
         def is_behind(cursor: Cursor) -> bool:
             if cursor.commits:
-                return not any(one.offset > offset and one.time_us <= at_us for one in cursor.commits)
+                return not any(commit.offset > offset and commit.time_us <= at_us for commit in cursor.commits)
             return cursor.position <= offset
 
-        current = [one for one in cursors if (one.owned_since_us or 0) > max(restarts_us, default=0)]
+        current = [cursor for cursor in cursors if (cursor.owned_since_us or 0) > max(restarts_us, default=0)]
         return len(current) > 1 and any(map(is_behind, current))
 
     # --- writes ------------------------------------------------------------------------------------
@@ -260,8 +264,12 @@ class Activity(ABC):
 
     def has_open_transaction(self, begun_before_us: int, at_us: int) -> bool:
         """Whether a transaction with a write before one time had not ended at another."""
-        early = (one for one in self.batches if one.event.transactional_id and one.appended_us < begun_before_us)
-        return any(ended_us is None or ended_us > at_us for ended_us in (self.fate(one).decided_us for one in early))
+        early = (
+            batch for batch in self.batches if batch.event.transactional_id and batch.appended_us < begun_before_us
+        )
+        return any(
+            ended_us is None or ended_us > at_us for ended_us in (self.outcome(batch).decided_us for batch in early)
+        )
 
     def committed_topics(self) -> set[str]:
         """Return the topics in which the program has committed an offset."""
@@ -276,9 +284,11 @@ class Activity(ABC):
         """
         topics = self.committed_topics().union(further_topics)
         partitions = {batch.key for batch in self.batches if batch.event.topic in topics}
-        consumed = {key for key in partitions if any(one.owned_since_us or one.commits for one in self.cursors(key))}
-        batches = [one for one in self.batches if one.key in consumed]
-        batches = [one for one in batches if self.fate(one).may_be_visible]
+        consumed = {
+            key for key in partitions if any(cursor.owned_since_us or cursor.commits for cursor in self.cursors(key))
+        }
+        batches = [batch for batch in self.batches if batch.key in consumed]
+        batches = [batch for batch in batches if self.outcome(batch).may_be_visible]
         for _ in range(len({key.topic for key in consumed})):
             latest = {batch.key: batch for batch in batches if batch.appended_us <= written_until_us}
             for key, batch in latest.items():

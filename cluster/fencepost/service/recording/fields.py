@@ -33,18 +33,18 @@ def field_texts(record: ServiceRecord, names: Iterable[str]) -> tuple[str | None
     return tuple(field_text(record, name) for name in names)
 
 
-def is_same(one: str | None, other: str | None) -> bool:
+def is_same(text: str | None, other: str | None) -> bool:
     """Whether two fields are equal. Numbers may be spelled differently, as 1.5 and 1.50 are."""
-    if one is None or other is None or one == other:
-        return one == other
-    if (number := as_number(one)) is not None:
+    if text is None or other is None or text == other:
+        return text == other
+    if (number := as_number(text)) is not None:
         return number == as_number(other)
-    document = json_field(one, "")
+    document = json_field(text, "")
     return isinstance(document, dict | list) and _is_same_json(document, json_field(other, ""))
 
 
-def _is_same_json(one: object, other: object) -> bool:
-    pending = [(one, other)]
+def _is_same_json(document: object, other: object) -> bool:
+    pending = [(document, other)]
     while pending:
         match pending.pop():
             case dict() as left, dict() as right if left.keys() == right.keys():

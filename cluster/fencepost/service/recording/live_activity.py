@@ -35,11 +35,11 @@ from fencepost.service.recording.activity import (
     Copy,
     Cursor,
     Delivery,
-    Fate,
     Identity,
     LostWrite,
     Repeat,
     Write,
+    WriteOutcome,
 )
 
 
@@ -102,7 +102,9 @@ class LiveActivity(Activity):
                 if cursor.commit is not None:
                     self._add_commit(cursor.key, Commit(cursor.commit.offset, cursor.commit.time_us))
             case ProduceAppended():
-                self.batches += [self._write(one) for one in self.ledger.writes.batches[-1:] if one.event is event]
+                self.batches += [
+                    self._write(batch) for batch in self.ledger.writes.batches[-1:] if batch.event is event
+                ]
 
     def _add_commit(self, partition: TopicPartition, commit: Commit) -> None:
         if commit.offset > (self.commits[partition][-1].offset if partition in self.commits else 0):
@@ -146,26 +148,32 @@ class LiveActivity(Activity):
 
     def batch_at(self, partition: TopicPartition, offset: int) -> Write | None:
         return next(
-            (self._write(one) for one in reversed(self.ledger.writes.at(partition, offset)) if one.survives), None
+            (self._write(batch) for batch in reversed(self.ledger.writes.at(partition, offset)) if batch.survives), None
         )
 
-    def fate(self, batch: Write) -> Fate:
+    def outcome(self, batch: Write) -> WriteOutcome:
         transactions, original = self.ledger.transactions, self._originals[batch]
         decided_us: int | None = 0
         if batch.event.transactional_id and (marker := transactions.marker(original)):
             decided_us = marker.time_us
         elif transactions.decision(original) is None:
             decided_us = None
-        return Fate(original.survives, original.is_pending, transactions.is_visible(original) is not False, decided_us)
+        return WriteOutcome(
+            original.survives, original.is_pending, transactions.is_visible(original) is not False, decided_us
+        )
 
     def rejections(self) -> Sequence[tuple[int, ProduceCompleted]]:
-        return [(one.arrived_us, one.event) for one in self.ledger.writes.rejections if self.owns(one.event.client)]
+        return [
+            (rejection.arrived_us, rejection.event)
+            for rejection in self.ledger.writes.rejections
+            if self.owns(rejection.event.client)
+        ]
 
     def lost_batches(self) -> Sequence[LostWrite]:
         timeline = self.ledger.timeline
         causes = LossCauses(timeline, timeline.model.setting, self.began_us)
         accounts = LogAccounts(Evidence(timeline.model.now_us, ledger=self.ledger), {}, causes)
-        discarded = (one for one in self.ledger.writes.discarded if self.owns(one.event.client))
+        discarded = (batch for batch in self.ledger.writes.discarded if self.owns(batch.event.client))
         return [
             self._lost(batch, causes)
             for batch in (*(self._originals[write] for write in self.batches), *discarded)
@@ -189,7 +197,7 @@ class LiveActivity(Activity):
         )
 
     def copies(self, records: Mapping[Write, Sequence[Identity]]) -> Sequence[Copy]:
-        stored = {self._originals[write]: [Record(*each) for each in found] for write, found in records.items()}
+        stored = {self._originals[write]: [Record(*identity) for identity in found] for write, found in records.items()}
         evidence = Evidence(0, ledger=self.ledger, observed=list(stored), records=stored)
         find_duplicates(evidence)
         copies = []

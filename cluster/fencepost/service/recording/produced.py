@@ -47,15 +47,17 @@ def stored_outputs(
         for output in outputs
         if (batch := activity.batch_at(output.source, output.offset))
     ]
-    return sorted(stored, key=lambda each: each.batch.appended_us)
+    return sorted(stored, key=lambda stored_output: stored_output.batch.appended_us)
 
 
 def starts_again(stored: Sequence[StoredOutput]) -> bool:
     """Whether a later process repeated the very first record, as a producer without any state does."""
-    identities = [each.id or (each.output.key, each.output.value) for each in stored]
+    identities = [
+        stored_output.id or (stored_output.output.key, stored_output.output.value) for stored_output in stored
+    ]
     return any(
-        identity == identities[0] and each.process != stored[0].process
-        for identity, each in zip(identities, stored, strict=True)
+        identity == identities[0] and stored_output.process != stored[0].process
+        for identity, stored_output in zip(identities, stored, strict=True)
     )
 
 
@@ -76,4 +78,4 @@ def identities_by_batch(stored: Sequence[StoredOutput]) -> dict[Write, list[Iden
 
 def process_of(activity: Activity, time_us: int) -> int:
     """Return how many processes had been started by a time."""
-    return sum(one.time_us < time_us for one in activity.select(ProgramStarted))
+    return sum(start.time_us < time_us for start in activity.select(ProgramStarted))

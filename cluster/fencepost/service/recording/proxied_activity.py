@@ -23,11 +23,11 @@ from fencepost.service.recording.activity import (
     Copy,
     Cursor,
     Delivery,
-    Fate,
     Identity,
     LostWrite,
     Repeat,
     Write,
+    WriteOutcome,
 )
 from fencepost.service.recording.live_activity import LiveActivity
 
@@ -105,11 +105,11 @@ class ProxiedActivity(LiveActivity):
                 self._add_commit(key, commit)
 
     def _on_write(self, write: Write) -> None:
-        if replaced := [one for offset in write.offsets if (one := self.batch_at(write.key, offset))]:
+        if replaced := [earlier for offset in write.offsets if (earlier := self.batch_at(write.key, offset))]:
             first = replaced[0]  # the log was truncated there, so what its leader appended after it is gone too
-            same_leader = (one for one in self.batches if (one.key, one.leader) == (first.key, first.leader))
-            for one in (*replaced, *(each for each in same_leader if each.offsets.start >= first.offsets.start)):
-                self._replaced_by.setdefault(one, write)
+            same_leader = (write for write in self.batches if (write.key, write.leader) == (first.key, first.leader))
+            for later in (*replaced, *(write for write in same_leader if write.offsets.start >= first.offsets.start)):
+                self._replaced_by.setdefault(later, write)
         self.batches.append(write)
         self._holders |= {(write.key, offset): write for offset in write.offsets}
         self._undecided += [write] if write.event.transactional_id else []
@@ -149,25 +149,29 @@ class ProxiedActivity(LiveActivity):
         write = self._holders.get((partition, offset))
         return None if write in self._replaced_by else write
 
-    def fate(self, batch: Write) -> Fate:
+    def outcome(self, batch: Write) -> WriteOutcome:
         survives = batch not in self._replaced_by
         is_pending = batch.event.acks != 0 and _place(batch.event) not in self._acknowledged
         decided_us, may_commit = self._decisions.get(batch, (None if batch.event.transactional_id else 0, True))
-        return Fate(survives, is_pending, survives and may_commit, decided_us)
+        return WriteOutcome(survives, is_pending, survives and may_commit, decided_us)
 
     def rejections(self) -> Sequence[tuple[int, ProduceCompleted]]:
-        rejected = (one for one in self.select(ProduceCompleted) if one.event.base_offset < 0)
-        return [(one.time_us - one.event.latency_us, one.event) for one in rejected]
+        rejected = (completed for completed in self.select(ProduceCompleted) if completed.event.base_offset < 0)
+        return [(rejection.time_us - rejection.event.latency_us, rejection.event) for rejection in rejected]
 
     def lost_batches(self) -> Sequence[LostWrite]:
-        return [self._dropped(*each) for each in self._replaced_by.items() if not self.fate(each[0]).is_pending]
+        return [
+            self._dropped(*replaced)
+            for replaced in self._replaced_by.items()
+            if not self.outcome(replaced[0]).is_pending
+        ]
 
     def _dropped(self, write: Write, successor: Write) -> LostWrite:
         elections_us = [
-            one.time_us
-            for one in self.select(PartitionRoleChanged)
-            if (one.node, one.event.role) == (successor.leader, "leader") and one.time_us > write.appended_us
-            if (one.event.topic, one.event.partition) == write.key
+            change.time_us
+            for change in self.select(PartitionRoleChanged)
+            if (change.node, change.event.role) == (successor.leader, "leader") and change.time_us > write.appended_us
+            if (change.event.topic, change.event.partition) == write.key
         ]
         reason = {0: ACKS_0.reason, 1: ACKS_1.reason}.get(write.event.acks)
         event = f"{successor.leader} became leader of {write.key} without offset {write.offsets.start}."
@@ -175,7 +179,7 @@ class ProxiedActivity(LiveActivity):
         return LostWrite(write, f"{reason}. {event}" if reason else "", bool(reason), successor.leader, dropped_us)
 
     def repeat(self, original: Write, offset: int, copy: Write, again_at: int) -> Repeat:
-        first, second, is_pending = original.event, copy.event, self.fate(original).is_pending
+        first, second, is_pending = original.event, copy.event, self.outcome(original).is_pending
         if not is_pending or first.producer_id >= 0:
             return Repeat("resend", first, is_pending)
         is_same = (first.first_record, first.first_timestamp) == (second.first_record, second.first_timestamp)

@@ -177,7 +177,7 @@ class RecordFormat:
     @classmethod
     def for_recording(cls, verify: Verify, first_id: int, cycle: int) -> RecordFormat:
         """Return the format of records that are already decoded, which needs no schema and no registry."""
-        inputs = {name: each.model_copy(update={"encoding": None}) for name, each in verify.inputs.items()}
+        inputs = {name: topic.model_copy(update={"encoding": None}) for name, topic in verify.inputs.items()}
         plain = {"inputs": inputs, "input_encoding": Encoding(), "output_encoding": Encoding()}
         records = cls(verify.model_copy(update=plain), first_id)
         records.cycle = cycle or records.cycle

@@ -26,14 +26,14 @@ from fencepost.service.recording.activity import (
     Commit,
     Copy,
     Cursor,
-    Fate,
     Identity,
     LostWrite,
     Repeat,
     Write,
+    WriteOutcome,
 )
 from fencepost.service.recording.records import ServiceRecord
-from fencepost.service.recording.sightings import Sightings
+from fencepost.service.recording.sightings import IdObservations
 
 _E = TypeVar("_E", bound=TraceEvent)
 
@@ -70,15 +70,15 @@ class ActivityExtract:
     events: Sequence[tuple[int, str, SavedEvent]] = ()
     cursors: Sequence[tuple[TopicPartition, Sequence[Cursor]]] = ()
     commits: Sequence[tuple[TopicPartition, list[Commit]]] = ()
-    writes: Sequence[tuple[Write, Fate]] = ()
-    foreign_writes: Sequence[tuple[Write, Fate]] = ()
+    writes: Sequence[tuple[Write, WriteOutcome]] = ()
+    foreign_writes: Sequence[tuple[Write, WriteOutcome]] = ()
     rejections: Sequence[tuple[int, ProduceCompleted]] = ()
     lost: Sequence[LostWrite] = ()
     repeats: Sequence[tuple[TopicPartition, int, int, Repeat]] = ()
     """By the offsets of the original and the copy. Only those of unacknowledged originals are needed."""
 
     copies: Sequence[Copy] = ()
-    sightings: Sightings = field(default_factory=Sightings)
+    sightings: IdObservations = field(default_factory=IdObservations)
 
 
 def extract_activity(
@@ -88,25 +88,29 @@ def extract_activity(
     copies: Sequence[Copy],
 ) -> ActivityExtract:
     """Return what any contract needs to know about `records`. Each of `siblings` has the outputs of one input."""
-    holders = {(one.source, one.offset): activity.batch_at(one.source, one.offset) for one in records}
+    holders = {(record.source, record.offset): activity.batch_at(record.source, record.offset) for record in records}
     own = set(activity.batches)
     foreign = dict.fromkeys(write for write in holders.values() if write and write not in own)
-    fates = {write: activity.fate(write) for write in (*activity.batches, *foreign)}
+    outcomes = {write: activity.outcome(write) for write in (*activity.batches, *foreign)}
     repeats = {}
     for outputs in siblings:
-        held = [(write, one.offset) for one in outputs if (write := holders[one.source, one.offset])]
-        if any(fates[write].is_pending for write, _ in held):
+        held = [(write, output.offset) for output in outputs if (write := holders[output.source, output.offset])]
+        if any(outcomes[write].is_pending for write, _ in held):
             for (original, offset), (copy, again_at) in permutations(held, 2):
-                if fates[original].is_pending and original.key == copy.key and offset < again_at:
+                if outcomes[original].is_pending and original.key == copy.key and offset < again_at:
                     repeats[original.key, offset, again_at] = activity.repeat(original, offset, copy, again_at)
     return ActivityExtract(
         activity.name,
         sorted(activity.dependencies),
-        [(one.time_us, one.node, one.event) for kind in get_args(SavedEvent) for one in activity.select(kind)],
+        [
+            (traced.time_us, traced.node, traced.event)
+            for kind in get_args(SavedEvent)
+            for traced in activity.select(kind)
+        ],
         [(partition, activity.cursors(partition)) for partition in activity.partitions_read()],
         list(activity.commits.items()),
-        [(write, fates[write]) for write in activity.batches],
-        [(write, fates[write]) for write in foreign],
+        [(write, outcomes[write]) for write in activity.batches],
+        [(write, outcomes[write]) for write in foreign],
         activity.rejections(),
         activity.lost_batches(),
         [(*place, repeat) for place, repeat in repeats.items()],
@@ -127,13 +131,16 @@ class SavedActivity(Activity):
         self._trace.extend(starmap(Traced, extract.events))
         self._extract = extract
         self._cursors = dict(extract.cursors)
-        self._fates = dict([*extract.writes, *extract.foreign_writes])
-        self._repeats = {(partition, offset, again_at): one for partition, offset, again_at, one in extract.repeats}
+        self._outcomes = dict([*extract.writes, *extract.foreign_writes])
+        self._repeats = {
+            (partition, offset, again_at): repeat for partition, offset, again_at, repeat in extract.repeats
+        }
 
     @cached_property
     def _holders(self) -> dict[tuple[TopicPartition, int], Write]:
         stored = sorted(
-            (write for write, fate in self._fates.items() if fate.survives), key=lambda one: one.appended_us
+            (write for write, outcome in self._outcomes.items() if outcome.survives),
+            key=lambda write: write.appended_us,
         )
         return {(write.key, offset): write for write in stored for offset in write.offsets}
 
@@ -150,8 +157,8 @@ class SavedActivity(Activity):
     def batch_at(self, partition: TopicPartition, offset: int) -> Write | None:
         return self._holders.get((partition, offset))
 
-    def fate(self, batch: Write) -> Fate:
-        return self._fates[batch]
+    def outcome(self, batch: Write) -> WriteOutcome:
+        return self._outcomes[batch]
 
     def rejections(self) -> Sequence[tuple[int, ProduceCompleted]]:
         return self._extract.rejections
@@ -161,7 +168,7 @@ class SavedActivity(Activity):
 
     def repeat(self, original: Write, offset: int, copy: Write, again_at: int) -> Repeat:
         found = self._repeats.get((original.key, offset, again_at)) if original.key == copy.key else None
-        return found or Repeat("resend", original.event, self.fate(original).is_pending)
+        return found or Repeat("resend", original.event, self.outcome(original).is_pending)
 
     def copies(self, records: Mapping[Write, Sequence[Identity]]) -> Sequence[Copy]:
         """No contract changes the records' identities, so the copies are those that were found after the run."""

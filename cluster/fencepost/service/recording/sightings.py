@@ -44,7 +44,7 @@ class SinkRequest(NamedTuple):
 
 
 @dataclass(slots=True)
-class Sightings:
+class IdObservations:
     """Recordings from before release 0.4.0 have none."""
 
     batches: list[SentBatch] = field(default_factory=list)
@@ -63,6 +63,8 @@ def sent_batches(
         event = traced.event
         if (key := (event.topic, event.partition, event.checksum)) not in found:
             records = received_records(event) or ()
-            numbers = [numbers_of(ServiceRecord(one.key, one.value, one.headers, event.topic)) for one in records]
+            numbers = [
+                numbers_of(ServiceRecord(record.key, record.value, record.headers, event.topic)) for record in records
+            ]
             found[key] = SentBatch(traced.time_us, traced.node, replace(event, content=""), numbers)
     return list(found.values())

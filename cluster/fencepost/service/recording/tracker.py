@@ -71,7 +71,9 @@ class TrackedInput:
 
     def outputs_in(self, topic: str) -> list[ServiceRecord]:
         """Return the input's rows and its outputs in one topic, oldest first. This leaves out dead letters."""
-        return sorted((output for output in self.outputs if output.topic in ("", topic)), key=lambda one: one.order)
+        return sorted(
+            (output for output in self.outputs if output.topic in ("", topic)), key=lambda output: output.order
+        )
 
 
 @dataclass(slots=True)
@@ -186,8 +188,8 @@ class InputTracker:
     def overtaken_us(self, entry: TrackedInput) -> int | None:
         """Return when the next input of the same partition that has all its output got the first."""
         later = (self.inputs[number] for number in range(entry.number + 1, len(self.inputs)))
-        complete = (one for one in later if one.outputs and not self.lacks_output(one))
-        return next((one.output_us for one in complete if one.source == entry.source), None)
+        complete = (other for other in later if other.outputs and not self.lacks_output(other))
+        return next((other.output_us for other in complete if other.source == entry.source), None)
 
     def passed_us(self, entry: TrackedInput, topic: str) -> int | None:
         """Return when a destination moved past an input: a later one of its partition has all its output there.
@@ -201,7 +203,7 @@ class InputTracker:
                 if self._is_complete_in(later, name):
                     return later.arrival_us(name)
                 partial_us = partial_us or later.arrival_us(name)
-        is_settled = partial_us and not any(self._is_complete_in(one, topic) for one in self.inputs)
+        is_settled = partial_us and not any(self._is_complete_in(other, topic) for other in self.inputs)
         return partial_us if is_settled else None
 
     def has_moved_past(self, entry: TrackedInput, topic: str) -> bool:
@@ -213,8 +215,8 @@ class InputTracker:
             return False
         if topic != ANYWHERE and (topic not in self.routes or any(map(entry.outputs_to, self.routes))):
             return True
-        peers = (one for one in self.inputs if one.source == entry.source)
-        latest = {output.topic: one.number for one in peers for output in self.outputs_of(one, ANYWHERE)}
+        peers = (peer for peer in self.inputs if peer.source == entry.source)
+        latest = {output.topic: peer.number for peer in peers for output in self.outputs_of(peer, ANYWHERE)}
         return all(number > entry.number for name, number in latest.items() if topic == ANYWHERE or name in self.routes)
 
     def _is_complete_in(self, entry: TrackedInput, topic: str) -> bool:

@@ -22,6 +22,7 @@ from fencepost.service.compose.project import ComposeProject, read_model
 from fencepost.service.processes.process import Launch
 from fencepost.service.processes.proxy import Address, Proxy
 from fencepost.service.recording.placeholders import fill
+from fencepost.service.running.config_files import read_templates, write_config_files
 
 BOOTSTRAP_VARIABLES = (
     "BOOTSTRAP_SERVERS",
@@ -52,7 +53,7 @@ class Surroundings:
         self._instance_values: list[dict[str, object]] = []
 
     async def open(self, registry_url: str, resources: AsyncExitStack) -> None:
-        """Start the proxies and the supporting containers. Raises LabError."""
+        """Start the proxies and the supporting containers, and write the config files. Raises LabError."""
         program = self._program
         self.scratch.mkdir(parents=True, exist_ok=True)
         self.registry_url = registry_url
@@ -79,6 +80,10 @@ class Surroundings:
             await self._add_proxy(name, address, resources)
         if self._project is not None:
             await self._start_containers(self._project, resources)
+        templates = read_templates(program)
+        write_config_files(templates, self.scratch, self.values(1, is_proxied=True))
+        for number in range(1, program.instances + 1):
+            write_config_files(templates, self.scratch / str(number), self.values(number, is_proxied=True))
 
     def launches(self, number: int) -> list[Launch]:
         """Return how to start the processes or containers of one instance."""

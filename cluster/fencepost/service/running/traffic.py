@@ -219,7 +219,7 @@ class Traffic:
 
     async def inject(self) -> None:
         """Write the aborted, duplicate or malformed input that the scenario specifies."""
-        if self._submit is not None and self._verify.inject in ("aborted", "malformed"):
+        if self._submit is not None and (self._verify.inject == "aborted" or self._verify.injects_malformed):
             raise LabError(f"A feed cannot submit {self._verify.inject} input.", "Use an input topic.", USAGE)
         match self._verify.inject:
             case "aborted" if self.seen.total is not None:  # the committed input must stay the same
@@ -231,6 +231,10 @@ class Traffic:
             case "malformed":
                 names = self._verify.input_topics
                 self._queued += [ServiceRecord(b"malformed", value, (), name) for name in names for value in _MALFORMED]
+
+    def provoke_dead_letter(self) -> None:
+        """Write one malformed input. With several, a later one's dead letter could hide that the first has none."""
+        self._queued.append(ServiceRecord(b"malformed", _MALFORMED[0], (), self._verify.input or ""))
 
     async def poll_results(self) -> None:
         """Run the results command, if there is one."""

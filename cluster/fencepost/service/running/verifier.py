@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 from dataclasses import replace
 
 from fencepost.base.trace.clients import RecordsFetched, RequestFailed
@@ -10,6 +11,7 @@ from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
 from fencepost.scenario.language.programs.program import Verify
+from fencepost.service.recording.activity import InjectedFault
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.recording.tracker import TrackedInput
@@ -22,7 +24,7 @@ from fencepost.service.running.probe import CommitProbe
 from fencepost.service.running.profiling import measure_profile, start_s
 from fencepost.service.running.steps import StepProgress
 from fencepost.service.running.traffic import Traffic
-from fencepost.service.verdict import causes
+from fencepost.service.verdict import causes, dead_letters
 from fencepost.service.verdict.backlog import uncommitted_topics
 from fencepost.service.verdict.like_baseline.final_values import has_updates
 from fencepost.service.verdict.proposal import propose
@@ -37,6 +39,7 @@ _CYCLE_S = 20.0
 _AGGREGATED_INPUTS, _AGGREGATED_INPUTS_MIN, _AGGREGATED_S = 600, 120, 60.0
 _READ_BACK_S = 180.0
 _RESTARTS_AWAITED = 2
+_FAULT_DELAY_US = 2 * US_PER_SECOND
 _BUSY_WEIGHT = 0.2
 _STORE_PROBES = 5
 """Writes to a topic can be blocked, which exposes an early commit. With a data store, only a freeze can."""
@@ -84,6 +87,7 @@ class Verifier:
         self._began_us = target.now_us()
         self._has_awaited_state = False
         self._has_waited_fully = False
+        self._has_provoked = False
         self._timer = _IdleTimer()
         self._stall: ServiceFinding | None = None
         self._hangs: list[ServiceFinding] = []
@@ -103,6 +107,9 @@ class Verifier:
         if not outputs_us and not faults:
             self._watch_startup()
             return False
+        if self._verify.inject == "dead-letter" and not self._has_provoked and self._is_fault_in_force(faults):
+            self._has_provoked = True
+            self.traffic.provoke_dead_letter()
         if "scale-out" in self._verify.needs:
             self._skipped = self._scale_out_obstacle()
         if self._steps.is_waiting_for(f"probed({self._deployment.name})"):
@@ -118,6 +125,10 @@ class Verifier:
         elif is_awaited:
             self._restart_after_library_hang()
         return bool(self._skipped or self._stall) or self._steps.is_over()
+
+    def _is_fault_in_force(self, faults: Sequence[InjectedFault]) -> bool:
+        """Whether the first fault has had time to reach every broker."""
+        return bool(faults) and self._target.now_us() > faults[0].start_us + _FAULT_DELAY_US
 
     async def finish(self) -> Recording | ServiceResult:
         """Let the service catch up, stop it, and read what is stored. Without a recording, a result says why."""
@@ -163,7 +174,7 @@ class Verifier:
             shortfall=self._steps.shortfall(
                 actions_only=self._stall is not None
             ),  # a stall explains an unmet condition
-            doubt=self._feed_failure or self._kill_doubt(),
+            doubt=self._feed_failure or self._why_kill_proves_nothing(),
             total=seen.total,
             earlier_results=seen.earlier_results,
             progress_us=seen.progress_us,
@@ -178,7 +189,7 @@ class Verifier:
             log_tail=self._deployment.instances[0].log_tail(),
         )
 
-    def _kill_doubt(self) -> str:
+    def _why_kill_proves_nothing(self) -> str:
         program = self._deployment.program
         may_have_other_clients = program.setup or program.compose
         if may_have_other_clients or not self._activity.has_survived_kill():
@@ -249,6 +260,7 @@ class Verifier:
             await self._await_regular_output()
         if self._may_aggregate() and (verify.compare == "values" or has_updates(tracker.unmatched)):
             self._fix_input()
+        await self._await_dead_letter()
         if self._seen.total is None:
             return await self._await_state(healed_us)
         await self._send(self._seen.total)
@@ -343,6 +355,12 @@ class Verifier:
                 break
         self._has_awaited_state = True
         return True
+
+    async def _await_dead_letter(self) -> None:
+        """Wait for the dead letter of the malformed input, if the brokers have rejected one."""
+        while dead_letters.rejected_dead_letter(self._seen) and not dead_letters.has_malformed_input(self._seen):
+            if await self._tick("dead letter") > self._stall_timeout_s():
+                break
 
     async def _await_fields(self) -> None:
         """Wait while rows lack required fields, because a service may store a row first and complete it later."""

@@ -17,6 +17,7 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.programs.program import Program
 from fencepost.scenario.language.validation_errors import describe_error_detail
+from fencepost.service.running.config_files import read_templates
 from fencepost.service.suite.naming import file_name, service_name
 from fencepost.service.suite.schedules import FaultSchedule, ServiceUnderTest
 
@@ -50,6 +51,7 @@ def make_service(
         raise LabError("Fencepost needs to know where the service writes.", remedy, USAGE)
     try:
         program = Program.model_validate(client)
+        read_templates(program)
         name = file_name(name) if name else service_name(program.run, Path(program.cwd or "."))
         service = ServiceUnderTest(name, client, dict(map(_topic, topics)), outage, port, parallel)
         parse_duration_us(outage or "0s")

@@ -1,6 +1,12 @@
-"""Make a schedule for each of several output topics, in which only the writes to that topic are rejected.
+"""Make the schedules in which only the writes to one topic are rejected, as variants of the suite's own.
 
 When all writes are rejected, a service that retries its first one never shows how it handles the others.
+
+    sigkill-writing-TOPIC    The error can be retried, and the service is killed meanwhile.
+    write-errors-TOPIC       The error cannot be retried, so it reaches the service's own code at once.
+    malformed-input-TOPIC    The same for a dead-letter topic, while the service gets a record that it cannot parse.
+
+A correct service may exit or stop working after such an error, so the last two restart it, as an operator would.
 """
 
 from __future__ import annotations
@@ -10,25 +16,61 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from fencepost.service.suite.schedules import FaultSchedule
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.programs.program import Verify
+from fencepost.service.recording.recording import OUTAGE
+from fencepost.service.suite.schedules import SERVICE, FaultSchedule
 
-_ORIGINAL = "sigkill-writing"
+_KILL, _WRITE_ERRORS, _MALFORMED = "sigkill-writing", "write-errors", "malformed-input"
+_TOPIC_NAME_MAX = 60
 
 
-def output_schedules(schedules: Sequence[FaultSchedule], topics: Sequence[str]) -> list[FaultSchedule]:
-    """Return the variants of the suite's `sigkill-writing`, if that rejects writes and there are several topics."""
+def output_schedules(
+    schedules: Sequence[FaultSchedule],
+    topics: Sequence[str],
+    dead_letter_topics: Sequence[str] = (),
+    *,
+    has_other_destination: bool = False,
+) -> list[FaultSchedule]:
+    """Return the variants for a service that writes to `topics`. Another destination is a sink or a data store."""
     by_name = {schedule.name: schedule for schedule in schedules}
-    steps = by_name[_ORIGINAL].document.get("steps", ()) if _ORIGINAL in by_name else ()
-    if len(topics) <= 1 or not any(step.get("fail") == "brokers" for step in steps):
-        return []
-    for topic in topics:
-        name = f"{_ORIGINAL}-{re.sub('[^a-z0-9]+', '-', topic.lower())[:60]}"
+
+    def add(original: str, topic: str, description: str, steps: list[Document], **keys: object) -> None:
+        name = f"{original}-{re.sub('[^a-z0-9]+', '-', topic.lower())[:_TOPIC_NAME_MAX]}"
         name += f"-{len(by_name)}" if name in by_name else ""
-        description = f"SIGKILL while only writes to {topic} are blocked"
-        document = copy.deepcopy(by_name[_ORIGINAL].document) | {"name": name, "description": description}
-        for step in document.get("steps", ()):
-            if step.get("fail") == "brokers":
-                step["fail"] = "leader(output-0)"
-        variant = replace(by_name[_ORIGINAL], name=name, description=description, document=document)
-        by_name[name] = replace(variant, only_output=topic, variant_of=_ORIGINAL)
+        document = copy.deepcopy(by_name[original].document)
+        document |= {"name": name, "description": description, "steps": steps}
+        verify = document["clients"][SERVICE]["verify"]
+        verify |= {key.replace("_", "-"): value for key, value in keys.items()}
+        variant = replace(by_name[original], name=name, description=description, document=document)
+        by_name[name] = replace(variant, verify=Verify.model_validate(verify), only_output=topic, variant_of=original)
+
+    kill_steps = by_name[_KILL].document.get("steps", ()) if _KILL in by_name else ()
+    if len(topics) > 1 and any(step.get("fail") == "brokers" for step in kill_steps):
+        for topic in topics:
+            steps = [step | {"topics": ["output"]} if step.get("fail") == "brokers" else step for step in kill_steps]
+            add(_KILL, topic, f"SIGKILL while only writes to {topic} are blocked", steps)
+    if _WRITE_ERRORS in by_name and len(topics) + has_other_destination > 1:
+        for topic in topics:
+            description = f"Only writes to {topic} fail, with an error that is not retried"
+            add(_WRITE_ERRORS, topic, description, _rejection_steps(), may_exit=True)
+    if _MALFORMED in by_name:
+        for topic in dead_letter_topics:
+            description = f"Writes to {topic} fail while an input cannot be parsed"
+            add(_MALFORMED, topic, description, _rejection_steps(is_optional=True), may_exit=True, inject="dead-letter")
     return list(by_name.values())[len(schedules) :]
+
+
+def _rejection_steps(*, is_optional: bool = False) -> list[Document]:
+    """Return the steps that deny the writes to `output`, as a missing ACL does. It may get none if `is_optional`."""
+    optional = {"optional": True} if is_optional else {}
+    request = {"clients": [SERVICE], "apis": ["Produce"], "topics": ["output"], "error": "TOPIC_AUTHORIZATION_FAILED"}
+    timeout = "30s" if is_optional else "90s"
+    return [
+        {"id": "started", "when": f"working({SERVICE})", "timeout": "10m"},
+        {"id": "reject", "after": "started", "fail": "brokers", **request, **optional},
+        {"id": "hit", "after": "reject", "when": f"hits({SERVICE}) > 0", "timeout": timeout},
+        {"id": OUTAGE, "after": "hit + 8s", "heal": "reject", **optional},
+        # The delay lets later inputs get their output, which shows that the restart did not cause a loss.
+        {"id": "repair", "after": f"{OUTAGE} + 5s", "restart": SERVICE, **optional},
+    ]

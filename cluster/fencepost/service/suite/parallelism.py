@@ -9,6 +9,7 @@ import psutil
 
 from fencepost.scenario.language.programs.program import ANY_PORT, Program
 from fencepost.service.result import Profile
+from fencepost.service.running.config_files import read_templates
 from fencepost.service.suite.schedules import ServiceUnderTest
 
 _CLUSTERS_PER_CORE = 3
@@ -61,6 +62,7 @@ def shared_dependencies(program: Program) -> list[str]:
     A `{unique}` elsewhere proves nothing: it may name a database, while the runs still share a cache.
     """
     words = [*program.env.values(), *program.run, *(word for each in program.processes.values() for word in each)]
+    words += [word for text in read_templates(program).values() for word in text.split()]
     private = [word for word in words if re.search(_UNIQUE, word) and len(word.split()) == 1]
     return [
         name

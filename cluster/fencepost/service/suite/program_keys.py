@@ -28,6 +28,7 @@ def program_keys(settings: SuiteSettings) -> Document:
     program: Document = {
         **_start(values),
         "cwd": settings.directory,
+        "config-files": [str(path.absolute()) for path in values.get("config-file", ())],
         "verify": {
             "input": next(iter([*inputs, *by_topic]), None),
             "inputs": by_topic,
@@ -68,7 +69,7 @@ def written_topics(settings: SuiteSettings) -> list[str]:
 def verdict_keys(settings: SuiteSettings) -> Document:
     """Return the keys of `verify` that only affect the verdict, so that they can apply to a saved run."""
     values = settings.values
-    keys = {name: values[name] for name in ("guarantee", "strict") if name in values}
+    keys = {name: values[name] for name in ("guarantee", "strict", "output-id") if name in values}
     return keys | {"contract": contract_keys(settings)} | ({"yields": [1]} if values.get("no-filter") else {})
 
 

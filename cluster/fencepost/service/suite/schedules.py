@@ -21,10 +21,11 @@ from fencepost.runtime.desktop_files import is_desktop_file
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, read_document
 from fencepost.scenario.language.programs.contract import Contract, Latest, Total
-from fencepost.scenario.language.programs.program import Capability, Verify
+from fencepost.scenario.language.programs.program import Capability, Program, Verify
 from fencepost.scenario.library import FOLDER
 from fencepost.service.recording.recording import OUTAGE
 from fencepost.service.result import Profile
+from fencepost.service.running.config_files import read_templates
 from fencepost.service.running.pace import FIRST_INPUTS
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ NEXT_COMMIT = "next-commit"
 
 _AWAITS_LAG = re.compile(r"\blag\(output-0\)")
 _ROLES = ("input", "output")
-_SCHEDULE_KEYS = ("needs", "backlog", "keep-backlog", "inject", "yields", "rate", "stall-timeout")
+_SCHEDULE_KEYS = ("needs", "backlog", "keep-backlog", "inject", "yields", "rate", "stall-timeout", "may-exit")
 """The keys of `verify` that a schedule may set. Commands and their environment come from the command line only."""
 
 _LACKING: dict[Capability, str] = {
@@ -77,6 +78,8 @@ class ServiceUnderTest:
     def has_one_address(self) -> bool:
         """Whether the service's settings give it a single broker. Those of its feed and other commands do not count."""
         settings = str([self.client.get(key) for key in ("run", "processes", "env")])
+        if self.client.get("config-files"):
+            settings += "".join(read_templates(Program.model_validate(self.client)).values())
         # A Compose project's own address for Kafka leads to any live broker, which would hide that it has only one.
         is_single = "compose" in self.client or bool(re.search(r"\{broker(\.host|\.port)?\}", settings))
         return is_single and "{bootstrap}" not in settings
@@ -98,23 +101,20 @@ class FaultSchedule:
     @property
     def is_on_request(self) -> bool:
         """Whether the schedule runs only on request, because it tests more than a delivery guarantee promises."""
-        return self.verify.inject in ("duplicate", "malformed")
+        return self.verify.inject == "duplicate" or self.verify.injects_malformed
 
     @property
     def writes_input_topic(self) -> bool:
         """Whether the schedule adds records that only a topic can hold."""
-        return self.verify.inject in ("aborted", "malformed")
+        return self.verify.inject == "aborted" or self.verify.injects_malformed
 
     def skip_reason(self, service: ServiceUnderTest, profile: Profile) -> str:
         """Return why the schedule does not apply to a service, or an empty string."""
         has = {*profile.capabilities, *(() if service.has_one_address else ["bootstrap-list"])}
         needs: list[Capability] = [*self.verify.needs, *(("input-topic",) if self.writes_input_topic else ())]
         reason = next((_LACKING[need] for need in needs if need not in has), "")
-        if (
-            not reason
-            and self.only_output
-            and self.only_output not in _written_per_input(service.client["verify"], profile)
-        ):
+        needs_steady_output = not reason and self.only_output and self.verify.inject != "dead-letter"
+        if needs_steady_output and self.only_output not in _written_per_input(service.client["verify"], profile):
             reason = f"the baseline's inputs had no required output in {self.only_output}"
         return reason or self.kafka_obstacle(service, profile)
 
@@ -279,7 +279,9 @@ def select(
     if BASELINE in skip:
         raise LabError("The other schedules depend on the baseline.", "Remove it from --skip.", USAGE)
     wanted = {BASELINE, *include, *(only or [each.name for each in schedules if not each.is_on_request])}
-    return [each for each in schedules if each.name in wanted and each.name not in skip and each.variant_of not in skip]
+    wanted |= {schedule.name for schedule in schedules if schedule.variant_of in include and schedule.is_on_request}
+    skipped = {schedule.name for schedule in schedules if schedule.name in skip or schedule.variant_of in skip}
+    return [schedule for schedule in schedules if schedule.name in wanted - skipped]
 
 
 def _load(path: Path) -> FaultSchedule:
@@ -309,6 +311,6 @@ def _rename_topics(value: Any, names: Mapping[str, str], key: str = "") -> Any:
         return [_rename_topics(each, names, key) for each in value]
     if not isinstance(value, str) or key in ("id", "after", "heal"):
         return value
-    if key == "topic":
+    if key in ("topic", "topics"):
         return names.get(value, value)
     return re.sub(r"(?<![\w.-])(input|output)(?=-\d)", lambda match: names[match[1]], value)

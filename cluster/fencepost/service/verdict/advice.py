@@ -52,7 +52,7 @@ _LIBRARIES: dict[str, dict[Remedy, str]] = {
 
 def uses(activity: Activity, library: str) -> bool:
     """Whether the program has connected with a library."""
-    names = ((each.software or each.client).lower() for each in activity.events(ClientConnected))
+    names = ((connected.software or connected.client).lower() for connected in activity.events(ClientConnected))
     return any(name.startswith(library) or f"/{library}" in name for name in names)
 
 
@@ -63,5 +63,5 @@ def setting(activity: Activity, remedy: Remedy) -> str:
         if remedy in spellings and uses(activity, library):
             return spellings[remedy]
     # Java and librdkafka report their software. KafkaJS with a custom client ID cannot be recognized.
-    is_unidentified = connections and not any(each.software for each in connections)
+    is_unidentified = connections and not any(connected.software for connected in connections)
     return _PROPERTIES[remedy] + (" (or your library's equivalent)" if is_unidentified else "")

@@ -124,14 +124,17 @@ class Assessment:
         fresh = [entry for entry in self.tracker.inputs if entry.sent_us > since_us]
         if self.has_only_values:
             read = (self.activity.deliveries(entry.source, entry.offsets[0]) for entry in fresh if entry.offsets)
-            if (runs := next(filter(None, read), None)) is None and self.sees_inside and not self.verify.feed:
+            runs = next(filter(None, read), None)
+            are_fetches_visible = self.sees_inside and not self.verify.feed
+            if runs is None and are_fetches_visible:
                 return []
             read_us = max(since_us, runs[0].time_us if runs else 0)
             return [time_us for time_us in self.output_times_us if time_us > read_us]
         if self.verify.has_input:
             return [entry.output_us for entry in fresh if entry.output_us and not self.tracker.dead_letters(entry)]
         batches = self.activity.batches
-        if self.sees_inside and not (batches and batches[-1].appended_us > since_us):
+        has_written_since = bool(batches) and batches[-1].appended_us > since_us
+        if self.sees_inside and not has_written_since:
             return []  # the reader is only catching up with older output
         return [time_us for time_us in self.progress_us if time_us > since_us]
 
@@ -141,7 +144,7 @@ class Assessment:
             return None
         fresh = [entry for entry in self.tracker.inputs if entry.sent_us > since_us]
         topics = map(self.verify.topic_of, self.verify.effective_contract.counted)
-        firsts_us = (min(filter(None, (one.arrivals_us.get(name) for one in fresh)), default=0) for name in topics)
+        firsts_us = (min(filter(None, (entry.arrivals_us.get(name) for entry in fresh)), default=0) for name in topics)
         return max([min(times_us), *firsts_us])
 
     def unresumed(self, healed_us: int) -> list[TrackedInput]:
@@ -179,7 +182,7 @@ class Assessment:
         dropped = list(filter(tracker.lacks_output, due))
         for topic in (ANYWHERE, *map(verify.topic_of, verify.effective_contract.expect)):
             resumed = {entry.source for entry in later if tracker.outputs_of(entry, topic)}
-            lacking = (one for one in dropped if topic == ANYWHERE or topic in tracker.incomplete(one))
+            lacking = (entry for entry in dropped if topic == ANYWHERE or topic in tracker.incomplete(entry))
             if entries := [entry for entry in lacking if entry.source not in resumed]:
                 return topic, entries
         return ANYWHERE, []
@@ -209,14 +212,14 @@ class Assessment:
     def _state_topics(self) -> list[str]:
         verify = self.verify
         clauses: list[Latest | Total] = [*verify.contract.latest, *verify.contract.totals]
-        return [verify.topic_of(each.in_) if each.in_ else verify.main_output for each in clauses]
+        return [verify.topic_of(clause.in_) if clause.in_ else verify.main_output for clause in clauses]
 
     def _has_changed(self, topic: str, since_us: int) -> bool:
         """Whether a destination may have got output after a time. Rows and requests have no time of their own."""
         if topic in self.verify.output:
             batches = self.activity.batches
             return not self.sees_inside or any(
-                one.event.topic == topic and one.appended_us > since_us for one in batches
+                batch.event.topic == topic and batch.appended_us > since_us for batch in batches
             )
         has_fresh_id = any(entry.sent_us > since_us and entry.outputs_to(topic) for entry in self.tracker.inputs)
         times_us = self.output_times_us if self.has_only_values else self.unmatched_us
@@ -225,9 +228,13 @@ class Assessment:
     def has_left_main_route(self, healed_us: int) -> bool:
         """Whether a proposed `one-of` hides that the first destination has got nothing since the faults."""
         verify, main = self.verify, self.verify.destinations[0]
-        if verify.contract.is_complete or not any(main in each for each in verify.effective_contract.one_of):
+        if verify.contract.is_complete or not any(
+            main in alternative for alternative in verify.effective_contract.one_of
+        ):
             return False
-        return not any(one.sent_us > healed_us and one.outputs_to(verify.main_output) for one in self.tracker.inputs)
+        return not any(
+            entry.sent_us > healed_us and entry.outputs_to(verify.main_output) for entry in self.tracker.inputs
+        )
 
     def missing(
         self, healed_us: int, ended_us: int, stalled_us: int | None = None, *, has_waited_fully: bool = True
@@ -260,7 +267,7 @@ def assess(recording: Recording, verify: Verify) -> Assessment:
     activity = SavedActivity(recording.activity)
     activity.began_us, activity.ended_us = recording.began_us, recording.ending.ended_us
     activity.faults = recording.faults
-    seen = Assessment(
+    assessment = Assessment(
         verify,
         records,
         tracker,
@@ -273,5 +280,5 @@ def assess(recording: Recording, verify: Verify) -> Assessment:
         given_ids=recording.id_scheme(records),
     )
     tracker.outputs += recording.outputs
-    seen.matcher.choose(recording.stopped_us)
-    return seen
+    assessment.matcher.choose(recording.stopped_us)
+    return assessment

@@ -114,6 +114,13 @@ def explain_rejection(activity: Activity, rejected: WriteRejected) -> Cause:
     return because("delivery-error", f"{text}, and it moved on without writing these records.", CHECK_SENDS, rejected)
 
 
+def explain_lost_dead_letter(rejected: WriteRejected) -> Cause:
+    """Explain a malformed input that has no dead letter."""
+    text = f"its dead letter was rejected with {rejected.event.error}, and the service moved on without another."
+    fix = "check the result of a dead letter's send too, and retry or exit without committing."
+    return because("delivery-error", text, fix, rejected)
+
+
 def explain_unsent(error: str, *proof: InputFact) -> Cause:
     """Explain records that were pending in a process that ended, and that its successor did not send."""
     pending = f"writes that had been rejected with {error} were pending" if error else "it had accepted these inputs"
@@ -167,7 +174,7 @@ def explain_wrong_value(verify: Verify, activity: Activity, surplus: float, topi
         return because("reprocessed", text, fix, _first_redelivery(activity))
     # A lost record of another topic, such as one for events or logs, does not change these values.
     carriers = {*topics, *verify.via, *(fetch.topic for fetch in activity.events(RecordsFetched))}
-    lost = [one for one in activity.lost_batches() if one.write.event.topic in carriers]
+    lost = [batch for batch in activity.lost_batches() if batch.write.event.topic in carriers]
     if surplus < 0 and lost:
         return explain_lost_batch(activity, lost[0])
     if surplus < 0 and any(cursor.was_replaced for cursor in cursors):
@@ -209,7 +216,8 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
     """Explain a period without progress."""
     launched_us, connected_us = activity.latest_us(ProgramStarted), activity.latest_us(ClientConnected)
     exits = [event for time_us, event in activity.exits() if start_us <= time_us <= end_us]
-    if first_broker_down and 0 < connected_us < min(launched_us, start_us):
+    has_not_reconnected = 0 < connected_us < min(launched_us, start_us)
+    if first_broker_down and has_not_reconnected:
         text = "the service connected to no other broker while the first bootstrap server was down."
         return Cause("one-bootstrap-server", text, "list several brokers in bootstrap.servers.")
     if len(exits) > 1:
@@ -232,7 +240,11 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
 def closed_connections(activity: Activity, start_us: int, end_us: int) -> str:
     """Say how often and why brokers closed the service's connections in a period, or return an empty string."""
     closed = activity.select(ClientDisconnected)
-    reasons = [one.event.reason for one in closed if one.event.reason and start_us <= one.time_us <= end_us]
+    reasons = [
+        disconnect.event.reason
+        for disconnect in closed
+        if disconnect.event.reason and start_us <= disconnect.time_us <= end_us
+    ]
     return (
         f"brokers closed {counted(len(reasons), 'connection')} of the service: {shown(reasons[-1], 300)}"
         if reasons
@@ -242,13 +254,13 @@ def closed_connections(activity: Activity, start_us: int, end_us: int) -> str:
 
 def librdkafka_hang(activity: Activity) -> Cause | None:
     """Recognize two known hangs by the request that the client never sent."""
-    if not any("rdkafka" in each.software for each in activity.events(ClientConnected)):
+    if not any("rdkafka" in connected.software for connected in activity.events(ClientConnected)):
         return None
     fix = "restart the service when it makes no progress, and see https://github.com/confluentinc/librdkafka/issues/"
     active_us = max(activity.latest_us(kind) for kind in (OffsetFetched, RecordsFetched, JoinRequested, ProgramStarted))
     if any(
-        one.time_us > active_us and (one.event.api, one.event.error) == ("OffsetFetch", "NOT_COORDINATOR")
-        for one in activity.select(RequestFailed)
+        failure.time_us > active_us and (failure.event.api, failure.event.error) == ("OffsetFetch", "NOT_COORDINATOR")
+        for failure in activity.select(RequestFailed)
     ):
         text = "OffsetFetch returned NOT_COORDINATOR, and the consumer read nothing afterwards."
         return Cause("client-bug", f"{text} This matches a known bug in librdkafka.", f"{fix}5586")
@@ -260,15 +272,19 @@ def librdkafka_hang(activity: Activity) -> Cause | None:
         elif change.producer_epoch == epoch:  # the client ended it; a timeout bumps the epoch
             begun_us = 0
     if any(
-        one.time_us > begun_us and one.event.api in _OFFSET_APIS and one.event.error not in _COORDINATOR_ERRORS
-        for one in activity.select(RequestFailed)
+        failure.time_us > begun_us
+        and failure.event.api in _OFFSET_APIS
+        and failure.event.error not in _COORDINATOR_ERRORS
+        for failure in activity.select(RequestFailed)
     ):
         return None  # it did send them, and the error reached the application
     launched_us = activity.latest_us(ProgramStarted)
     has_lost_broker = any(
-        one.time_us > launched_us and one.event.state == "fenced" for one in activity.select(BrokerStateChanged)
+        change.time_us > launched_us and change.event.state == "fenced"
+        for change in activity.select(BrokerStateChanged)
     )
-    if has_lost_broker and launched_us < activity.latest_us(TxnOffsetCommitted) < begun_us:
+    last_transaction_lacks_offsets = launched_us < activity.latest_us(TxnOffsetCommitted) < begun_us
+    if has_lost_broker and last_transaction_lacks_offsets:
         text = "a broker left the cluster, and the producer never added offsets to its last transaction."
         return Cause("client-bug", f"{text} This matches a known bug in librdkafka.", f"{fix}5511")
     return None
@@ -276,9 +292,9 @@ def librdkafka_hang(activity: Activity) -> Cause | None:
 
 def _last_progress_us(activity: Activity, exit_us: int) -> int:
     """Return when a process last showed that it worked: by its start, its first fetch, a write or a commit."""
-    started_us = max((one.time_us for one in activity.select(ProgramStarted) if one.time_us < exit_us), default=0)
+    started_us = max((start.time_us for start in activity.select(ProgramStarted) if start.time_us < exit_us), default=0)
     times_us = [
-        next((one.time_us for one in activity.select(RecordsFetched) if one.time_us > started_us), 0),
+        next((fetch.time_us for fetch in activity.select(RecordsFetched) if fetch.time_us > started_us), 0),
         *(batch.appended_us for batch in activity.batches),
         *(commit.time_us for commits in activity.commits.values() for commit in commits),
     ]
@@ -286,9 +302,9 @@ def _last_progress_us(activity: Activity, exit_us: int) -> int:
 
 
 def _last_failure(activity: Activity, start_us: int, end_us: int) -> ErrorReturned | None:
-    for one in reversed(activity.select(RequestFailed)):
-        if start_us <= one.time_us <= end_us and one.event.error not in _ROUTINE_ERRORS:
-            return ErrorReturned(RunFacts(activity).of(one), one.event)
+    for failure in reversed(activity.select(RequestFailed)):
+        if start_us <= failure.time_us <= end_us and failure.event.error not in _ROUTINE_ERRORS:
+            return ErrorReturned(RunFacts(activity).of(failure), failure.event)
     return None
 
 
@@ -302,9 +318,9 @@ def _refetched(activity: Activity, fetch: Traced[RecordsFetched]) -> Fetched:
 
 def _first_redelivery(activity: Activity) -> Fetched | None:
     last_offsets: dict[tuple[str, int], int] = {}
-    for one in activity.select(RecordsFetched):
-        key = one.event.topic, one.event.partition
-        if one.event.first_offset <= last_offsets.get(key, -1):
-            return _refetched(activity, one)
-        last_offsets[key] = one.event.last_offset
+    for fetch in activity.select(RecordsFetched):
+        key = fetch.event.topic, fetch.event.partition
+        if fetch.event.first_offset <= last_offsets.get(key, -1):
+            return _refetched(activity, fetch)
+        last_offsets[key] = fetch.event.last_offset
     return None

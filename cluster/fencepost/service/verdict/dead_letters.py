@@ -8,7 +8,9 @@ from fencepost.scenario.language.programs.contract import RESULTS
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, counted
 from fencepost.service.verdict.assessment import Assessment
-from fencepost.service.verdict.causes import explain_no_recovery
+from fencepost.service.verdict.causes import explain_lost_dead_letter, explain_no_recovery
+from fencepost.service.verdict.facts import WriteRejected
+from fencepost.service.verdict.findings import loss_severity
 
 _PARTIAL = Cause(
     "partial-output",
@@ -22,48 +24,80 @@ _ALSO_DEAD_LETTERED = Cause(
 )
 
 
-def not_recovered(seen: Assessment, entries: Sequence[TrackedInput], stall: ServiceFinding) -> ServiceFinding:
+def not_recovered(assessment: Assessment, entries: Sequence[TrackedInput], stall: ServiceFinding) -> ServiceFinding:
     """Return the finding for a service that dead-lettered its input until the wait timed out."""
-    ids = tuple(seen.tracker.first_id + entry.number for entry in entries)
-    topic = seen.tracker.dead_letters(entries[-1])[0].topic
-    first = seen.tracker.id_text(entries[0])
+    ids = tuple(assessment.tracker.first_id + entry.number for entry in entries)
+    topic = assessment.tracker.dead_letters(entries[-1])[0].topic
+    first = assessment.tracker.id_text(entries[0])
     evidence = f"{counted(len(ids), 'input')} went to {topic} with no fault active, from ID {first} to the end."
-    if topic not in seen.verify.contract.dead_letter:
+    if topic not in assessment.verify.contract.dead_letter:
         evidence += " The baseline never used that topic. If it is a normal outcome, state it in `one-of`."
     finding = ServiceFinding(
-        "stall", stall.severity, len(ids), "did not recover", explain_no_recovery(seen.activity), evidence, ids
+        "stall", stall.severity, len(ids), "did not recover", explain_no_recovery(assessment.activity), evidence, ids
     )
-    return seen.comparison.with_histories(finding, entries)
+    return assessment.comparison.with_histories(finding, entries)
 
 
-def may_be_extra_output(seen: Assessment, entries: Sequence[TrackedInput]) -> bool:
+def may_be_extra_output(assessment: Assessment, entries: Sequence[TrackedInput]) -> bool:
     """Whether inputs have all their output, and only a proposal says that their further records are dead letters."""
-    tracker, stated = seen.tracker, seen.verify.contract.dead_letter
+    tracker, stated = assessment.tracker, assessment.verify.contract.dead_letter
     is_stated = any(letter.topic in stated for entry in entries for letter in tracker.dead_letters(entry))
     return not is_stated and not any(map(tracker.incomplete, entries))
 
 
-def outputs_beside_dead_letters(seen: Assessment) -> Iterator[ServiceFinding]:
+def rejected_dead_letter(assessment: Assessment) -> bool:
+    """Whether this run provokes a dead letter, and the brokers have rejected a write to a dead-letter topic."""
+    topics = (event.topic for _, event in assessment.activity.rejections())
+    return assessment.verify.inject == "dead-letter" and not assessment.tracker.dead_letter_topics.isdisjoint(topics)
+
+
+def has_malformed_input(assessment: Assessment) -> bool:
+    """Whether a dead letter has no input's ID, as that of a malformed input has none."""
+    return any(output.topic in assessment.tracker.dead_letter_topics for output in assessment.tracker.unmatched)
+
+
+def provoked_rejections(assessment: Assessment) -> list[WriteRejected]:
+    """Return the rejected dead letters without an input's ID, if this run provokes one."""
+    if not rejected_dead_letter(assessment):
+        return []
+    rejected = (
+        write for write in assessment.comparison.histories.writes.unidentified if isinstance(write, WriteRejected)
+    )
+    return [write for write in rejected if write.partition.topic in assessment.tracker.dead_letter_topics]
+
+
+def lost_dead_letter(assessment: Assessment) -> Iterator[ServiceFinding]:
+    """Report the malformed input if its dead letter was rejected, and the service moved on without another."""
+    if (rejections := provoked_rejections(assessment)) and not has_malformed_input(assessment):
+        cause = explain_lost_dead_letter(rejections[-1])
+        evidence = f"the malformed input has no dead letter in {rejections[-1].partition.topic}, but later ones were"
+        severity = loss_severity(assessment.verify, cause)
+        yield ServiceFinding("lost", severity, 1, "1 dead letter lost", cause, f"{evidence} processed.")
+
+
+def outputs_beside_dead_letters(assessment: Assessment) -> Iterator[ServiceFinding]:
     """Warn about dead-lettered inputs that have some or all of their output, which a replay would repeat."""
-    tracker = seen.tracker
+    tracker = assessment.tracker
     with_both = [
         entry for entry in tracker.inputs if tracker.dead_letters(entry) and tracker.outputs_of(entry, ANYWHERE)
     ]
     if partial := [entry for entry in with_both if tracker.incomplete(entry)]:
-        yield _warning(seen, partial, "partly processed", _PARTIAL, "a dead letter in place of the rest")
+        yield _warning(assessment, partial, "partly processed", _PARTIAL, "a dead letter in place of the rest")
     # A service may reject the second copy of an input.
     is_single = (entry for entry in with_both if entry.copies <= 1 and entry.injection is None)
     if complete := [entry for entry in is_single if not tracker.incomplete(entry)]:
-        yield _warning(seen, complete, "both processed and dead-lettered", _ALSO_DEAD_LETTERED, "also a dead letter")
+        yield _warning(
+            assessment, complete, "both processed and dead-lettered", _ALSO_DEAD_LETTERED, "also a dead letter"
+        )
 
 
 def _warning(
-    seen: Assessment, entries: Sequence[TrackedInput], outcome: str, cause: Cause, dead_letter: str
+    assessment: Assessment, entries: Sequence[TrackedInput], outcome: str, cause: Cause, dead_letter: str
 ) -> ServiceFinding:
-    tracker, first = seen.tracker, entries[0]
+    tracker, first = assessment.tracker, entries[0]
     ids = tuple(tracker.first_id + entry.number for entry in entries)
     destination = tracker.outputs_of(first, ANYWHERE)[0].topic or RESULTS
     evidence = f"ID {tracker.id_text(first)} has output in {destination}, and {dead_letter}."
     summary = f"{counted(len(ids), 'record')} {outcome}"
     finding = ServiceFinding("partial", "warn", len(ids), summary, cause, evidence, ids)
-    return seen.comparison.with_histories(finding, entries)
+    return assessment.comparison.with_histories(finding, entries)

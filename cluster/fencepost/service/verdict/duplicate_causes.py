@@ -22,8 +22,8 @@ def explain_duplicate(histories: Histories, history: History) -> Cause:
         text = "the input held these records twice, as after a retry upstream, and the service processed both copies."
         return because("duplicate-input", text, "deduplicate by ID.", *history.select(facts.InputStored))
     topics = [output.topic for output in histories.tracker.outputs_of(history.entry, history.topic)]
-    kept = [one for one in history.select(facts.WriteStored) if one.fate == "kept"]
-    copies = [one for one in kept if one.partition.topic in topics]
+    kept = [write for write in history.select(facts.WriteStored) if write.outcome == "kept"]
+    copies = [write for write in kept if write.partition.topic in topics]
     cause = _repeated(histories.activity, history, copies) or _retried_dependency(history, copies)
     if cause is None:
         return causes.UNKNOWN
@@ -36,12 +36,14 @@ def explain_duplicate(histories: Histories, history: History) -> Cause:
 def _repeated(activity: Activity, history: History, copies: list[facts.WriteStored]) -> Cause | None:
     """Explain copies by a producer's retry, a second fetch, or a restart."""
     first_us, last_us = (copies[0].time_us, copies[-1].time_us) if copies else (history.entry.sent_us, NEVER_US)
-    fetches = [one for one in history.select(facts.Fetched, end_us=last_us) if one.is_again]
+    fetches = [fetch for fetch in history.select(facts.Fetched, end_us=last_us) if fetch.is_again]
     # Without a second fetch, only a process that keeps its own queue, such as an outbox, repeats after a restart.
-    exits = history.select(facts.ProcessEnded, first_us, last_us) if copies or not history.entry.offsets else []
-    repeats_us = [one.time_us for one in fetches or exits]
+    may_have_own_queue = bool(copies) or not history.entry.offsets
+    exits = history.select(facts.ProcessEnded, first_us, last_us) if may_have_own_queue else []
+    repeats_us = [fact.time_us for fact in fetches or exits]
     for original, copy in pairwise(copies):
-        is_reprocessed = repeats_us and (original.write.event.producer_id >= 0 or repeats_us[-1] > original.time_us)
+        is_idempotent = original.write.event.producer_id >= 0
+        is_reprocessed = bool(repeats_us) and (is_idempotent or repeats_us[-1] > original.time_us)
         if not is_reprocessed and not _is_of_other_producer(activity, original, copy):
             repeat = activity.repeat(original.write, original.offset, copy.write, copy.offset)
             if cause := causes.explain_retry(activity, repeat, original, copy):
@@ -72,13 +74,13 @@ def _has_committed_own_offset(activity: Activity, refetch: facts.Fetched, stored
 def _is_of_other_producer(activity: Activity, original: facts.WriteStored, copy: facts.WriteStored) -> bool:
     """Whether a copy has another producer ID that was in use before the original, as that of a second instance is."""
     producer_id = copy.write.event.producer_id
-    earlier = (one.event.producer_id for one in activity.batches if one.appended_us < original.time_us)
+    earlier = (batch.event.producer_id for batch in activity.batches if batch.appended_us < original.time_us)
     return producer_id != original.write.event.producer_id and producer_id in earlier
 
 
 def _retried_dependency(history: History, copies: list[facts.WriteStored]) -> Cause | None:
     calls = history.select(facts.SinkCalled)
-    last_us = max((one.time_us for one in copies or calls), default=history.entry.output_us or NEVER_US)
+    last_us = max((attempt.time_us for attempt in copies or calls), default=history.entry.output_us or NEVER_US)
     if not (outages := history.select(facts.DependencyFailed, end_us=last_us)):
         return None
     text = f"these records were processed while {outages[0].clause}"
@@ -107,7 +109,7 @@ def _explain_reprocessing(activity: Activity, *, writes_to_kafka: bool) -> Cause
 
 def explain_second_outcome(history: History) -> Cause:
     """Explain an input that took two alternative routes."""
-    if not (again := [one for one in history.select(facts.Fetched) if one.is_again]):
+    if not (again := [fetch for fetch in history.select(facts.Fetched) if fetch.is_again]):
         return causes.UNKNOWN
     text = "the service fetched them again, and decided differently the second time."
     fix = "store each decision by ID, and repeat it for an input that comes again."
@@ -116,7 +118,7 @@ def explain_second_outcome(history: History) -> Cause:
 
 def explain_reordering(histories: Histories, history: History) -> Cause:
     """Explain an output that was stored after that of a later input."""
-    retried = {batch_key(one.write.event) for one in history.select(facts.WriteStored)}
+    retried = {batch_key(stored.write.event) for stored in history.select(facts.WriteStored)}
     for rejected in history.select(facts.WriteRejected):
         # Idempotence does not order a record that the application sends again in a new batch.
         if rejected.event.producer_id < 0 and batch_key(rejected.event) in retried:

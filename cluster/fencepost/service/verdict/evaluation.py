@@ -54,11 +54,11 @@ class _Evaluation:
         self._verify = verify
         self._answer = answer
         self._ending = recording.ending
-        self._seen = assess(recording, verify)
-        self._activity = self._seen.activity
-        self._tracker = self._seen.tracker
-        self._is_counted = verify.has_input and not self._seen.has_only_values
-        self._equal_outputs = proposal.equal_outputs(self._seen) if verify.is_baseline else None
+        self._assessment = assess(recording, verify)
+        self._activity = self._assessment.activity
+        self._tracker = self._assessment.tracker
+        self._is_counted = verify.has_input and not self._assessment.has_only_values
+        self._equal_outputs = proposal.equal_outputs(self._assessment) if verify.is_baseline else None
         self._contract, self._misfit = self._choose_contract()
         apply_contract(self._tracker, verify, self._contract)
         if self._tracker.rule is not None:  # no more output arrives, and every checker asks for each input
@@ -66,20 +66,20 @@ class _Evaluation:
         if self._equal_outputs is not None:
             self._tracker.equal_outputs = frozenset(map(verify.topic_of, self._equal_outputs))
         missing = self._classify_missing()
-        unclear, self._match_doubt = id_findings.unclear_losses(self._seen, missing.lost)
+        unclear, self._why_unmatched = id_findings.unclear_losses(self._assessment, missing.lost)
         self._missing = replace(missing, lost=[entry for entry in missing.lost if entry not in unclear])
-        self._unresumed = self._seen.unresumed(self._ending.healed_us)
-        self._dropped_in, self._dropped = self._seen.dropped_for_good(self._ending.healed_us)
+        self._unresumed = self._assessment.unresumed(self._ending.healed_us)
+        self._dropped_in, self._dropped = self._assessment.dropped_for_good(self._ending.healed_us)
         self._stall = self._final_stall()
 
     def _choose_contract(self) -> tuple[Contract, str]:
         verify, ending = self._verify, self._ending
         if verify.contract.is_complete or not verify.is_baseline or not verify.has_input:
             return verify.effective_contract, ""
-        keys, misfit = proposal.dead_letter_keys(self._seen), ""
+        keys, misfit = proposal.dead_letter_keys(self._assessment), ""
         if verify.proposes_contract and self._is_counted:
-            may_be_late = self._seen.missing(ending.healed_us, ending.ended_us).retry_topic
-            keys, misfit = (keys, "") if may_be_late else proposal.propose(self._seen)
+            may_be_late = self._assessment.missing(ending.healed_us, ending.ended_us).retry_topic
+            keys, misfit = (keys, "") if may_be_late else proposal.propose(self._assessment)
         return Contract.model_validate(keys), misfit
 
     def _classify_missing(self) -> MissingOutput:
@@ -87,28 +87,31 @@ class _Evaluation:
         if not self._is_counted:
             return MissingOutput()
         stalled_us, has_waited = ending.progress_us if ending.stall else None, ending.has_waited_fully
-        missing = self._seen.missing(ending.healed_us, ending.ended_us, stalled_us, has_waited_fully=has_waited)
+        missing = self._assessment.missing(ending.healed_us, ending.ended_us, stalled_us, has_waited_fully=has_waited)
         if self._misfit:  # only a guess says that the other inputs should have output
-            return replace(missing, lost=[entry for entry in missing.lost if proposal.was_skipped(self._seen, entry)])
+            skipped = [entry for entry in missing.lost if proposal.was_skipped(self._assessment, entry)]
+            return replace(missing, lost=skipped)
         return missing
 
     def _final_stall(self) -> ServiceFinding | None:
         """Return the finding for a final wait that timed out, unless something else than a stall explains that."""
-        seen, stall, healed_us = self._seen, self._ending.stall, self._ending.healed_us
+        assessment, stall, healed_us = self._assessment, self._ending.stall, self._ending.healed_us
         if stall is None:
             return None
         if self._unresumed:
-            is_doubtful = dead_letters.may_be_extra_output(seen, self._unresumed)
-            return None if is_doubtful else dead_letters.not_recovered(seen, self._unresumed, stall)
+            may_be_normal = dead_letters.may_be_extra_output(assessment, self._unresumed)
+            return None if may_be_normal else dead_letters.not_recovered(assessment, self._unresumed, stall)
         if not self._is_counted:
             return stall
-        if self._misfit and (not self._activity.commits or seen.is_consuming(self._ending.progress_us)):
-            return None  # it may be working, and have nothing to output
+        may_be_working = not self._activity.commits or assessment.is_consuming(self._ending.progress_us)
+        if self._misfit and may_be_working:  # without a contract, it may have nothing to output
+            return None
         if self._missing.stalled:
             stall = replace(stall, summary=f"stalled with {counted(len(self._missing.stalled), 'record')} waiting")
-            return seen.comparison.with_histories(stall, self._missing.stalled)
-        is_drained = seen.total is None or seen.is_drained(self._recording.stopped_us, needs_commit=False)
-        if self._misfit or (seen.fresh_outputs_us(healed_us) and is_drained):
+            return assessment.comparison.with_histories(stall, self._missing.stalled)
+        is_drained = assessment.total is None or assessment.is_drained(self._recording.stopped_us, needs_commit=False)
+        has_resumed = bool(assessment.fresh_outputs_us(healed_us)) and is_drained
+        if self._misfit or has_resumed:
             # Unless some output never resumed, the wait was for records that are lost, filtered or in a retry topic.
             return self._still_dropping(stall) if self._has_given_up() else None
         return stall
@@ -125,34 +128,39 @@ class _Evaluation:
         )
         cause = explain_no_recovery(self._activity, "dropping")
         finding = ServiceFinding("stall", stall.severity, len(ids), "did not recover", cause, evidence, ids)
-        return self._seen.comparison.with_histories(finding, self._dropped, self._dropped_in)
+        return self._assessment.comparison.with_histories(finding, self._dropped, self._dropped_in)
 
     def result(self) -> ServiceResult:
-        recording, seen, tracker = self._recording, self._seen, self._tracker
-        checked = seen.comparison.checked()
-        state_findings, state_doubt = self._state()
+        recording, assessment, tracker = self._recording, self._assessment, self._tracker
+        checked = assessment.comparison.checked()
+        state_findings, why_state_is_unchecked = self._state()
         findings = self._by_severity([*self._record_findings(), *state_findings, *self._process_findings()])
         profile = self._profile()
         if self._verify.is_baseline:
-            kinds = sorted({each.kind for each in findings if each.cause.code == "unknown"})
+            kinds = sorted({finding.kind for finding in findings if finding.cause.code == "unknown"})
             profile = replace(profile, unexplained=tuple(kinds))
-        doubt = (
-            self._misfit or self._missing_evidence(state_doubt) or like_baseline.comparison_doubt(self._verify, profile)
+        reason = (
+            self._misfit
+            or self._missing_evidence(why_state_is_unchecked)
+            or like_baseline.why_baseline_is_incomparable(self._verify, profile)
         )
+        if self._is_counted:
+            output_count = sum(len(tracker.outputs_of(entry, ANYWHERE)) for entry in checked)
+        else:
+            output_count = sum(output.topic not in tracker.dead_letter_topics for output in tracker.outputs)
         return ServiceResult(
             findings=findings,
-            inconclusive=self._answer.error or recording.doubt or doubt,
+            skipped=self._skip_reason(),
+            inconclusive=self._answer.error or recording.doubt or reason,
             inputs=sum(entry.copies for entry in checked) if self._verify.has_input else None,
-            outputs=sum(len(tracker.outputs_of(entry, ANYWHERE)) for entry in checked)
-            if self._is_counted
-            else sum(output.topic not in tracker.dead_letter_topics for output in tracker.outputs),
-            filtered=sum(not (tracker.expected(one.number) or one.record.is_bare_tombstone) for one in checked),
+            outputs=output_count,
+            filtered=sum(not (tracker.expected(entry.number) or entry.record.is_bare_tombstone) for entry in checked),
             recovery_s=None if self._unresumed or self._has_given_up() else self._recovery_s(),
             faults=tuple(
                 Span(label, self._seconds(start_us), self._seconds(end_us or recording.stopped_us), is_outage)
                 for label, is_outage, start_us, end_us, _ in recording.faults
             ),
-            output_times_s=tuple(dict.fromkeys(map(self._seconds, seen.output_times_us))),
+            output_times_s=tuple(dict.fromkeys(map(self._seconds, assessment.output_times_us))),
             crash_times_s=tuple(self._seconds(time_us) for time_us, _ in self._activity.exits()),
             duration_s=self._seconds(recording.stopped_us),
             log_tail=tuple(recording.log_tail),
@@ -160,37 +168,46 @@ class _Evaluation:
             was_killed=self._activity.was_killed(),
             dead_lettered=sum(bool(tracker.dead_letters(entry)) for entry in tracker.inputs),
             is_error=bool(self._answer.error),
-            destinations=seen.comparison.outcomes() if self._is_counted else (),
-            id_locations=id_findings.id_locations(seen),
+            destinations=assessment.comparison.outcomes() if self._is_counted else (),
+            id_locations=id_findings.id_locations(assessment),
         )
+
+    def _skip_reason(self) -> str:
+        if self._verify.inject == "dead-letter" and not dead_letters.provoked_rejections(self._assessment):
+            return "the service wrote no dead letter for the malformed input while that topic was failing"
+        return ""
 
     # --- findings ----------------------------------------------------------------------------------
 
     def _record_findings(self) -> list[ServiceFinding]:
-        verify, seen, tracker, activity = self._verify, self._seen, self._tracker, self._activity
-        healed_us, records = self._ending.healed_us, seen.records
+        verify, assessment, tracker, activity = self._verify, self._assessment, self._tracker, self._activity
+        healed_us, records = self._ending.healed_us, assessment.records
         found: list[ServiceFinding] = []
         if not verify.has_input:
             until_us = 0 if self._ending.stall else healed_us
             found += producer_findings(verify, tracker.outputs, activity, records.id_text, until_us)
         elif self._misfit:  # without a contract, no number of outputs is too high
-            found += [each for each in seen.comparison.findings(self._missing.lost) if each.kind == "lost"]
+            counted_findings = assessment.comparison.findings(self._missing.lost)
+            found += [finding for finding in counted_findings if finding.kind == "lost"]
         elif self._is_counted:
-            found += seen.comparison.findings(self._missing.lost, expects_aggregates=seen.total is not None)
-            found += dead_letters.outputs_beside_dead_letters(seen)
-            found += id_findings.location_warnings(seen)
-            found += like_baseline.findings_by_id(seen, healed_us)
+            found += assessment.comparison.findings(self._missing.lost, expects_aggregates=assessment.total is not None)
+            found += dead_letters.outputs_beside_dead_letters(assessment)
+            found += id_findings.location_warnings(assessment)
+            found += like_baseline.findings_by_id(assessment, healed_us)
         else:
-            found += seen.comparison.uncounted_findings()
-        if seen.total is not None and self._stall is None and not like_baseline.value_doubt(seen):
-            found += value_findings(verify, seen.final_values(), activity)
+            found += assessment.comparison.uncounted_findings()
+        if self._stall is None and not self._missing.late:
+            found += dead_letters.lost_dead_letter(assessment)
+        compares_values = assessment.total is not None and self._stall is None
+        if compares_values and not like_baseline.why_values_are_incomparable(assessment):
+            found += value_findings(verify, assessment.final_values(), activity)
         return found
 
     def _state(self) -> tuple[list[ServiceFinding], str]:
         """Return the findings of the checkers that need all output, and why they could not decide."""
         if not self._verify.contract.checks_state or self._stall is not None:
             return [], ""
-        findings, doubt = check_state(self._seen)
+        findings, reason = check_state(self._assessment)
         if failures := self._answer.failures:
             summary = f"{counted(len(failures), 'failure')} in the check command"
             findings.append(ServiceFinding("check", "fail", len(failures), summary, causes.UNKNOWN, failures[0]))
@@ -198,21 +215,21 @@ class _Evaluation:
         has_commits = bool(self._activity.commits) and self._verify.feed is None and not self._verify.via
         if findings and not self._ending.has_awaited_state and not has_commits:
             return [], f"the run did not wait for final values, and {findings[0].evidence.rstrip('.')}; run it again"
-        unchanged_doubt = self._unchanged_doubt() if findings else ""
-        return findings, doubt or self._answer.doubt or self._untouched_doubt() or unchanged_doubt
+        unchanged = self._unchanged_destination() if findings else ""
+        return findings, reason or self._answer.doubt or self._untouched_partition() or unchanged
 
-    def _unchanged_doubt(self) -> str:
+    def _unchanged_destination(self) -> str:
         """Name a destination of final values that may never have resumed. At-most-once permits each single loss."""
-        if self._recording.faults and (topics := self._seen.unchanged_states(self._ending.healed_us)):
+        if self._recording.faults and (topics := self._assessment.unchanged_states(self._ending.healed_us)):
             return f"the values in {topics[0] or RESULTS} lack input, and none of them changed after the faults"
         return ""
 
-    def _untouched_doubt(self) -> str:
+    def _untouched_partition(self) -> str:
         """Name a partition that may be stuck. The checkers accept any outcome for input that is not committed."""
-        contract, entries = self._verify.contract, self._seen.untouched(self._ending.healed_us)
+        contract, entries = self._verify.contract, self._assessment.untouched(self._ending.healed_us)
         if not entries or not self._ending.has_awaited_state:
             return ""
-        if (contract.latest or contract.totals) and not check_state(self._seen, applied=entries).findings:
+        if (contract.latest or contract.totals) and not check_state(self._assessment, applied=entries).findings:
             return ""  # they took effect, and only their commit is missing
         return f"the service committed no input of {entries[0].source} after the faults, and shows no output for it"
 
@@ -226,45 +243,51 @@ class _Evaluation:
 
     def _by_severity(self, found: list[ServiceFinding]) -> tuple[ServiceFinding, ...]:
         if self._verify.strict:
-            found = [replace(each, severity="fail") if each.severity == "warn" else each for each in found]
-        return tuple(sorted(found, key=lambda each: ("fail", "warn", "allowed").index(each.severity)))
+            found = [replace(finding, severity="fail") if finding.severity == "warn" else finding for finding in found]
+        return tuple(sorted(found, key=lambda finding: ("fail", "warn", "allowed").index(finding.severity)))
 
     # --- reasons for an inconclusive result --------------------------------------------------------
 
-    def _missing_evidence(self, state_doubt: str) -> str:
-        verify, seen, missing, outputs = self._verify, self._seen, self._missing, self._tracker.outputs
+    def _missing_evidence(self, why_state_is_unchecked: str) -> str:
+        verify, assessment, missing, outputs = self._verify, self._assessment, self._missing, self._tracker.outputs
+        comparison = assessment.comparison
         if missing.retry_topic:
             late = counted(len(missing.late), "record")
             remedy = f"to wait longer, set {verify.setting_name('stall-timeout')}"
             return f"{late} without output may still be in {missing.retry_topic}; {remedy}"
         if missing.late:
             return f"{counted(len(missing.late), 'record')} without output may be late or lost"
-        if self._match_doubt:
-            return self._match_doubt
+        if self._why_unmatched:
+            return self._why_unmatched
         if not outputs or (self._is_counted and not self._tracker.has_matches):
             return "the service has no output to check"
-        if self._is_counted and not seen.comparison.checked():
+        if self._is_counted and not comparison.checked():
             return "no input had to be processed, so none was checked"
-        if verify.backlog and not verify.contract.is_complete and (doubt := seen.comparison.main_output_doubt()):
-            return doubt
-        if doubt := self._recovery_doubt() or state_doubt or seen.comparison.field_doubt():
-            return doubt
+        is_baseline_without_contract = verify.backlog and not verify.contract.is_complete
+        if is_baseline_without_contract and (reason := comparison.why_main_output_is_untested()):
+            return reason
+        if (
+            reason := self._why_recovery_is_unproven()
+            or why_state_is_unchecked
+            or comparison.why_fields_are_unchecked()
+        ):
+            return reason
         if unused_via := sorted(set(verify.via) - {batch.event.topic for batch in self._activity.batches}):
             return f"the service wrote nothing to {unused_via[0]}; check --via"
         if not verify.has_input and not self._activity.batches:
             return "a producer-only service is checked by the brokers' trace, which shows none of its writes"
-        if not verify.has_input and not all(seen.records.id_text(out) for out in outputs):
+        if not verify.has_input and not all(assessment.records.id_text(out) for out in outputs):
             return "some output has nothing where its ID should be; check --id"
-        if seen.total is not None and (doubt := like_baseline.value_doubt(seen)):
-            return doubt
+        if assessment.total is not None and (reason := like_baseline.why_values_are_incomparable(assessment)):
+            return reason
         if verify.compare == "values" and not verify.is_baseline and verify.learned.final_values is None:
             return "there is no baseline whose final values could be compared"
-        if verify.ordered and (doubt := seen.comparison.order_doubt()):
-            return doubt
+        if verify.ordered and (reason := comparison.why_order_is_unchecked()):
+            return reason
         return self._recording.shortfall
 
-    def _recovery_doubt(self) -> str:
-        if self._unresumed and dead_letters.may_be_extra_output(self._seen, self._unresumed):
+    def _why_recovery_is_unproven(self) -> str:
+        if self._unresumed and dead_letters.may_be_extra_output(self._assessment, self._unresumed):
             topic = self._tracker.dead_letters(self._unresumed[0])[0].topic
             return (
                 f"every input after the faults also has output in {topic}; if it holds dead letters, use --dead-letter"
@@ -273,7 +296,7 @@ class _Evaluation:
             return f"the last inputs were dead-lettered, and {self._untested_recovery()}"
         if self._has_given_up():
             return f"the last inputs were dropped, and {self._untested_recovery()}"
-        if self._recording.faults and self._seen.has_left_main_route(self._ending.healed_us):
+        if self._recording.faults and self._assessment.has_left_main_route(self._ending.healed_us):
             main = self._verify.main_output or RESULTS
             return f"nothing reached {main} after the faults. If another topic holds dead letters, use --dead-letter"
         return ""
@@ -286,18 +309,18 @@ class _Evaluation:
     # --- measurements ------------------------------------------------------------------------------
 
     def _profile(self) -> Profile:
-        verify, seen, tracker, profile = self._verify, self._seen, self._tracker, self._recording.profile
+        verify, assessment, tracker, profile = self._verify, self._assessment, self._tracker, self._recording.profile
         if self._activity.commits:  # its first commit may have been on shutdown
             capabilities = [name for name in profile.capabilities if name not in ("commits", "no-commits")]
             profile = replace(profile, capabilities=(*capabilities, "commits"))
-        profile = like_baseline.with_values(profile, seen, is_counted=self._is_counted)
+        profile = like_baseline.with_values(profile, assessment, is_counted=self._is_counted)
         closed = causes.closed_connections(self._activity, 0, self._ending.ended_us)
         expected = [tracker.expected(entry.number) for entry in tracker.inputs]
         return replace(
             profile,
-            yields=proposal.repeating_pattern(expected, seen.records.cycle) or (1,),
-            unused_outputs=proposal.unused_topics(seen),
-            cycle=seen.records.cycle,
+            yields=proposal.repeating_pattern(expected, assessment.records.cycle) or (1,),
+            unused_outputs=proposal.unused_topics(assessment),
+            cycle=assessment.records.cycle,
             contract=self._contract_keys(profile) if verify.has_input else None,
             equal_outputs=self._equal_outputs,
             closed_connections=closed if verify.is_baseline else "",
@@ -318,7 +341,7 @@ class _Evaluation:
         changes_us = sorted({t for fault in recording.faults for t in (fault.start_us, fault.end_us) if t is not None})
         delays_us = []
         for change_us, next_us in zip(changes_us, [*changes_us[1:], recording.stopped_us], strict=False):
-            resumed_us = self._seen.resumed_us(change_us) or next_us
+            resumed_us = self._assessment.resumed_us(change_us) or next_us
             if resumed_us < next_us:
                 delays_us.append(resumed_us - change_us)
         return round(max(delays_us) / US_PER_SECOND, 1) if delays_us else None

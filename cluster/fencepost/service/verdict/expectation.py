@@ -15,7 +15,9 @@ def apply_contract(tracker: InputTracker, verify: Verify, contract: Contract) ->
     """Make a tracker count outputs as a contract says."""
     tracker.dead_letter_topics = frozenset(contract.dead_letter)
     tracker.sinks = frozenset(verify.sinks)
-    tracker.routes = list(dict.fromkeys(verify.topic_of(name) for each in contract.one_of for name in each))
+    tracker.routes = list(
+        dict.fromkeys(verify.topic_of(name) for alternative in contract.one_of for name in alternative)
+    )
     tracker.rule = Expectation(verify, contract, tracker.inputs).due if contract.counts_outputs else None
     repeating = verify.learned.equal_outputs
     tracker.equal_outputs = frozenset([""] if repeating is None else map(verify.topic_of, repeating))
@@ -33,7 +35,9 @@ class Expectation:
         self._contract = contract
         self._inputs = inputs
         self._expect = {verify.topic_of(name): counts for name, counts in contract.expect.items()}
-        self._one_of = [{verify.topic_of(name): count for name, count in each.items()} for each in contract.one_of]
+        self._one_of = [
+            {verify.topic_of(name): count for name, count in alternative.items()} for alternative in contract.one_of
+        ]
         self._routes: dict[tuple[str, ...], dict[str, int]] = {}
         self._by_key: dict[object, list[TrackedInput]] = defaultdict(list)
         self._peers: list[Sequence[TrackedInput]] = []
@@ -58,19 +62,21 @@ class Expectation:
             return found == alternative, sum(found.values())
 
         if topics not in self._routes:
-            self._routes[topics] = {topic: 0 for each in self._one_of for topic in each} | max(self._one_of, key=fit)
+            self._routes[topics] = {topic: 0 for alternative in self._one_of for topic in alternative} | max(
+                self._one_of, key=fit
+            )
         return self._routes[topics]
 
     def _peers_of(self, entry: TrackedInput) -> Sequence[TrackedInput]:
         names = self._contract.first_per
-        for one in self._inputs[len(self._peers) :]:
-            key = field_texts(one.record, names)
+        for pending in self._inputs[len(self._peers) :]:
+            key = field_texts(pending.record, names)
             has_key = any(text is not None for text in key)
-            peers = self._by_key[key] if has_key and one.injection != "aborted" else []
-            if is_ignored(self._contract, one):
+            peers = self._by_key[key] if has_key and pending.injection != "aborted" else []
+            if is_ignored(self._contract, pending):
                 self._peers.append(())
             else:
-                peers.append(one)
+                peers.append(pending)
                 self._peers.append(peers)
         return self._peers[entry.number]
 

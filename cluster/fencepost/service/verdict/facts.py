@@ -159,7 +159,7 @@ class WriteStored(WriteFact, frozen=True):
 
     write: Write
     offset: int
-    fate: Literal["kept", "aborted", "truncated"]
+    outcome: Literal["kept", "aborted", "truncated"]
 
     @property
     def text(self) -> str:
@@ -167,7 +167,7 @@ class WriteStored(WriteFact, frozen=True):
         text = f"{self.subject} is stored at {self.partition}@{self.offset} on {self.write.leader}"
         text += f", with acks={acks}" if acks >= 0 else ""
         endings = {"kept": "", "aborted": ", in a transaction that is aborted", "truncated": ", but does not survive"}
-        return f"{text}{endings[self.fate]}."
+        return f"{text}{endings[self.outcome]}."
 
 
 class WriteDropped(WriteFact, frozen=True):

@@ -32,7 +32,7 @@ from fencepost.service.verdict.expectation import is_ignored
 from fencepost.service.verdict.facts import WriteDropped, describe_status
 from fencepost.service.verdict.history import Histories, History
 from fencepost.service.verdict.loss_causes import destination_to_explain, explain_loss
-from fencepost.service.verdict.required_fields import explain_wrong_field, field_doubt, wrong_fields
+from fencepost.service.verdict.required_fields import explain_wrong_field, why_fields_are_unchecked, wrong_fields
 
 _CELLS, _CELLS_BEFORE = 24, 4
 HISTORIES_MAX = 50
@@ -63,8 +63,8 @@ class Comparison:
         if self._verify.backlog:
             return given
         fetches = self._activity.select(RecordsFetched)[::-1]
-        starts = {(one.event.topic, one.event.partition): one.event.first_offset for one in fetches}
-        starts_us = {one.event.topic: one.time_us for one in fetches}
+        starts = {(fetch.event.topic, fetch.event.partition): fetch.event.first_offset for fetch in fetches}
+        starts_us = {fetch.event.topic: fetch.time_us for fetch in fetches}
         early = {
             other
             for entry in given
@@ -74,7 +74,7 @@ class Comparison:
         }
         return [entry for entry in given if entry not in early]
 
-    def order_doubt(self) -> str:
+    def why_order_is_unchecked(self) -> str:
         """Return why the output cannot show that order was kept, or an empty string."""
         streams: dict[Hashable, list[int]] = defaultdict(list)
         for entry in self._tracker.inputs:
@@ -86,7 +86,7 @@ class Comparison:
             return "no two processed records share a key, so there is no order to check"
         return ""
 
-    def main_output_doubt(self) -> str:
+    def why_main_output_is_untested(self) -> str:
         """Return why the main output was not tested, as when every input went to a dead-letter topic."""
         main, tracker = self._verify.main_output, self._tracker
         # A data store may hold other runs' rows, so a row without an ID counts only if no output has one.
@@ -111,16 +111,16 @@ class Comparison:
         """Return the findings that do not depend on how many outputs an input should have."""
         return [*self._reordered(), *self._phantoms(), *self._wrong_fields()]
 
-    def field_doubt(self) -> str:
+    def why_fields_are_unchecked(self) -> str:
         """Return why the required fields were not checked, or an empty string."""
-        return field_doubt(self._verify, self._tracker)
+        return why_fields_are_unchecked(self._verify, self._tracker)
 
     def with_histories(
         self, finding: ServiceFinding, entries: Sequence[TrackedInput], topic: str = ANYWHERE
     ) -> ServiceFinding:
         """Add the histories of the first inputs that a finding concerns."""
         found = (self.histories.of(entry, topic) for entry in entries[:HISTORIES_MAX])
-        return replace(finding, histories=tuple(self.histories.shown(one, finding.cause) for one in found))
+        return replace(finding, histories=tuple(self.histories.shown(history, finding.cause) for history in found))
 
     def outcomes(self) -> tuple[DestinationOutcomes, ...]:
         """Return what became of the checked inputs in each destination. Alternatives count as one."""
@@ -160,9 +160,8 @@ class Comparison:
             proof = f"the service committed offset {commit.offset}" if commit else "later records were processed"
             if commit and commit.partition != first.source:
                 proof += f" of {commit.partition}, to which it had forwarded the record"
-            if not history.stages or (
-                history.topic and first.outputs_to("")
-            ):  # only a wait can show that an outbox will not retry
+            has_row_only = bool(history.topic and first.outputs_to(""))
+            if not history.stages or has_row_only:  # only a wait can show that an outbox will not retry
                 proof += (
                     f". If the service retries after a long delay, raise {self._verify.setting_name('stall-timeout')}"
                 )
@@ -174,9 +173,9 @@ class Comparison:
     def _has_unidentified_weak_write(self) -> bool:
         """Whether `acks` lost some output, although the recording does not show whose."""
         return any(
-            one.lost.is_due_to_acks if isinstance(one, WriteDropped) else one.event.acks == 0
-            for one in self.histories.writes.unidentified
-            if one.partition.topic in (*self._verify.output, *self._verify.via)
+            write.lost.is_due_to_acks if isinstance(write, WriteDropped) else write.event.acks == 0
+            for write in self.histories.writes.unidentified
+            if write.partition.topic in (*self._verify.output, *self._verify.via)
         )
 
     def _lack(self, history: History) -> str:
@@ -192,7 +191,7 @@ class Comparison:
         if entry.injection == "aborted" or len(entry.outputs) <= 1:
             return {}
         tracker = self._tracker
-        copies = 1 if entry.injection == "duplicate" else max(one.copies for one in tracker.round_of(entry))
+        copies = 1 if entry.injection == "duplicate" else max(peer.copies for peer in tracker.round_of(entry))
         due = {**tracker.due(entry), **dict.fromkeys(tracker.dead_letter_topics, 1)}
         surplus = {
             topic: len(tracker.outputs_of(entry, topic)) - max(copies, entry.submissions) * max(count, 1)
@@ -206,7 +205,7 @@ class Comparison:
         for group in self._by_cause(surplus, explain_duplicate):
             history, cause = group[0]
             first, topic = history.entry, history.topic
-            count = sum(surplus[one.entry, one.topic] for one, _ in group)
+            count = sum(surplus[affected.entry, affected.topic] for affected, _ in group)
             evidence = f"has {len(tracker.outputs_of(first, topic))} outputs"
             evidence += f" in {topic or RESULTS}" if topic != ANYWHERE and len(self._verify.destinations) > 1 else ""
             severity = duplicate_severity(self._verify, cause)
@@ -221,7 +220,7 @@ class Comparison:
         earliest: dict[Hashable, int] = {}
         late: dict[int, TrackedInput] = {}
         given = [entry for entry in self._tracker.inputs if entry.copies == 1]
-        for entry in sorted(given, key=lambda each: (each.offsets, each.number), reverse=True):
+        for entry in sorted(given, key=lambda entry: (entry.offsets, entry.number), reverse=True):
             key = entry.source, entry.record.key
             firsts = {(key, out.topic, out.partition): out.offset for out in reversed(entry.outputs)}
             for stream, offset in firsts.items():
@@ -265,12 +264,12 @@ class Comparison:
         if not found:
             return
         is_stated, topic = verify.contract.is_complete, next(iter(found.values()))
-        has_two_routes = verify.guarantee != "at-least-once" and any(tracker.expected(one.number) for one in found)
+        has_two_routes = verify.guarantee != "at-least-once" and any(tracker.expected(entry.number) for entry in found)
         place = "" if topic == ANYWHERE else f" in {topic or RESULTS}"
         evidence = f"has output{place}, but {'the contract allows' if is_stated else 'the baseline had'} none for it"
         first = next(iter(found))
         group = [_Explained(self.histories.of(*place), causes.UNKNOWN) for place in found.items()]
-        routes = {verify.topic_of(name) for each in verify.effective_contract.one_of for name in each}
+        routes = {verify.topic_of(name) for alternative in verify.effective_contract.one_of for name in alternative}
         taken = [name for name in sorted(routes) if tracker.due(first).get(name) and first.outputs_to(name)]
         if taken and topic in routes:
             evidence = f"has output in both {taken[0] or RESULTS} and {topic or RESULTS}, which are alternatives"
@@ -285,8 +284,10 @@ class Comparison:
         if not contract.first_per or tracker.expected(entry.number) or is_ignored(contract, entry):
             return False
         key = field_texts(entry.record, contract.first_per)
-        peers = (one for one in tracker.inputs if field_texts(one.record, contract.first_per) == key)
-        return [one for one in peers if tracker.outputs_of(one, ANYWHERE) and not tracker.dead_letters(one)] == [entry]
+        peers = (peer for peer in tracker.inputs if field_texts(peer.record, contract.first_per) == key)
+        return [peer for peer in peers if tracker.outputs_of(peer, ANYWHERE) and not tracker.dead_letters(peer)] == [
+            entry
+        ]
 
     def _unknown_outputs(self) -> Iterator[ServiceFinding]:
         unknown = [output for output in self._tracker.unmatched if output.topic]  # a store may hold other runs' rows
@@ -294,7 +295,7 @@ class Comparison:
             unknown = [output for output in unknown if output.topic in (contract.counted or [self._verify.main_output])]
         if self._verify.has_tombstones:
             unknown = [output for output in unknown if not self._is_for_tombstone(output)]
-        if unknown and self._verify.inject != "malformed":
+        if unknown and not self._verify.injects_malformed:
             first, count = unknown[0], len(unknown)
             evidence = f"{first.topic}-{first.partition} offset {first.offset} carries the ID of no input."
             # Unless the user specified where the ID is, such an output may be a heartbeat or a summary.
@@ -318,8 +319,10 @@ class Comparison:
         evidence: str,
         count: int = 0,
     ) -> ServiceFinding:
-        entries, cause = list(dict.fromkeys(one.history.entry for one in group)), group[0].cause
-        histories = tuple(self.histories.shown(*one) for one in group[: 1 if severity == "allowed" else HISTORIES_MAX])
+        entries, cause = list(dict.fromkeys(explained.history.entry for explained in group)), group[0].cause
+        histories = tuple(
+            self.histories.shown(*explained) for explained in group[: 1 if severity == "allowed" else HISTORIES_MAX]
+        )
         tracker, first, affected = self._tracker, entries[0], set(entries)
         ids, count = tuple(tracker.first_id + entry.number for entry in entries), count or len(entries)
         name = tracker.id_text(first)
@@ -328,7 +331,7 @@ class Comparison:
             return ServiceFinding(
                 kind, severity, count, summary, cause, f"{subject} {evidence}.", ids, histories=histories
             )
-        row = [each for each in tracker.inputs if each.offsets and each.source == first.source]
+        row = [entry for entry in tracker.inputs if entry.offsets and entry.source == first.source]
         cells = tuple(
             Cell(tracker.first_id + e.number, e.offsets[0], tracker.expected(e.number), len(e.outputs), e in affected)
             for e in row[max(0, row.index(first) - _CELLS_BEFORE) :][:_CELLS]
@@ -339,7 +342,10 @@ class Comparison:
 
 def crash_findings(verify: Verify, activity: Activity) -> Iterator[ServiceFinding]:
     """Report exits that the run did not request. A producer that exits with status 0 has simply finished."""
-    if crashes := [(time_us, event) for time_us, event in activity.exits() if event.status or verify.has_input]:
+    crashes = [(time_us, event) for time_us, event in activity.exits() if event.status or verify.has_input]
+    if verify.may_exit and activity.faults:
+        crashes = [(time_us, event) for time_us, event in crashes if time_us < activity.faults[0].start_us]
+    if crashes:
         time_us, first = crashes[0]
         evidence = f"{first.instance} exited with {describe_status(first.status)}"
         evidence += f": {first.last_line}" if first.last_line else "."

@@ -59,7 +59,7 @@ class History:
 
     def select(self, kind: type[_F], start_us: int = 0, end_us: int = NEVER_US) -> list[_F]:
         """Return the facts of one kind, by default all of them."""
-        return [one for one in self.facts if isinstance(one, kind) and start_us <= one.time_us <= end_us]
+        return [fact for fact in self.facts if isinstance(fact, kind) and start_us <= fact.time_us <= end_us]
 
 
 class Histories:
@@ -72,14 +72,14 @@ class Histories:
         self.run = RunFacts(activity)
         self.writes = WriteFacts(activity, self.run)
         self._fetches: defaultdict[tuple[str, int], list[Traced[RecordsFetched]]] = defaultdict(list)
-        for one in activity.select(RecordsFetched):
-            self._fetches[one.event.topic, one.event.partition].append(one)
+        for fetch in activity.select(RecordsFetched):
+            self._fetches[fetch.event.topic, fetch.event.partition].append(fetch)
         self.fetched_topics = {topic for topic, _ in self._fetches}
         commits: list[OffsetCommitted | TxnOffsetCommitted] = [
             *activity.events(OffsetCommitted),
             *activity.events(TxnOffsetCommitted),
         ]
-        self._subscriptions = {(one.group, one.topic) for one in commits}
+        self._subscriptions = {(commit.group, commit.topic) for commit in commits}
         self._backlog_topics = {*verify.via, *activity.committed_topics(), *unstarted_retry_topics(tracker, activity)}
         self._faults = list(self._process_faults())
         self._interruptions = list(self._consumer_interruptions())
@@ -87,33 +87,35 @@ class Histories:
     def of(self, entry: TrackedInput, topic: str, passed_us: int | None = None) -> History:
         """Return an input's history. `passed_us` is for a destination whose output does not show its progress."""
         writes = sorted(self.writes.of(entry), key=attrgetter("time_us"))
-        requests = (one for one in self.activity.sightings.requests if entry.number in one.numbers)
+        requests = (request for request in self.activity.sightings.requests if entry.number in request.numbers)
         stages = [self._stage(entry.source, offset) for offset in entry.offsets[:1]]
-        forwarded = (one for one in writes if isinstance(one, facts.WriteStored) and one.fate == "kept")
-        stages += [self._stage(one.partition, one.offset) for one in forwarded if self._is_consumed(one.partition)]
+        forwarded = (write for write in writes if isinstance(write, facts.WriteStored) and write.outcome == "kept")
+        stages += [
+            self._stage(write.partition, write.offset) for write in forwarded if self._is_consumed(write.partition)
+        ]
         own: list[facts.InputFact] = [
             self._arrival(entry),
             *(fact for stage in stages for fact in self._reads(stage)),
             *writes,
-            *(facts.SinkCalled(self.run.at(one.time_us), one) for one in requests),
+            *(facts.SinkCalled(self.run.at(request.time_us), request) for request in requests),
             *([facts.RowSeen(self.run.at(entry.arrivals_us[""]))] if "" in entry.arrivals_us else []),
         ]
         passed_us = passed_us or self.tracker.passed_us(entry, topic) or NEVER_US
         start_us, end_us = entry.sent_us, max(passed_us, *(fact.time_us for fact in own))
-        faults = [one for one in self._faults if start_us <= one.time_us <= end_us]
-        faults += [one for one in self.run.outages if one.time_us <= end_us and start_us <= one.end_us]
+        faults = [fault for fault in self._faults if start_us <= fault.time_us <= end_us]
+        faults += [outage for outage in self.run.outages if outage.time_us <= end_us and start_us <= outage.end_us]
         faults += [
-            facts.TrafficFaulted(self.run.at(one.start_us, StepFired), one.label)
-            for one in self.activity.faults
-            if one.affects_traffic and one.start_us <= end_us and start_us <= (one.end_us or NEVER_US)
+            facts.TrafficFaulted(self.run.at(fault.start_us, StepFired), fault.label)
+            for fault in self.activity.faults
+            if fault.affects_traffic and fault.start_us <= end_us and start_us <= (fault.end_us or NEVER_US)
         ]
         return History(entry, topic, stages, sorted([*own, *faults], key=attrgetter("time_us")), passed_us)
 
     def shown(self, history: History, cause: Cause) -> InputHistory:
         """Return a history for a report. Only here do the service's log lines join it, so no cause can read them."""
         entry = history.entry
-        logged = (one for one in self.activity.sightings.log_lines if one.number == entry.number)
-        found = [*history.facts, *(facts.Logged(self.run.at(one.time_us), one) for one in logged)]
+        logged = (line for line in self.activity.sightings.log_lines if line.number == entry.number)
+        found = [*history.facts, *(facts.Logged(self.run.at(line.time_us), line) for line in logged)]
         lines = [fact.line for fact in sorted(found, key=attrgetter("time_us"))]
         lines = sorted(dict.fromkeys([*lines, *cause.proof]), key=attrgetter("at_s"))
         if self.verify.effective_contract.counts_outputs or not self.verify.contract.checks_state:
@@ -124,7 +126,9 @@ class Histories:
         """Return a destination together with those that may take its place."""
         verify = self.verify
         if topic == ANYWHERE:
-            return [verify.topic_of(one) for one in verify.destinations if one not in self.tracker.dead_letter_topics]
+            return [
+                verify.topic_of(name) for name in verify.destinations if name not in self.tracker.dead_letter_topics
+            ]
         return list(self.tracker.routes) if topic in self.tracker.routes else [topic]
 
     def _stage(self, partition: TopicPartition, offset: int) -> Stage:
@@ -134,7 +138,9 @@ class Histories:
         commit = last_commit = None
         if first := activity.commit_past(partition, offset):
             groups = activity.cursors(partition)
-            firsts = (next((one for one in group.commits if one.offset > offset), first) for group in groups)
+            firsts = (
+                next((committed for committed in group.commits if committed.offset > offset), first) for group in groups
+            )
             commit = self._committed(partition, first)
             last_commit = self._committed(partition, max([first, *firsts], key=attrgetter("time_us")))
         # An earlier process may have fetched the record without committing it.
@@ -150,16 +156,18 @@ class Histories:
     def _fetches_of(self, partition: TopicPartition, offset: int) -> Iterator[facts.Fetched]:
         """Yield the fetches of a record. Each group's first one is no redelivery, but a Fetch names no group."""
         run, readers = self.run, max(1, len(self.activity.cursors(partition)))
-        found = [one for one in self._fetches[partition] if one.event.first_offset <= offset <= one.event.last_offset]
-        connections = [(one.node, one.event.connection) for one in found]
-        for at, one in enumerate(found):
-            is_after_exit = any(found[0].time_us < ended.time_us < one.time_us for ended in run.exits)
+        found = [
+            fetch for fetch in self._fetches[partition] if fetch.event.first_offset <= offset <= fetch.event.last_offset
+        ]
+        connections = [(fetch.node, fetch.event.connection) for fetch in found]
+        for at, fetch in enumerate(found):
+            is_after_exit = any(found[0].time_us < ended.time_us < fetch.time_us for ended in run.exits)
             is_again = at >= readers or is_after_exit or connections[at] in connections[:at]
             process, closed_us = (
-                run.process(one.time_us, *connections[at]),
-                run.closed_us(one.time_us, *connections[at]),
+                run.process(fetch.time_us, *connections[at]),
+                run.closed_us(fetch.time_us, *connections[at]),
             )
-            yield facts.Fetched(run.of(one), process, partition, offset, is_again, closed_us)
+            yield facts.Fetched(run.of(fetch), process, partition, offset, is_again, closed_us)
 
     def _committed(self, partition: TopicPartition, commit: Commit) -> facts.Committed:
         when = self.run.at(commit.time_us, OffsetCommitted, TxnOffsetResolved)
@@ -177,29 +185,32 @@ class Histories:
     def _reads(self, stage: Stage) -> Iterator[facts.InputFact]:
         """Yield a stage's facts, and the first interruption of each kind after each fetch."""
         yield from stage.fetches
-        yield from (one for one in dict.fromkeys([stage.commit, stage.last_commit, stage.reset]) if one is not None)
+        yield from (fact for fact in dict.fromkeys([stage.commit, stage.last_commit, stage.reset]) if fact is not None)
         if (commit := stage.last_commit) is None:
             return
         # A consumer commits when its partitions are revoked, and joins again before it does anything else there.
         following = self.activity.commit_past(stage.partition, commit.offset)
-        fetches_us = (one.time_us for one in self._fetches[stage.partition] if one.time_us > commit.time_us)
+        fetches_us = (fetch.time_us for fetch in self._fetches[stage.partition] if fetch.time_us > commit.time_us)
         continued_us = min(next(fetches_us, NEVER_US), following.time_us if following else NEVER_US)
 
-        def is_pending(one: facts.InputFact) -> bool:
-            if isinstance(one, facts.Rejoined):
-                return (one.group, stage.partition.topic) in self._subscriptions and one.time_us < continued_us
-            return one.time_us <= commit.time_us
+        def is_pending(interruption: facts.InputFact) -> bool:
+            if isinstance(interruption, facts.Rejoined):
+                return (
+                    interruption.group,
+                    stage.partition.topic,
+                ) in self._subscriptions and interruption.time_us < continued_us
+            return interruption.time_us <= commit.time_us
 
         for fetch in stage.fetches:
             first: dict[type, facts.InputFact] = {}
-            for one in self._interruptions:
-                if fetch.time_us <= one.time_us and is_pending(one):
-                    first.setdefault(type(one), one)
+            for interruption in self._interruptions:
+                if fetch.time_us <= interruption.time_us and is_pending(interruption):
+                    first.setdefault(type(interruption), interruption)
             yield from first.values()
 
     def _consumer_interruptions(self) -> Iterator[facts.InputFact]:
         activity, run = self.activity, self.run
-        yield from (facts.Rejoined(run.of(one), one.event.group) for one in activity.select(JoinRequested))
+        yield from (facts.Rejoined(run.of(join), join.event.group) for join in activity.select(JoinRequested))
         for failure in activity.select(RequestFailed):
             if failure.event.api == "OffsetCommit":
                 yield facts.ErrorReturned(run.of(failure), failure.event)
@@ -213,7 +224,8 @@ class Histories:
         activity, run, names = self.activity, self.run, self.activity.target_names()
         yield from run.exits
         yield from (
-            facts.Faulted(run.of(one), one.event.target, one.event.state) for one in activity.select(NodeFaulted)
+            facts.Faulted(run.of(fault), fault.event.target, fault.event.state)
+            for fault in activity.select(NodeFaulted)
         )
         for change in activity.select(ClientFaulted):
             if change.event.client in names and change.event.state in ("paused", "resumed"):
@@ -225,7 +237,9 @@ class Histories:
     def _final_read(self, history: History, last_us: int) -> facts.FinalRead:
         entry, topics, ended_us = history.entry, self.alternatives(history.topic), self.activity.ended_us
         own = sum(output.topic in topics for output in entry.outputs)
-        later = [one.number for one in self.tracker.inputs[entry.number + 1 :] if any(map(one.outputs_to, topics))]
+        later = [
+            other.number for other in self.tracker.inputs[entry.number + 1 :] if any(map(other.outputs_to, topics))
+        ]
         checked = sum(number < self.tracker.required for number in later)  # the report's totals have only these
         when = self.run.at(last_us if ended_us == NEVER_US else max(last_us, ended_us))
         return facts.FinalRead(when, " or ".join(topic or RESULTS for topic in topics), own, checked or len(later))

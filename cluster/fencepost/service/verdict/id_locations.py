@@ -184,14 +184,19 @@ class OutputMatcher:
         guesses: Sequence[Location],
         records: Sequence[Sequence[IdField]],
     ) -> None:
+        # A rare location in the output must not win by the records that are matched otherwise.
+        numbers_of = self.numbers if route.destination in self._tracker.dead_letter_topics else self.located
         misfits: dict[Location, Misfit] = {}
         for location in (*locations, *guesses):
             self._use(route, location, records)
-            self._tracker.match_again(self.numbers)
+            self._tracker.match_again(numbers_of)
             misfits[location] = self._misfit(route)
         # Mentions always leave fewer inputs without output. Unlike the items of a batch, they also repeat IDs.
         closest = min(misfits, key=lambda location: sum(misfits[location]))
-        best = closest if closest in guesses else min(locations, key=misfits.__getitem__)
+        best = min(locations, key=misfits.__getitem__)
+        is_part_of_best = closest.field == best.field  # the text is not a list after all
+        if closest in guesses or is_part_of_best:
+            best = closest
         self._use(route, best, records)
         self.rivals.pop(route, None)
         if misfits[closest].missing > misfits[best].missing and sum(misfits[closest]) < sum(misfits[best]):

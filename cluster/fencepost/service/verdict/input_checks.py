@@ -28,16 +28,16 @@ def check_input(verify: Verify, records: RecordFormat) -> None:
         return
     inputs = [records.make(number) for number in range(2 * records.cycle)]
     names = [*contract.ignore, *contract.first_per]
-    names += [name for each in contract.latest for name in (*each.key, *each.fields, *each.delete)]
-    names += [name for each in contract.totals for name in (*each.key, each.add) if name]
-    names += [name for each in contract.totals for name in _subtracted_fields(each)]
-    names += [name for each in contract.require for name in each.equal]
+    names += [name for clause in contract.latest for name in (*clause.key, *clause.fields, *clause.delete)]
+    names += [name for clause in contract.totals for name in (*clause.key, clause.add) if name]
+    names += [name for clause in contract.totals for name in _subtracted_fields(clause)]
+    names += [name for clause in contract.require for name in clause.equal]
     for name in names:
         if all(field_text(record, name) is None for record in inputs):
             example = shown(field_text(inputs[0], "value") or "")
             cause = f"The contract names the field {shown(name)}, but the input has none: {example}"
             raise LabError(cause, "Correct the name, or describe the input with `template`.", USAGE)
-    kept = [one for number, one in enumerate(inputs) if not is_ignored(contract, TrackedInput(number, one, 0))]
+    kept = [record for number, record in enumerate(inputs) if not is_ignored(contract, TrackedInput(number, record, 0))]
     if not kept:
         raise LabError("The contract ignores every input.", "Add a `template` that it does not ignore.", USAGE)
     if contract.first_per:
@@ -78,7 +78,11 @@ def _check_total(verify: Verify, total: Total, inputs: Sequence[ServiceRecord]) 
     if isinstance(total.subtract, dict) and not any(has_any_value(record, total.subtract) for record in inputs):
         raise LabError("No input has a value that `subtract` lists.", "Add a `template` that has one.", USAGE)
     only_added = total.model_copy(update={"subtract": None})
-    if total.add and total.subtract and all(amount_of(total, one) == amount_of(only_added, one) for one in inputs):
+    if (
+        total.add
+        and total.subtract
+        and all(amount_of(total, record) == amount_of(only_added, record) for record in inputs)
+    ):
         raise LabError(
             "No input subtracts a number other than zero.", "Put {n} into that field of the `template`.", USAGE
         )

@@ -47,7 +47,8 @@ def explain_loss(histories: Histories, history: History) -> Cause:
     """Explain why an input has no output, or too little, in the destination of its history."""
     entry, verify = history.entry, histories.verify
     has_disappeared = entry.output_us is not None and not entry.outputs
-    if has_disappeared and verify.results is not None and not (verify.output and histories.activity.lost_batches()):
+    brokers_lost_output = bool(verify.output and histories.activity.lost_batches())
+    if has_disappeared and verify.results is not None and not brokers_lost_output:
         text = "the results command printed their IDs during the run, but not after the service had stopped."
         fix = "store them durably, and read them in a way that needs no service."
         return because("rows-disappeared", text, fix, *history.select(facts.RowSeen))
@@ -73,11 +74,14 @@ def explain_lost_update(histories: Histories, entry: TrackedInput, topic: str) -
 
 
 def _cause_for_any_group(histories: Histories, history: History, kind: Kind) -> Cause:
-    """Brokers cannot see which of several groups writes a destination, so their commits must not disagree."""
+    """Return the cause, unless the fastest and the slowest group's commits lead to different ones.
+
+    Brokers cannot see which of several groups writes a destination.
+    """
     first = _Loss(histories, history).cause(kind)
-    if all(one.commit == one.last_commit for one in history.stages):
+    if all(stage.commit == stage.last_commit for stage in history.stages):
         return first
-    slowest = [replace(one, commit=one.last_commit) for one in history.stages]
+    slowest = [replace(stage, commit=stage.last_commit) for stage in history.stages]
     last = _Loss(histories, replace(history, stages=slowest)).cause(kind)
     if first.code == "unknown":
         return last
@@ -87,7 +91,7 @@ def _cause_for_any_group(histories: Histories, history: History, kind: Kind) -> 
 def _unlisted_topic(histories: Histories, history: History) -> str:
     """Return a topic that no client reads, and to which the service wrote the input."""
     read = {*histories.verify.output, *histories.verify.via, *histories.fetched_topics}
-    topics = (one.partition.topic for one in history.select(facts.WriteStored))
+    topics = (write.partition.topic for write in history.select(facts.WriteStored))
     return next((topic for topic in topics if topic not in read), "")
 
 
@@ -104,11 +108,11 @@ class _Loss:
         self._stage = stage = self._responsible_stage()
         self._commit = stage.commit if stage else None
         self._due_us = self._commit.time_us if self._commit else history.passed_us
-        self._fetches = [one for one in stage.fetches if one.time_us <= self._due_us] if stage else []
+        self._fetches = [fetch for fetch in stage.fetches if fetch.time_us <= self._due_us] if stage else []
         self._first_us = self._fetches[0].time_us if self._fetches else entry.sent_us
         self._last_us = self._fetches[-1].time_us if self._fetches else entry.sent_us
         self._unidentified = [] if self._failed else self._unidentified_failures()
-        self._rejected = [one for one in self._failed if isinstance(one, facts.WriteRejected)]
+        self._rejected = [write for write in self._failed if isinstance(write, facts.WriteRejected)]
         self.attempts: list[facts.InputFact] = [*self._failed, *self._failed_requests()]
         """The failed writes and requests with the input's ID."""
 
@@ -139,36 +143,39 @@ class _Loss:
         """Return the topics that the missing output had yet to reach. Another destination is not on its way."""
         histories, stored = self._histories, self._history.select(facts.WriteStored)
         reached = {output.topic for output in self._entry.outputs}
-        reached |= {one.partition.topic for one in stored if one.fate == "kept"}
+        reached |= {write.partition.topic for write in stored if write.outcome == "kept"}
         on_the_way = {*histories.verify.via, *histories.fetched_topics, *histories.tracker.dead_letter_topics}
         return {*histories.alternatives(self._history.topic), *(on_the_way - reached)}
 
     def _unidentified_failures(self) -> list[facts.WriteDropped | facts.WriteRejected]:
         """Return the failed writes that may be from the last attempt, because they did not precede it."""
         return [
-            one
-            for one in self._histories.writes.unidentified
-            if one.partition.topic in self._carriers
-            if (one.last_us if isinstance(one, facts.WriteRejected) else one.lost.write.appended_us) >= self._last_us
+            failure
+            for failure in self._histories.writes.unidentified
+            if failure.partition.topic in self._carriers
+            if (failure.last_us if isinstance(failure, facts.WriteRejected) else failure.lost.write.appended_us)
+            >= self._last_us
         ]
 
     def _failed_writes(self) -> list[facts.WriteFact]:
         """Return the input's writes that did not take effect, without those whose retry did."""
         stored = self._history.select(facts.WriteStored)
-        appended = {batch_key(one.write.event) for one in stored}
+        appended = {batch_key(write.write.event) for write in stored}
         return [
-            one
-            for one in self._history.facts
-            if isinstance(one, facts.WriteFact) and one.partition.topic in self._carriers
-            if not (isinstance(one, facts.WriteStored) and one.fate == "kept")
-            if not (isinstance(one, facts.WriteRejected) and batch_key(one.event) in appended)
+            fact
+            for fact in self._history.facts
+            if isinstance(fact, facts.WriteFact) and fact.partition.topic in self._carriers
+            if not (isinstance(fact, facts.WriteStored) and fact.outcome == "kept")
+            if not (isinstance(fact, facts.WriteRejected) and batch_key(fact.event) in appended)
         ]
 
     def _responsible_stage(self) -> Stage | None:
         """Return the stage that made the first failed write, or else the last one that the input reached."""
         stages = self._history.stages
         if self._failed:
-            stages = [one for one in stages if one.fetches and one.fetches[0].time_us <= self._failed[0].time_us]
+            stages = [
+                stage for stage in stages if stage.fetches and stage.fetches[0].time_us <= self._failed[0].time_us
+            ]
         return stages[-1] if stages else None
 
     # --- the rules, in order -----------------------------------------------------------------------
@@ -196,25 +203,27 @@ class _Loss:
         return because("offset-reset", f"{text} past these records.", fix, reset)
 
     def _dropped_by_brokers(self) -> Cause | None:
-        stored = [one for one in self._failed if isinstance(one, facts.WriteStored)]
-        for one in self._failed:
-            if isinstance(one, facts.WriteDropped):
-                appended = (each for each in stored if each.write.event == one.lost.write.event)
-                return causes.explain_lost_batch(self._activity, one.lost, *appended, one)
-            if isinstance(one, facts.WriteRejected | facts.WriteUnanswered) and one.event.acks == 0:
-                return causes.explain_no_acks(self._activity, one.event.client, one)
+        stored = [write for write in self._failed if isinstance(write, facts.WriteStored)]
+        for failure in self._failed:
+            if isinstance(failure, facts.WriteDropped):
+                appended = (write for write in stored if write.write.event == failure.lost.write.event)
+                return causes.explain_lost_batch(self._activity, failure.lost, *appended, failure)
+            if isinstance(failure, facts.WriteRejected | facts.WriteUnanswered) and failure.event.acks == 0:
+                return causes.explain_no_acks(self._activity, failure.event.client, failure)
         return None
 
     def _dropped_without_ids(self) -> Cause | None:
-        """Without IDs, dropped records are the cause only if they account for exactly the output that is missing."""
-        dropped = next((one for one in self._unidentified if isinstance(one, facts.WriteDropped)), None)
+        """Return dropped writes without IDs as the cause if they held exactly as many records as are missing."""
+        dropped = next((failure for failure in self._unidentified if isinstance(failure, facts.WriteDropped)), None)
         if dropped is None:
             return None
         tracker, topic, failures = self._histories.tracker, self._history.topic, self._histories.writes.unidentified
-        batches = (one.lost.write.event for one in failures if isinstance(one, facts.WriteDropped))
+        batches = (failure.lost.write.event for failure in failures if isinstance(failure, facts.WriteDropped))
         records = sum(batch.count for batch in batches if batch.topic in self._carriers)
-        lacking = (one for one in tracker.inputs[: tracker.required] if one.copies and tracker.lacks_output(one))
-        if records == sum(max(0, tracker.due(one).get(topic, 0) - tracker.count(one, topic)) for one in lacking):
+        lacking = (
+            entry for entry in tracker.inputs[: tracker.required] if entry.copies and tracker.lacks_output(entry)
+        )
+        if records == sum(max(0, tracker.due(entry).get(topic, 0) - tracker.count(entry, topic)) for entry in lacking):
             return causes.explain_lost_batch(self._activity, dropped.lost, dropped)
         return causes.unproven(dropped)
 
@@ -236,7 +245,9 @@ class _Loss:
         history, first_us, last_us = self._history, self._first_us, self._last_us
         exits = history.select(facts.ProcessEnded, first_us, last_us)
         attempts = self.attempts
-        attempts_us = [one.last_us if isinstance(one, facts.WriteRejected) else one.time_us for one in attempts]
+        attempts_us = [
+            attempt.last_us if isinstance(attempt, facts.WriteRejected) else attempt.time_us for attempt in attempts
+        ]
         was_unfinished = self._is_redelivered() and bool(exits or attempts)
         was_tried_again = any(time_us > last_us for time_us in attempts_us)
         # Without an earlier attempt that shows how the service writes, the second one may have failed unseen.
@@ -251,7 +262,10 @@ class _Loss:
 
     def _process_ended(self) -> Cause | None:
         ended, commit = self._exit(), self._commit
-        if ended is None or (self._outage() and not ended.event.requested):
+        if ended is None:
+            return None
+        has_crashed_in_outage = not ended.event.requested and self._outage() is not None
+        if has_crashed_in_outage:
             return None
         if self._stage is None:
             error = self._rejected[-1].event.error if self._rejected else ""
@@ -261,7 +275,8 @@ class _Loss:
         proof = *self._failed[-1:], commit, ended
         stops = self._history.select(facts.StopRequested, self._last_us, commit.time_us)
         # A process that the signal itself ends has no shutdown code, so that commit was already on its way.
-        if stops and ended.event.status != -signal.SIGTERM:
+        has_shutdown_code = ended.event.status != -signal.SIGTERM
+        if stops and has_shutdown_code:
             text = "after SIGTERM the service committed their offsets and exited, although their output was not stored."
             fix = "on shutdown, flush first, and commit only if that succeeded."
             return because("commit-on-shutdown", text, fix, stops[0], *proof)
@@ -294,11 +309,11 @@ class _Loss:
     def _leader_down(self) -> Cause | None:
         """Explain a gap across which the leader failed: it took the input's own write, or the last before the gap."""
         before, after = self._gap
-        own = [one for one in self._failed if isinstance(one, facts.WriteStored | facts.WriteUnanswered)]
+        own = [write for write in self._failed if isinstance(write, facts.WriteStored | facts.WriteUnanswered)]
         for last in own or self._stored(before):
             key, event = last.partition, last.write.event if isinstance(last, facts.WriteStored) else last.event
             resumed_us = min(
-                (one.time_us for one in self._stored(after) if one.partition.topic == key.topic), default=NEVER_US
+                (write.time_us for write in self._stored(after) if write.partition.topic == key.topic), default=NEVER_US
             )
             for traced in self._activity.select(NodeFaulted):
                 broker, state = traced.event.target, traced.event.state
@@ -343,17 +358,17 @@ class _Loss:
     def _exit(self) -> facts.ProcessEnded | None:
         """Return the end of a process after the input's commit and its last write, before the destination moved on."""
         accepted_us = self._commit.time_us if self._commit else self._last_us
-        start_us = max([accepted_us, *(one.time_us for one in self._rejected)])
+        start_us = max([accepted_us, *(rejection.time_us for rejection in self._rejected)])
         exits = self._history.select(facts.ProcessEnded, start_us, self._history.passed_us)
-        return min(exits, key=lambda one: not one.event.requested, default=None)
+        return min(exits, key=lambda ended: not ended.event.requested, default=None)
 
     def _outage(self) -> facts.DependencyFailed | None:
         """Return a dependency's failure that lasted into the attempt. A client notices a reset at its next use."""
         inputs, topic = self._histories.tracker.inputs, self._history.topic
         for outage in self._histories.run.outages:
-            between = (one for one in inputs[: self._entry.number] if one.sent_us > outage.end_us)
-            has_resumed = any(one.arrival_us(topic) for one in between if one.source == self._entry.source)
-            shows_progress = any(one.arrival_us(topic) for one in inputs)
+            between = (entry for entry in inputs[: self._entry.number] if entry.sent_us > outage.end_us)
+            has_resumed = any(entry.arrival_us(topic) for entry in between if entry.source == self._entry.source)
+            shows_progress = any(entry.arrival_us(topic) for entry in inputs)
             is_over = outage.end_us < self._last_us and (has_resumed or not shows_progress or self._is_redelivered())
             if outage.time_us <= self._due_us and not is_over:
                 return outage
@@ -361,11 +376,11 @@ class _Loss:
 
     def _failed_requests(self) -> list[facts.SinkCalled]:
         topics, sinks = self._histories.alternatives(self._history.topic), self._histories.verify.sinks
-        calls = (one for one in self._history.select(facts.SinkCalled) if one.request.sink in topics)
-        return [one for one in calls if one.request.status != sinks[one.request.sink].status]
+        calls = (call for call in self._history.select(facts.SinkCalled) if call.request.sink in topics)
+        return [call for call in calls if call.request.status != sinks[call.request.sink].status]
 
     def _is_redelivered(self) -> bool:
-        return any(one.is_again for one in self._fetches)
+        return any(fetch.is_again for fetch in self._fetches)
 
     @cached_property
     def _gap(self) -> tuple[TrackedInput | None, TrackedInput | None]:
@@ -374,16 +389,20 @@ class _Loss:
         topics = self._histories.alternatives(self._history.topic)
 
         def nearest(inputs: Iterable[TrackedInput]) -> TrackedInput | None:
-            done = (one for one in inputs if any(map(one.outputs_to, topics)))
-            done = (one for one in done if set(topics).isdisjoint(tracker.incomplete(one)))
+            done = (other for other in inputs if any(map(other.outputs_to, topics)))
+            done = (other for other in done if set(topics).isdisjoint(tracker.incomplete(other)))
             first = next(done, None)
-            return first and next((one for one in chain([first], done) if one.source == entry.source), first)
+            return first and next((other for other in chain([first], done) if other.source == entry.source), first)
 
         return nearest(reversed(tracker.inputs[: entry.number])), nearest(tracker.inputs[entry.number + 1 :])
 
     def _stored(self, other: TrackedInput | None) -> list[facts.WriteStored]:
         writes = self._histories.writes.of(other) if other else ()
-        return [one for one in writes if isinstance(one, facts.WriteStored) and one.partition.topic in self._carriers]
+        return [
+            write
+            for write in writes
+            if isinstance(write, facts.WriteStored) and write.partition.topic in self._carriers
+        ]
 
     def _given_up_in_gap(self) -> list[facts.WriteRejected]:
         """Return the rejected writes behind which the input's record waited, if it has no write of its own."""
@@ -391,11 +410,11 @@ class _Loss:
         others = self._histories.tracker.inputs[before.number + 1 if before else 0 : after.number if after else None]
         rejected = () if self._failed else self._histories.writes.given_up(others)
         retried_us = self._last_us if self._is_redelivered() else 0  # what blocked an earlier attempt does not count
-        return [one for one in rejected if one.partition.topic in self._carriers and one.last_us >= retried_us]
+        return [write for write in rejected if write.partition.topic in self._carriers and write.last_us >= retried_us]
 
     def _had_committed_offset(self, reset: facts.StartedAtLatest) -> bool:
-        earlier = (one.event for one in self._activity.select(OffsetFetched) if one.time_us <= reset.time_us)
-        offsets = [one.offset for one in earlier if (one.topic, one.partition) == reset.partition]
+        earlier = (traced.event for traced in self._activity.select(OffsetFetched) if traced.time_us <= reset.time_us)
+        offsets = [fetched.offset for fetched in earlier if (fetched.topic, fetched.partition) == reset.partition]
         return bool(offsets) and 0 <= offsets[-1] <= reset.offset
 
     def _has_rows(self) -> bool:
@@ -404,10 +423,10 @@ class _Loss:
     def _commits_periodically(self, commit: facts.Committed) -> bool:
         """Whether the commits may come from a timer. Brokers cannot see a client's settings, but can rule it out."""
         activity = self._activity
-        fetches_us = (run.time_us for one in activity.cursors(commit.partition) for run in one.deliveries[:1])
+        fetches_us = (run.time_us for cursor in activity.cursors(commit.partition) for run in cursor.deliveries[:1])
         times_us = [
             min(fetches_us, default=self._first_us),
-            *(one.time_us for one in activity.commits[commit.partition]),
+            *(committed.time_us for committed in activity.commits[commit.partition]),
         ]
         gaps_us = sorted(end - start for start, end in pairwise(times_us))
         return not activity.select(TxnOffsetCommitted) and gaps_us[len(gaps_us) // 2] >= _TIMER_INTERVAL_US

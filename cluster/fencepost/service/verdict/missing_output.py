@@ -53,7 +53,7 @@ def lost_or_late(
     is_hidden = activity.has_open_transaction(healed_us, ended_us)
 
     def passed_us(entry: TrackedInput) -> int | None:
-        times_us = [_passed_us(tracker, activity, one, ended_us) for one in tracker.round_of(entry) if one.copies]
+        times_us = [_passed_us(tracker, activity, peer, ended_us) for peer in tracker.round_of(entry) if peer.copies]
         known_us = [time_us for time_us in times_us if time_us is not None and time_us <= ended_us]
         return max(known_us) if not is_hidden and len(known_us) == len(times_us) else None
 
@@ -68,15 +68,15 @@ def lost_or_late(
     late: list[TrackedInput] = []
     for entry in missing:
         was_waited_for = has_waited_fully or all(
-            tracker.has_moved_past(entry, one) for one in tracker.incomplete(entry)
+            tracker.has_moved_past(entry, topic) for topic in tracker.incomplete(entry)
         )
         is_abandoned = entry in passed and was_waited_for and not retry_topic
         has_disappeared = entry.output_us is not None and not entry.outputs and stalled_us is None
         (lost if is_abandoned or has_disappeared else late).append(entry)
     if stalled_us is None:
         return MissingOutput(lost, late, (), retry_topic)
-    on_shutdown = (one for one in inputs if one not in missing and (one.output_us or 0) > stalled_us)
-    stalled = [one for one in (*late, *on_shutdown) if tracker.expected(one.number) and passed_us(one) is None]
+    on_shutdown = (entry for entry in inputs if entry not in missing and (entry.output_us or 0) > stalled_us)
+    stalled = [entry for entry in (*late, *on_shutdown) if tracker.expected(entry.number) and passed_us(entry) is None]
     return MissingOutput(lost, late, stalled, retry_topic)
 
 

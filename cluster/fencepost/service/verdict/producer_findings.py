@@ -36,8 +36,8 @@ def producer_findings(
     verify: Verify, outputs: Sequence[ServiceRecord], activity: Activity, identify: Identify, until_us: int
 ) -> Iterator[ServiceFinding]:
     """Return all findings about records. A write that was rejected after `until_us` may yet be retried."""
-    if lost := [one for one in activity.lost_batches() if one.write.event.topic in verify.output]:
-        count, cause = sum(one.write.event.count for one in lost), causes.explain_lost_batch(activity, lost[0])
+    if lost := [batch for batch in activity.lost_batches() if batch.write.event.topic in verify.output]:
+        count, cause = sum(batch.write.event.count for batch in lost), causes.explain_lost_batch(activity, lost[0])
         yield ServiceFinding("lost", loss_severity(verify, cause), count, f"{counted(count, 'record')} lost", cause)
     stored = stored_outputs(verify, outputs, activity, identify)
     yield from _duplicates(verify, stored, activity, has_id=names_id(verify))
@@ -57,11 +57,13 @@ def _never_stored(
     if not dropped:
         return
     first_us, first = next(iter(dropped.values()))
-    next_write_us = next((one.appended_us for one in activity.batches if one.appended_us > first_us), until_us)
-    has_ended = any(first_us < one.time_us < next_write_us for one in activity.select(ProgramExited))
+    next_write_us = next((batch.appended_us for batch in activity.batches if batch.appended_us > first_us), until_us)
+    has_ended = any(first_us < ended.time_us < next_write_us for ended in activity.select(ProgramExited))
     is_unsent = has_ended and first.acks != 0
     same = first.topic, first.first_record
-    times_us = [time_us for time_us, one in activity.rejections() if (one.topic, one.first_record) == same]
+    times_us = [
+        time_us for time_us, rejection in activity.rejections() if (rejection.topic, rejection.first_record) == same
+    ]
     when, partition = RunFacts(activity).at(times_us[0]), TopicPartition(first.topic, first.partition)
     rejected = WriteRejected(when, partition, True, first, len(times_us), times_us[-1])
     cause = causes.explain_unsent(first.error, rejected) if is_unsent else causes.explain_rejection(activity, rejected)
@@ -86,7 +88,7 @@ def _never_stored(
 
 def _gap_at_restart(stored: Sequence[StoredOutput]) -> range | None:
     """Return the IDs that were skipped after the first process, or None unless all others are consecutive numbers."""
-    serials = [(int(found[1]), each.process) for each in stored if (found := _SERIAL.fullmatch(each.id))]
+    serials = [(int(found[1]), current.process) for current in stored if (found := _SERIAL.fullmatch(current.id))]
     earlier = {number for number, process in serials if process == stored[0].process}
     later = {number for number, _ in serials} - earlier
     is_consecutive = all(ids and max(ids) - min(ids) + 1 == len(ids) for ids in (earlier, later))

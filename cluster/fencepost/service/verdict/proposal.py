@@ -41,40 +41,40 @@ def one_line(keys: Mapping[str, Any]) -> str:
     return text.strip()[1:-1]
 
 
-def equal_outputs(seen: Assessment) -> tuple[str, ...]:
+def equal_outputs(assessment: Assessment) -> tuple[str, ...]:
     """Return the destinations in which an input that was fetched once has equal outputs."""
     topics = {
         output.topic
-        for entry in seen.tracker.inputs
-        if len(contents := [seen.tracker.content(one) for one in entry.outputs]) > 1
-        if not seen.was_repeated(entry)
+        for entry in assessment.tracker.inputs
+        if len(contents := [assessment.tracker.content(record) for record in entry.outputs]) > 1
+        if not assessment.was_repeated(entry)
         for output, content in zip(entry.outputs, contents, strict=True)
         if contents.count(content) > 1
     }
     return tuple(sorted(topic or RESULTS for topic in topics))
 
 
-def unused_topics(seen: Assessment) -> tuple[str, ...]:
+def unused_topics(assessment: Assessment) -> tuple[str, ...]:
     """Return the output topics that got no record."""
-    used = {output.topic for output in seen.tracker.outputs}
-    return tuple(topic for topic in seen.verify.output if topic not in used)
+    used = {output.topic for output in assessment.tracker.outputs}
+    return tuple(topic for topic in assessment.verify.output if topic not in used)
 
 
-def dead_letter_keys(seen: Assessment) -> dict[str, Any]:
+def dead_letter_keys(assessment: Assessment) -> dict[str, Any]:
     """Return the stated keys. Further topics that normal input never reaches count as dead-letter topics."""
-    verify = seen.verify
-    unused = [topic for topic in unused_topics(seen) if topic != verify.main_output]
+    verify = assessment.verify
+    unused = [topic for topic in unused_topics(assessment) if topic != verify.main_output]
     topics = list(dict.fromkeys([*verify.contract.dead_letter, *unused]))
     return verify.contract.to_document() | ({"dead-letter": topics} if topics else {})
 
 
-def propose(seen: Assessment) -> Proposal:
+def propose(assessment: Assessment) -> Proposal:
     """Return the contract that a baseline with IDs in its output suggests."""
-    verify, tracker, keys = seen.verify, seen.tracker, dead_letter_keys(seen)
+    verify, tracker, keys = assessment.verify, assessment.tracker, dead_letter_keys(assessment)
     entries = tracker.inputs[: tracker.required]
     # An input in a dead-letter topic or with repeats shows nothing about the normal number of outputs.
-    shown = {one for one in entries if _was_processed(seen, one) and not tracker.dead_letters(one)}
-    shown = {one for one in shown if not seen.was_repeated(one)} or shown
+    shown = {entry for entry in entries if _was_processed(assessment, entry) and not tracker.dead_letters(entry)}
+    shown = {entry for entry in shown if not assessment.was_repeated(entry)} or shown
     counts: dict[str, _Counts] = {}
     for name in verify.destinations:
         topic = verify.topic_of(name)
@@ -82,23 +82,25 @@ def propose(seen: Assessment) -> Proposal:
             counts[name] = [_count(entry, topic) if entry in shown else None for entry in entries]
     if not counts or not shown:
         return Proposal(keys)
-    if (fitted := _fit(counts, seen.records.cycle)) is None:
-        return _nearest(seen, counts, [entry for entry in entries if entry in shown], keys)
-    if doubt := _extra_output_doubt(seen, fitted, [entry for entry in entries if entry in shown]):
-        return Proposal(fitted | keys, f"{doubt}\nNearest contract: {one_line(fitted | keys)}\n{_EXTRA_ADVICE}")
-    if Contract.model_validate(fitted).has_lists and seen.records.is_cycle_shortened:
-        fitted["cycle"] = seen.records.cycle
+    if (fitted := _fit(counts, assessment.records.cycle)) is None:
+        return _nearest(assessment, counts, [entry for entry in entries if entry in shown], keys)
+    if reason := _unexplained_extra_output(assessment, fitted, [entry for entry in entries if entry in shown]):
+        return Proposal(fitted | keys, f"{reason}\nNearest contract: {one_line(fitted | keys)}\n{_EXTRA_ADVICE}")
+    if Contract.model_validate(fitted).has_lists and assessment.records.is_cycle_shortened:
+        fitted["cycle"] = assessment.records.cycle
     return Proposal(fitted | keys)
 
 
-def _extra_output_doubt(seen: Assessment, fitted: Mapping[str, Any], entries: Sequence[TrackedInput]) -> str:
+def _unexplained_extra_output(
+    assessment: Assessment, fitted: Mapping[str, Any], entries: Sequence[TrackedInput]
+) -> str:
     """Describe further outputs that differ from each other, and that only the proposal would fail as duplicates."""
-    if seen.verify.guarantee == "at-least-once":
+    if assessment.verify.guarantee == "at-least-once":
         return ""
     for name, usual in fitted.get("expect", {}).items():
-        outputs = (entry.outputs_to(seen.verify.topic_of(name)) for entry in entries)
+        outputs = (entry.outputs_to(assessment.verify.topic_of(name)) for entry in entries)
         if isinstance(usual, int) and (
-            count := sum(len(set(map(seen.tracker.content, one))) > usual for one in outputs)
+            count := sum(len(set(map(assessment.tracker.content, records))) > usual for records in outputs)
         ):
             share = f"{count} of {counted(len(entries), 'input')}"
             return f"{share} have further, different outputs in {name} without any fault, in no fixed pattern"
@@ -108,19 +110,23 @@ def _extra_output_doubt(seen: Assessment, fitted: Mapping[str, Any], entries: Se
 def _count(entry: TrackedInput, topic: str) -> int:
     """Count rows as they are, since a query may print only IDs. Equal records in a topic count as duplicates."""
     outputs = entry.outputs_to(topic)
-    return len({(one.key, one.value, one.headers) for one in outputs} if topic else outputs)
+    return len({(output.key, output.value, output.headers) for output in outputs} if topic else outputs)
 
 
-def was_skipped(seen: Assessment, entry: TrackedInput) -> bool:
+def was_skipped(assessment: Assessment, entry: TrackedInput) -> bool:
     """Whether the brokers show that the service never fetched an input, so that it cannot have filtered it."""
-    return bool(entry.offsets) and seen.sees_inside and not seen.activity.deliveries(entry.source, entry.offsets[0])
+    return (
+        bool(entry.offsets)
+        and assessment.sees_inside
+        and not assessment.activity.deliveries(entry.source, entry.offsets[0])
+    )
 
 
-def _was_processed(seen: Assessment, entry: TrackedInput) -> bool:
+def _was_processed(assessment: Assessment, entry: TrackedInput) -> bool:
     return (
         entry.copies > 0
-        and not was_skipped(seen, entry)
-        and (bool(entry.outputs) or seen.is_consumed(entry, needs_commit=False))
+        and not was_skipped(assessment, entry)
+        and (bool(entry.outputs) or assessment.is_consumed(entry, needs_commit=False))
     )
 
 
@@ -174,12 +180,16 @@ def _routes(counts: Mapping[str, _Counts], cycle: int) -> dict[str, Any] | None:
 
 
 def _nearest(
-    seen: Assessment, counts: Mapping[str, _Counts], entries: Sequence[TrackedInput], keys: dict[str, Any]
+    assessment: Assessment, counts: Mapping[str, _Counts], entries: Sequence[TrackedInput], keys: dict[str, Any]
 ) -> Proposal:
     usual = {name: _usual(found) for name, found in counts.items()}
-    lacking = [one for one in entries if any(_count(one, seen.verify.topic_of(name)) < usual[name] for name in usual)]
+    lacking = [
+        entry
+        for entry in entries
+        if any(_count(entry, assessment.verify.topic_of(name)) < usual[name] for name in usual)
+    ]
     nearest: dict[str, Any] = {"expect": usual}
-    if field := _distinguishing_field(seen):
+    if field := _distinguishing_field(assessment):
         if any(entry.output_us is not None and not entry.outputs for entry in entries) or not entries[0].outputs:
             nearest = {"latest": {"key": {field: "OUTPUT-FIELD"}, "fields": {"INPUT-FIELD": "OUTPUT-FIELD"}}}
         else:
@@ -189,9 +199,9 @@ def _nearest(
     return Proposal({"expect": usual} | keys, f"{problem}\nNearest contract: {one_line(nearest | keys)}\n{advice}")
 
 
-def _distinguishing_field(seen: Assessment) -> str:
+def _distinguishing_field(assessment: Assessment) -> str:
     """Return an input field that has exactly one input with output for each of its values, or an empty string."""
-    processed = [entry for entry in seen.tracker.inputs if _was_processed(seen, entry)]
+    processed = [entry for entry in assessment.tracker.inputs if _was_processed(assessment, entry)]
     for name in field_names(processed[0].record):
         with_output: dict[str | None, int] = defaultdict(int)
         for entry in processed:
@@ -213,7 +223,7 @@ def unchecked(verify: Verify, contract: Contract) -> list[str]:
         gaps.append(
             "values other than the baseline's counts, sums and joins" if compared else "the values in the output"
         )
-    covered = {each.in_ or verify.destinations[0] for each in contract.require}
+    covered = {clause.in_ or verify.destinations[0] for clause in contract.require}
     if covered and not contract.checks_state:
         gaps += [
             f"the fields in {name}" for name, counts in contract.expect.items() if any(counts) and name not in covered
@@ -222,13 +232,13 @@ def unchecked(verify: Verify, contract: Contract) -> list[str]:
         gaps.append("values before the final ones")
     if verify.has_tombstones and not contract.latest and not contract.check:
         gaps.append("whether a tombstone deletes its key")
-    if any(each.window and each.window.closes_after is not None for each in contract.totals):
+    if any(clause.window and clause.window.closes_after is not None for clause in contract.totals):
         gaps.append("windows that are still open")
     if contract.one_of:
         gaps.append("which alternative an input takes")
     if contract.counted or (contract.checks_state and not contract.counts_outputs):
-        is_main_used = any(each.in_ is None for each in contract.latest) or any(
-            each.in_ is None for each in contract.totals
+        is_main_used = any(clause.in_ is None for clause in contract.latest) or any(
+            clause.in_ is None for clause in contract.totals
         )
         covered = {*contract.destinations, *verify.destinations[: int(is_main_used)]}
         if not contract.check and "final-values" not in compared:

@@ -33,7 +33,7 @@ def wrong_fields(verify: Verify, tracker: InputTracker) -> dict[tuple[TrackedInp
     return found
 
 
-def field_doubt(verify: Verify, tracker: InputTracker) -> str:
+def why_fields_are_unchecked(verify: Verify, tracker: InputTracker) -> str:
     """Return why a requirement was not checked, or an empty string."""
     for clause in verify.contract.require:
         if not any(_outputs(verify, tracker, clause)):
@@ -52,8 +52,8 @@ def explain_wrong_field(histories: Histories, history: History) -> Cause:
         earlier = [
             problem
             for clause in verify.contract.require
-            for one, output, problem in _problems(verify, tracker, clause)
-            if (one.arrival_us(output.topic) or 0) < outage.time_us
+            for other, output, problem in _problems(verify, tracker, clause)
+            if (other.arrival_us(output.topic) or 0) < outage.time_us
         ]
         if earlier and not any(earlier):
             text = f"these inputs were processed while {outage.clause}. Earlier outputs have their fields."
@@ -65,7 +65,9 @@ def _outputs(verify: Verify, tracker: InputTracker, clause: Required) -> Iterato
     topic = verify.topic_of(clause.in_) if clause.in_ else verify.main_output
     topics = tracker.routes if clause.in_ is None and topic in tracker.routes else [topic]
     for entry in tracker.inputs:
-        if entry.record.value is None or any(has_any_value(entry.record, one.delete) for one in verify.contract.latest):
+        if entry.record.value is None or any(
+            has_any_value(entry.record, latest.delete) for latest in verify.contract.latest
+        ):
             continue
         # The service is stopped in the middle of the last inputs, and may have yet to complete their rows.
         final = (output for output in entry.outputs if output.topic or entry.number < tracker.required)

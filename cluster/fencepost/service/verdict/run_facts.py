@@ -20,7 +20,7 @@ class RunFacts:
 
     def __init__(self, activity: Activity) -> None:
         self._activity = activity
-        self._starts_us = [one.time_us for one in activity.select(ProgramStarted)]
+        self._starts_us = [start.time_us for start in activity.select(ProgramStarted)]
         self._exits = activity.select(ProgramExited)
         self._connections = activity.select(ClientConnected)
         self._disconnections = activity.select(ClientDisconnected)
@@ -40,9 +40,9 @@ class RunFacts:
     def process(self, time_us: int, node: str = "", connection: int = -1) -> str:
         """Name the process that sent a request. Where several run at once, only its connection identifies it."""
         opened = [
-            one
-            for one in self._connections
-            if (one.node, one.event.connection) == (node, connection) and one.time_us <= time_us
+            connected
+            for connected in self._connections
+            if (connected.node, connected.event.connection) == (node, connection) and connected.time_us <= time_us
         ]
         if self._runs_one_at_a_time:
             return f"Process {max(1, self.starts_by(opened[-1].time_us if opened else time_us))}"
@@ -56,7 +56,7 @@ class RunFacts:
 
     @cached_property
     def _runs_one_at_a_time(self) -> bool:
-        ends_us = [*(one.time_us for one in self._exits), NEVER_US]
+        ends_us = [*(ended.time_us for ended in self._exits), NEVER_US]
         return bool(self._starts_us) and all(map(int.__le__, ends_us, self._starts_us[1:]))
 
     @cached_property
@@ -64,19 +64,21 @@ class RunFacts:
         """The ends of processes, without the shutdown that ends every run."""
         return [
             ProcessEnded(
-                self.of(one),
-                self.process(one.time_us) if self._runs_one_at_a_time else f"A process of {one.event.instance}",
-                one.event,
+                self.of(ended),
+                self.process(ended.time_us - 1)  # its successor may start at the same instant
+                if self._runs_one_at_a_time
+                else f"A process of {ended.event.instance}",
+                ended.event,
             )
-            for one in self._exits
-            if one.time_us <= self._activity.ended_us
+            for ended in self._exits
+            if ended.time_us <= self._activity.ended_us
         ]
 
     @cached_property
     def outages(self) -> list[DependencyFailed]:
         """The periods in which a dependency or a sink was failing."""
         dependencies, found = self._activity.dependencies, []
-        changes = [one for one in self._activity.select(ClientFaulted) if one.event.client in dependencies]
+        changes = [change for change in self._activity.select(ClientFaulted) if change.event.client in dependencies]
         for index, change in enumerate(changes):
             name, state = change.event.client, change.event.state
             if state in ("started", "resumed"):
@@ -87,6 +89,6 @@ class RunFacts:
                 clause = f"responses of {name.removesuffix(RESPONSES)} were being lost"
             else:
                 clause = f"{name} was not responding" if state == "paused" else f"{name} was down"
-            end_us = next((one.time_us for one in changes[index + 1 :] if one.event.client == name), NEVER_US)
+            end_us = next((later.time_us for later in changes[index + 1 :] if later.event.client == name), NEVER_US)
             found.append(DependencyFailed(self.of(change), clause, end_us, name.endswith(RESPONSES)))
         return found

@@ -41,59 +41,63 @@ _HIDDEN_BY_DEAD_LETTERS = Cause(
 
 
 class StateVerdict(NamedTuple):
-    """`doubt` is the reason why a part of the contract could not be checked, or an empty string."""
+    """`inconclusive` says why a part of the contract could not be checked, or an empty string."""
 
     findings: list[ServiceFinding]
-    doubt: str
+    inconclusive: str
 
 
-def check_state(seen: Assessment, applied: Collection[TrackedInput] = ()) -> StateVerdict:
+def check_state(assessment: Assessment, applied: Collection[TrackedInput] = ()) -> StateVerdict:
     """Check every `latest` and `totals` of the contract. The `applied` inputs count as consumed."""
-    contract = seen.verify.contract
+    contract = assessment.verify.contract
     findings: list[ServiceFinding] = []
-    doubts: list[str] = []
+    reasons: list[str] = []
     checkers: list[_LatestChecker | _TotalChecker] = [
-        *(_LatestChecker(seen, each, applied) for each in contract.latest),
-        *(_TotalChecker(seen, each, applied) for each in contract.totals),
+        *(_LatestChecker(assessment, clause, applied) for clause in contract.latest),
+        *(_TotalChecker(assessment, clause, applied) for clause in contract.totals),
     ]
     for checker in checkers:
-        if doubt := checker.doubt():
-            doubts.append(doubt)
+        if reason := checker.why_unchecked():
+            reasons.append(reason)
         else:
             findings += checker.findings()
-            doubts += checker.undecided
-    return StateVerdict(findings, next(iter(doubts), ""))
+            reasons += checker.undecided
+    return StateVerdict(findings, next(iter(reasons), ""))
 
 
 class _Checker:
     """The inputs and the outputs of one destination, by key. `findings` adds what it cannot decide to `undecided`."""
 
     def __init__(
-        self, seen: Assessment, clause: Latest | Total, output_fields: Sequence[str], applied: Collection[TrackedInput]
+        self,
+        assessment: Assessment,
+        clause: Latest | Total,
+        output_fields: Sequence[str],
+        applied: Collection[TrackedInput],
     ) -> None:
-        verify = seen.verify
+        verify = assessment.verify
         self.undecided: list[str] = []
-        self._seen = seen
+        self._assessment = assessment
         self._applied = applied
         self._topic = verify.topic_of(clause.in_) if clause.in_ else verify.main_output
         self._key = clause.key
         self._window = clause.window if isinstance(clause, Total) else None
         self._output_fields = output_fields
-        self._comparison = seen.comparison
+        self._comparison = assessment.comparison
         self._checked = set(self._comparison.checked())
         self.inputs: dict[_Key, list[TrackedInput]] = defaultdict(list)
-        for entry in seen.tracker.inputs:
+        for entry in assessment.tracker.inputs:
             if None not in (key := field_texts(entry.record, clause.key)):  # another input topic may lack the key
                 window = (input_window(self._window, entry.record),) if self._window else ()
                 self.inputs[key + window].append(entry)
-        self.outputs = self._by_key(seen.tracker.outputs)
-        self.earlier = self._by_key(seen.earlier_results)
+        self.outputs = self._by_key(assessment.tracker.outputs)
+        self.earlier = self._by_key(assessment.earlier_results)
 
     def _by_key(self, outputs: Iterable[ServiceRecord]) -> Mapping[_Key, list[ServiceRecord]]:
         """Group outputs, oldest first. Timestamps order them only between partitions, because a client can set them."""
         partitions: dict[_Key, dict[int, list[ServiceRecord]]] = defaultdict(lambda: defaultdict(list))
         by_record_key: dict[bytes | None, _Key] = {}
-        for output in sorted(outputs, key=lambda each: each.offset):
+        for output in sorted(outputs, key=lambda output: output.offset):
             if output.topic == self._topic:
                 key = field_texts(output, self._key.values())
                 if output.value is None and output.key is not None and None in key:  # a tombstone has no fields
@@ -102,11 +106,15 @@ class _Checker:
                 window = (output_window(self._window, output),) if self._window else ()
                 partitions[key + window][output.partition].append(output)
         return {
-            key: [output for each in sorted(found.values(), key=lambda each: each[-1].order) for output in each]
+            key: [
+                output
+                for records in sorted(found.values(), key=lambda records: records[-1].order)
+                for output in records
+            ]
             for key, found in partitions.items()
         }
 
-    def doubt(self) -> str:
+    def why_unchecked(self) -> str:
         """Return why the contract does not describe this output, which is no evidence against the service."""
         name = self._topic or RESULTS
         if not self.outputs:
@@ -126,16 +134,16 @@ class _Checker:
 
     def can_count(self, entry: TrackedInput) -> bool:
         """Whether a correct service may apply an input."""
-        return entry.injection != "aborted" and not is_ignored(self._seen.verify.contract, entry)
+        return entry.injection != "aborted" and not is_ignored(self._assessment.verify.contract, entry)
 
     def is_certain(self, entry: TrackedInput) -> bool:
         """Whether a correct service has applied an input that it may apply."""
-        is_consumed = self._seen.is_consumed(entry) or entry in self._applied
-        return entry in self._checked and is_consumed and not self._seen.tracker.dead_letters(entry)
+        is_consumed = self._assessment.is_consumed(entry) or entry in self._applied
+        return entry in self._checked and is_consumed and not self._assessment.tracker.dead_letters(entry)
 
     def quoted(self, output: ServiceRecord) -> str:
         """Return an output's value for a message."""
-        return shown(self._seen.records.value_text(output), _QUOTED_MAX)
+        return shown(self._assessment.records.value_text(output), _QUOTED_MAX)
 
     def subject(self, key: _Key) -> str:
         """Return how a message refers to a key."""
@@ -154,16 +162,16 @@ class _WrongValue(NamedTuple):
 
 
 class _LatestChecker(_Checker):
-    def __init__(self, seen: Assessment, clause: Latest, applied: Collection[TrackedInput]) -> None:
-        super().__init__(seen, clause, list(clause.fields.values()), applied)
+    def __init__(self, assessment: Assessment, clause: Latest, applied: Collection[TrackedInput]) -> None:
+        super().__init__(assessment, clause, list(clause.fields.values()), applied)
         self._clause = clause
         self._fields = clause.fields
 
     def findings(self) -> Iterator[ServiceFinding]:
         wrong: dict[tuple[str, bool], list[_WrongValue]] = defaultdict(list)
         repeated = []
-        deletes = [one for one in self._checked if is_delete(self._clause, one.record) and self.can_count(one)]
-        if deletes and all(map(self._seen.tracker.dead_letters, deletes)):
+        deletes = [entry for entry in self._checked if is_delete(self._clause, entry.record) and self.can_count(entry)]
+        if deletes and all(map(self._assessment.tracker.dead_letters, deletes)):
             self.undecided.append("every delete was dead-lettered, so none was checked")
         for key, entries in self.inputs.items():
             outputs = self.outputs.get(key, [])
@@ -173,10 +181,10 @@ class _LatestChecker(_Checker):
                 wrong[problem.cause.code, problem.is_lost_update].append(problem)
         for found in wrong.values():
             evidence, cause, is_lost_update, _ = found[0]
-            is_tolerated = is_lost_update and self._seen.verify.guarantee == "at-most-once"
+            is_tolerated = is_lost_update and self._assessment.verify.guarantee == "at-most-once"
             severity: Severity = "warn" if is_tolerated else "fail"
             summary, show = counted(len(found), "wrong final value"), self._comparison.histories.shown
-            histories = tuple(show(one.history, one.cause) for one in found[:HISTORIES_MAX] if one.history)
+            histories = tuple(show(value.history, value.cause) for value in found[:HISTORIES_MAX] if value.history)
             yield ServiceFinding("value", severity, len(found), summary, cause, evidence, histories=histories)
         if repeated:
             evidence = f"{self.subject(repeated[0])} has {len(self.outputs[repeated[0]])} rows."
@@ -184,13 +192,15 @@ class _LatestChecker(_Checker):
             yield ServiceFinding("value", "fail", len(repeated), summary, causes.UNKNOWN, evidence)
 
     def _problem(self, key: _Key, entries: Sequence[TrackedInput], output: ServiceRecord | None) -> _WrongValue | None:
-        seen, allowed = self._seen, list(filter(self.can_count, entries))
+        assessment, allowed = self._assessment, list(filter(self.can_count, entries))
         allowed = [entry for entry in allowed if entry.offsets or not entry.record.topic]  # others were never written
         allowed.sort(key=lambda entry: entry.offsets[-1:])
         # Partitions have no common order, so the last input of any of them may have been applied last.
         last = {entry.source: entry for entry in allowed if self.is_certain(entry)}
         candidates = [
-            one for at, one in enumerate(allowed) if one.source not in last or at >= allowed.index(last[one.source])
+            entry
+            for at, entry in enumerate(allowed)
+            if entry.source not in last or at >= allowed.index(last[entry.source])
         ]
         if any(self._matches(entry, output) for entry in candidates):
             return None
@@ -199,17 +209,20 @@ class _LatestChecker(_Checker):
             return None
         actual = "no value" if output is None or output.value is None else self.quoted(output)
         evidence = f"{self.subject(key)} ends with {actual}"
-        if output is not None and any(one.injection == "aborted" and self._matches(one, output) for one in entries):
-            cause = causes.explain_phantom(seen.activity, seen.verify.input_topics)
+        if output is not None and any(
+            entry.injection == "aborted" and self._matches(entry, output) for entry in entries
+        ):
+            cause = causes.explain_phantom(assessment.activity, assessment.verify.input_topics)
             return _WrongValue(f"{evidence}, which is from an aborted transaction.", cause)
         if not last:
             return _WrongValue(f"{evidence}, but none of its inputs should lead to that.")
-        entry = max(last.values(), key=lambda one: one.number)
+        entry = max(last.values(), key=lambda entry: entry.number)
         fields = ", ".join(f"{name} {shown(str(field_text(entry.record, name)))}" for name in self._fields)
         effect = "deletes it" if is_delete(self._clause, entry.record) else f"has {fields}"
-        evidence += f", but its last input (ID {seen.tracker.id_text(entry)}) {effect}."
+        evidence += f", but its last input (ID {assessment.tracker.id_text(entry)}) {effect}."
         # A value that no input has is not a lost update, so no failure that happened meanwhile explains it.
-        if not is_untouched and output is not None and not any(self._matches(one, output) for one in allowed):
+        is_from_an_input = any(self._matches(candidate, output) for candidate in allowed)
+        if output is not None and not is_untouched and not is_from_an_input:
             return _WrongValue(evidence, is_lost_update=self._is_partly_updated(allowed, output))
         history, cause = explain_lost_update(self._comparison.histories, entry, self._topic)
         return _WrongValue(evidence, cause, is_lost_update=True, history=history)
@@ -231,14 +244,14 @@ class _LatestChecker(_Checker):
 
 
 class _TotalChecker(_Checker):
-    def __init__(self, seen: Assessment, clause: Total, applied: Collection[TrackedInput]) -> None:
-        super().__init__(seen, clause, [clause.output], applied)
+    def __init__(self, assessment: Assessment, clause: Total, applied: Collection[TrackedInput]) -> None:
+        super().__init__(assessment, clause, [clause.output], applied)
         self._clause = clause
 
-    def doubt(self) -> str:
+    def why_unchecked(self) -> str:
         outputs = [output for key in self.inputs for output in self.outputs.get(key, ())]
-        if (doubt := super().doubt()) or any(self._value([output]) is not None for output in outputs):
-            return doubt
+        if (reason := super().why_unchecked()) or any(self._value([output]) is not None for output in outputs):
+            return reason
         return f"the field {self._clause.output} is not a number in {self.quoted(outputs[-1])}"
 
     def findings(self) -> Iterator[ServiceFinding]:
@@ -256,28 +269,32 @@ class _TotalChecker(_Checker):
             surplus = 0 if actual is None else self._surplus(actual - expected, entries, extras)
             if actual is None and field_text(outputs[-1], self._clause.output):
                 self.undecided.append(f"the field {self._clause.output} is not a number in {self.quoted(outputs[-1])}")
-            elif actual is not None and not surplus and self._seen.verify.guarantee == "at-most-once":
+            elif actual is not None and not surplus and self._assessment.verify.guarantee == "at-most-once":
                 self.undecided.append(f"{evidence}, which could be from lost or from repeated input")
             else:
                 wrong[surplus].append((f"{evidence}.", key))
-        if doubt := self._dead_letter_doubt(right):
-            self.undecided.append(doubt)
+        if reason := self._why_dead_letters_are_unclear(right):
+            self.undecided.append(reason)
         else:
             yield from self._dead_letter_warning(right)
         for surplus, found in wrong.items():
-            verify, (evidence, key) = self._seen.verify, found[0]
-            finding = wrong_values(verify, self._seen.activity, len(found), surplus, evidence, topics=[self._topic])
-            if finding.cause.code == "state-lost" and all(self._was_not_written_again(one) for _, one in found):
+            verify, (evidence, key) = self._assessment.verify, found[0]
+            finding = wrong_values(
+                verify, self._assessment.activity, len(found), surplus, evidence, topics=[self._topic]
+            )
+            if finding.cause.code == "state-lost" and all(
+                self._was_not_written_again(wrong_key) for _, wrong_key in found
+            ):
                 history, cause = explain_lost_update(self._comparison.histories, self.inputs[key][-1], self._topic)
                 finding = replace(finding, cause=cause, histories=(self._comparison.histories.shown(history, cause),))
             yield self._explained(finding, self.inputs.get(key, ()), surplus)
 
-    def _dead_letter_doubt(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> str:
+    def _why_dead_letters_are_unclear(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> str:
         """Describe a total that fits only some of the dead letters. Repeated or lost input would look the same.
 
         A dependency that fails can leave any of its inputs applied, so those only lead to a warning.
         """
-        tracker, outages = self._seen.tracker, RunFacts(self._seen.activity).outages
+        tracker, outages = self._assessment.tracker, RunFacts(self._assessment.activity).outages
         dead = {
             entry
             for entry in filter(tracker.dead_letters, tracker.inputs)
@@ -295,7 +312,7 @@ class _TotalChecker(_Checker):
 
     def _dead_letter_warning(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> Iterator[ServiceFinding]:
         """Warn about totals that are right only if dead-lettered inputs counted."""
-        tracker = self._seen.tracker
+        tracker = self._assessment.tracker
         dead = set(filter(tracker.dead_letters, tracker.inputs))
         if keys := [key for key in totals if dead and not self._fits(key, totals[key], without=dead)]:
             key = keys[0]
@@ -319,30 +336,30 @@ class _TotalChecker(_Checker):
 
     def _was_not_written_again(self, key: _Key) -> bool:
         """Whether no output followed the redelivery of a key's last input. Its state may still be right."""
-        if self._topic not in self._seen.verify.output or key not in self.inputs:
+        if self._topic not in self._assessment.verify.output or key not in self.inputs:
             return False
         fetches = self._comparison.histories.of(self.inputs[key][-1], self._topic).select(Fetched)
         batches = (
-            self._seen.activity.batch_at(TopicPartition(one.topic, one.partition), one.offset)
-            for one in self.outputs.get(key, ())
+            self._assessment.activity.batch_at(TopicPartition(output.topic, output.partition), output.offset)
+            for output in self.outputs.get(key, ())
         )
-        written_us = max((one.appended_us if one else NEVER_US for one in batches), default=0)
-        return any(one.is_again and one.time_us > written_us for one in fetches)
+        written_us = max((batch.appended_us if batch else NEVER_US for batch in batches), default=0)
+        return any(fetch.is_again and fetch.time_us > written_us for fetch in fetches)
 
     def _explained(self, finding: ServiceFinding, entries: Sequence[TrackedInput], surplus: int) -> ServiceFinding:
         """Check a cause against the inputs of the first wrong total, and show those that may have counted twice."""
-        if "value" in self._seen.verify.learned.unexplained:
+        if "value" in self._assessment.verify.learned.unexplained:
             return replace(finding, cause=causes.ALSO_WITHOUT_FAULTS)
         if surplus < 0 or finding.cause.code not in ("reprocessed", "unknown"):
             return finding
         histories = self._comparison.histories
         found = [histories.of(entry, self._topic) for entry in entries if amount_of(self._clause, entry.record)]
         for history in found:
-            if again := [one.line for one in history.select(Fetched) if one.is_again]:
+            if again := [fetch.line for fetch in history.select(Fetched) if fetch.is_again]:
                 cause = replace(finding.cause, proof=(again[0],)) if finding.cause.proof else finding.cause
                 return replace(finding, cause=cause, histories=(histories.shown(history, cause),))
         # A topic between the input and the total, as for a repartition, may have repeated records without an ID.
-        reads_only_input = histories.fetched_topics <= set(self._seen.verify.input_topics)
+        reads_only_input = histories.fetched_topics <= set(self._assessment.verify.input_topics)
         return replace(finding, cause=causes.UNKNOWN) if reads_only_input else finding
 
     def _due(self) -> Mapping[_Key, Sequence[TrackedInput]]:
@@ -350,7 +367,7 @@ class _TotalChecker(_Checker):
         if (window := self._window) is None:
             return self.inputs
         latest_ms: dict[TopicPartition, int] = {}
-        for entry in (one for found in self.inputs.values() for one in found if self.is_certain(one)):
+        for entry in (entry for found in self.inputs.values() for entry in found if self.is_certain(entry)):
             if self.can_count(entry):
                 latest_ms[entry.source] = max(entry.record.timestamp, latest_ms.get(entry.source, 0))
         now_ms = min(latest_ms.values(), default=0)
@@ -362,7 +379,7 @@ class _TotalChecker(_Checker):
         return due | {key: [] for key in windows if key not in self.inputs and key[:-1] in keys}
 
     def _last_fault_us(self) -> int:
-        return max((fault.end_us or fault.start_us for fault in self._seen.activity.faults), default=-1)
+        return max((fault.end_us or fault.start_us for fault in self._assessment.activity.faults), default=-1)
 
     def _surplus(self, difference: Decimal, entries: Sequence[TrackedInput], extras: Sequence[Decimal]) -> int:
         """Return 1 if a wrong total includes too much input, -1 if too little, and 0 if either could explain it."""
@@ -414,15 +431,17 @@ def amount_of(clause: Total, record: ServiceRecord) -> Decimal:
 
 def _bounds(amounts: Sequence[Decimal]) -> tuple[Decimal, Decimal]:
     """Return the lowest and the highest sum of any of some amounts."""
-    return Decimal(sum(each for each in amounts if each < 0)), Decimal(sum(each for each in amounts if each > 0))
+    return Decimal(sum(amount for amount in amounts if amount < 0)), Decimal(
+        sum(amount for amount in amounts if amount > 0)
+    )
 
 
 def _is_reachable(difference: Decimal, extras: Sequence[Decimal], scale: Decimal) -> bool:
     """Whether some of the `extras` add up to a difference. With too many combinations, only the range is checked."""
     tolerance, sums = _ROUNDING + _RELATIVE_ROUNDING * scale, {Decimal(0)}
     for amount in extras:
-        sums |= {each + amount for each in sums}
+        sums |= {total + amount for total in sums}
         if len(sums) > _SUMS_MAX:
             lowest, highest = _bounds(extras)
             return bool(lowest - tolerance <= difference <= highest + tolerance)
-    return any(abs(difference - each) <= tolerance for each in sums)
+    return any(abs(difference - total) <= tolerance for total in sums)

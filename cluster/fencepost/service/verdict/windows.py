@@ -36,8 +36,8 @@ def closes_at_ms(window: Window, record: ServiceRecord) -> int:
 
 def inputs_to_close_windows(verify: Verify) -> int:
     """Return how many more inputs move event time past the windows that are open now."""
-    windows = (each.window for each in verify.contract.totals if each.window)
-    spans_us = [one.size + one.closes_after for one in windows if one.closes_after is not None]
+    windows = (clause.window for clause in verify.contract.totals if clause.window)
+    spans_us = [window.size + window.closes_after for window in windows if window.closes_after is not None]
     if not spans_us or verify.event_time is None:
         return 0
     return min(max(spans_us) // verify.event_time + 1, _CLOSING_INPUTS_MAX) * max(1, len(verify.input_topics))

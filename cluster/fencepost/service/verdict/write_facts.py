@@ -32,9 +32,9 @@ class WriteFacts:
     def __init__(self, activity: Activity, run: RunFacts) -> None:
         self._activity = activity
         self._run = run
-        self._lost = {(one.write.event, one.write.appended_us): one for one in activity.lost_batches()}
+        self._lost = {(lost.write.event, lost.write.appended_us): lost for lost in activity.lost_batches()}
         self._rejections = activity.rejections()
-        self._contents = {batch_key(one.event): one.numbers for one in activity.sightings.batches}
+        self._contents = {batch_key(batch.event): batch.numbers for batch in activity.sightings.batches}
         self._stored: defaultdict[int, list[tuple[Write, int]]] = defaultdict(list)
         self._rejected: defaultdict[int, list[_Rejection]] = defaultdict(list)
         self._unanswered: defaultdict[int, list[WriteUnanswered]] = defaultdict(list)
@@ -45,7 +45,7 @@ class WriteFacts:
         for rejection in self._rejections:
             for number in self._numbers(rejection[1]):
                 self._rejected[number].append(rejection)
-        answered = {batch_key(one.event) for one in activity.batches}
+        answered = {batch_key(write.event) for write in activity.batches}
         answered |= set(map(batch_key, activity.events(ProduceCompleted)))
         for time_us, node, event, _ in activity.sightings.batches:
             if batch_key(event) not in answered:
@@ -59,7 +59,11 @@ class WriteFacts:
     def of(self, entry: TrackedInput) -> list[WriteFact]:
         """Return what happened to the writes with an input's ID."""
         read = [*entry.outputs, *entry.relayed]
-        held = [(write, one.offset) for one in read if (write := self._activity.batch_at(one.source, one.offset))]
+        held = [
+            (write, record.offset)
+            for record in read
+            if (write := self._activity.batch_at(record.source, record.offset))
+        ]
         places = dict.fromkeys([*self._stored[entry.number], *held])
         return [
             *(fact for write, offset in places for fact in self._outcome(write, offset, has_id=True)),
@@ -70,10 +74,13 @@ class WriteFacts:
     @cached_property
     def unidentified(self) -> list[WriteDropped | WriteRejected]:
         """The failed writes in which no ID is known. Any of them may belong to an input, but none is proven to."""
-        writes = (one for one in self._activity.batches if not self._numbers(one.event))
+        writes = (write for write in self._activity.batches if not self._numbers(write.event))
         outcomes = (fact for write in writes for fact in self._outcome(write, write.offsets.start, has_id=False))
-        rejections = (one for one in self._rejections if not self._numbers(one[1]))
-        return [*(one for one in outcomes if isinstance(one, WriteDropped)), *self._merged(rejections, has_id=False)]
+        rejections = (rejection for rejection in self._rejections if not self._numbers(rejection[1]))
+        return [
+            *(outcome for outcome in outcomes if isinstance(outcome, WriteDropped)),
+            *self._merged(rejections, has_id=False),
+        ]
 
     @cached_property
     def skipped_topics(self) -> set[str]:
@@ -100,9 +107,16 @@ class WriteFacts:
         return list(dict.fromkeys(number for record in self._contents.get(batch_key(event), ()) for number in record))
 
     def _outcome(self, write: Write, offset: int, *, has_id: bool) -> Iterator[WriteFact]:
-        fate, when = self._activity.fate(write), self._run.at(write.appended_us, ProduceAppended, node=write.leader)
+        outcome, when = (
+            self._activity.outcome(write),
+            self._run.at(write.appended_us, ProduceAppended, node=write.leader),
+        )
         stored = WriteStored(when, write.key, has_id, write, offset, "kept")
-        yield stored if fate.may_be_visible else replace(stored, fate="aborted" if fate.survives else "truncated")
+        yield (
+            stored
+            if outcome.may_be_visible
+            else replace(stored, outcome="aborted" if outcome.survives else "truncated")
+        )
         if lost := self._lost.get((write.event, write.appended_us)):
             when = self._run.at(lost.dropped_us or write.appended_us, PartitionRoleChanged, node=lost.new_leader)
             yield WriteDropped(when, write.key, has_id, lost)

@@ -57,27 +57,27 @@ def record_test(
         faults=observation.faults(),
         given_ids=id_format,
     ).with_activity(activity, verify)
-    seen = assess(recording, verify)
-    _require_matches(goal, seen)
+    assessment = assess(recording, verify)
+    _require_matches(goal, assessment)
     for written in current:
-        for number in seen.numbers(written.record):
-            for entry in (recording.inputs[number], seen.tracker.inputs[number]):
+        for number in assessment.numbers(written.record):
+            for entry in (recording.inputs[number], assessment.tracker.inputs[number]):
                 entry.arrivals_us.setdefault(written.record.topic, written.time_us)
                 entry.output_us = min(entry.arrivals_us.values())
-    return recording, seen
+    return recording, assessment
 
 
-def with_sent_batches(recording: Recording, observation: Observation, seen: Assessment) -> Recording:
+def with_sent_batches(recording: Recording, observation: Observation, assessment: Assessment) -> Recording:
     """Add the IDs in each batch that reached a broker. Only causes need them, and decoding the batches takes time."""
-    batches = sent_batches(observation.activity.select(BatchReceived), seen.numbers)
+    batches = sent_batches(observation.activity.select(BatchReceived), assessment.numbers)
     sightings = replace(recording.activity.sightings, batches=batches)
     return replace(recording, activity=replace(recording.activity, sightings=sightings))
 
 
-def _require_matches(goal: Goal, seen: Assessment) -> None:
+def _require_matches(goal: Goal, assessment: Assessment) -> None:
     """Reject a topic in which no record has an input's ID, because the goal may name the wrong field."""
-    matched = {output.topic for entry in seen.tracker.inputs for output in entry.outputs}
-    for output in seen.tracker.unmatched:
+    matched = {output.topic for entry in assessment.tracker.inputs for output in entry.outputs}
+    for output in assessment.tracker.unmatched:
         if output.topic in goal.verify.contract.counted and output.topic not in matched:
             raise Unmatchable(
                 f"no record of {output.topic} has an input's ID in {shown(goal.output_id or goal.id)}; one is "

@@ -140,25 +140,25 @@ class _GoalCheck:
         goal, observation = self._goal, self._observation
         if obstacle := self._obstacle():
             return obstacle
-        recording, seen = record_test(goal, observation, self._inputs, self._outputs)
-        if not self._is_last and self._is_waiting(seen):
+        recording, assessment = record_test(goal, observation, self._inputs, self._outputs)
+        if not self._is_last and self._is_waiting(assessment):
             return _unknown(goal, "the application is still working")
-        recording = with_sent_batches(recording, observation, seen)
-        seen.activity.sightings = recording.activity.sightings
-        result = evaluate(replace(recording, ending=self._ending(recording, seen)), goal.verify)
+        recording = with_sent_batches(recording, observation, assessment)
+        assessment.activity.sightings = recording.activity.sightings
+        result = evaluate(replace(recording, ending=self._ending(recording, assessment)), goal.verify)
         if failures := [finding for finding in result.findings if finding.severity == "fail"]:
             is_final = all(finding.kind in _FINAL_KINDS for finding in failures)
             total = sum(finding.count for finding in failures)
             failed = _violated(goal, list(map(_described, failures)), total, pending=not is_final)
             return replace(failed, findings=result.findings)
-        if all(output.topic in goal.dead_letter for output in recording.outputs) and not seen.without_output():
+        if all(output.topic in goal.dead_letter for output in recording.outputs) and not assessment.without_output():
             reason = f"no evidence: nothing has reached {goal.verify.main_output}"
             return _unknown(goal, f"{reason}. Send an input that has output there")
         if not recording.outputs:
             return _unknown(goal, f"no evidence: nothing has reached {goal.verify.main_output}")
         if result.inconclusive:
             return replace(_unknown(goal, result.inconclusive), findings=result.findings)
-        return replace(self._holds(_remarks(result), _caveats(result, seen)), findings=result.findings)
+        return replace(self._holds(_remarks(result), _caveats(result, assessment)), findings=result.findings)
 
     def _obstacle(self) -> GoalOutcome | None:
         """Return why the records cannot be compared with the contract, if anything prevents that."""
@@ -176,38 +176,45 @@ class _GoalCheck:
                 return _unknown(goal, f"{reason}. Correct its name", pending=False)
         return None
 
-    def _is_waiting(self, seen: Assessment) -> bool:
+    def _is_waiting(self, assessment: Assessment) -> bool:
         """Whether some output may yet come. Under at-most-once, that of a committed input need not."""
-        lacking = seen.without_output() if self._goal.verify.contract.counts_outputs else []
+        lacking = assessment.without_output() if self._goal.verify.contract.counts_outputs else []
         if self._goal.guarantee == "at-most-once":
             lacking = [entry for entry in lacking if not self._observation.is_committed(entry.record)]
         return bool(lacking)
 
-    def _ending(self, recording: Recording, seen: Assessment) -> Ending:
+    def _ending(self, recording: Recording, assessment: Assessment) -> Ending:
         """Return how the wait would end now.
 
         Recovery is checked only if enough input followed the faults, because a test may end with invalid input.
         """
         now_us, fault_ends_us = recording.stopped_us, [fault.end_us for fault in recording.faults]
         healed_us = max((end_us or now_us for end_us in fault_ends_us), default=now_us)
-        given_up = seen.unresumed(healed_us) or seen.dropped_for_good(healed_us)[1]
+        given_up = assessment.unresumed(healed_us) or assessment.dropped_for_good(healed_us)[1]
         ending = replace(recording.ending, healed_us=healed_us if len(given_up) >= WORKING_RECORDS else now_us)
-        waiting = self._waiting_inputs(seen, now_us)
+        waiting = self._waiting_inputs(assessment, now_us)
         if not waiting and len(given_up) < FINAL_RECORDS:
             return ending
         last_change_us = max((fault.end_us or fault.start_us for fault in recording.faults), default=0)
-        cause = explain_stall(seen.activity, last_change_us, now_us, first_broker_down=False)
-        evidence = self._first_unfinished(waiting[0]) if waiting else ""
-        return replace(ending, stall=ServiceFinding("stall", "fail", len(waiting), "stalled", cause, evidence))
+        cause = explain_stall(assessment.activity, last_change_us, now_us, first_broker_down=False)
+        evidence = f"{count(len(given_up), 'input')} after the faults got no normal output."
+        if waiting:
+            evidence = self._first_unfinished(waiting[0])
+        return replace(
+            ending, stall=ServiceFinding("stall", "fail", len(waiting or given_up), "stalled", cause, evidence)
+        )
 
-    def _waiting_inputs(self, seen: Assessment, now_us: int) -> Sequence[ServiceRecord]:
+    def _waiting_inputs(self, assessment: Assessment, now_us: int) -> Sequence[ServiceRecord]:
         """Return the inputs that the application has neither finished nor moved past."""
         if self._goal.verify.contract.counts_outputs:
-            missing = seen.missing(now_us, now_us, stalled_us=now_us)
+            missing = assessment.missing(now_us, now_us, stalled_us=now_us)
             if missing.stalled:
                 return [entry.record for entry in missing.stalled]
-        has_wrong_values = self._uncommitted and check_state(seen, applied=set(seen.tracker.inputs)).findings
-        return self._uncommitted if has_wrong_values else []
+        entries = assessment.comparison.checked()
+        unconsumed = self._uncommitted or [entry.record for entry in entries if not assessment.is_consumed(entry)]
+        # Final values must reflect all input, but the checkers accept any outcome for that which is not consumed.
+        has_wrong_values = unconsumed and check_state(assessment, applied=set(entries)).findings
+        return unconsumed if has_wrong_values else []
 
     # --- outcomes ----------------------------------------------------------------------------------
 
@@ -266,9 +273,9 @@ def _remarks(result: ServiceResult) -> list[str]:
     return [*remarks, *filter(None, [locations_sentence(result.id_locations).removesuffix(".")])]
 
 
-def _caveats(result: ServiceResult, seen: Assessment) -> list[str]:
+def _caveats(result: ServiceResult, assessment: Assessment) -> list[str]:
     caveats = [_described(finding) for finding in result.findings if finding.severity == "warn"]
-    if last := _trailing_dead_letters(seen):
+    if last := _trailing_dead_letters(assessment):
         caveats.append(
             f"The last {count(len(last), 'input')} of {last[0].source} went to a dead-letter topic, so the application "
             "may not have recovered. End the test with valid input."
@@ -276,16 +283,18 @@ def _caveats(result: ServiceResult, seen: Assessment) -> list[str]:
     return caveats
 
 
-def _trailing_dead_letters(seen: Assessment) -> list[TrackedInput]:
+def _trailing_dead_letters(assessment: Assessment) -> list[TrackedInput]:
     """Return the dead-lettered inputs with which a partition ends, if there are several or a fault came before them."""
     by_partition: dict[object, list[TrackedInput]] = {}
-    for entry in seen.comparison.checked():
-        if seen.tracker.dead_letters(entry):
+    for entry in assessment.comparison.checked():
+        if assessment.tracker.dead_letters(entry):
             by_partition.setdefault(entry.source, []).append(entry)
-        elif entry.outputs or seen.has_only_values:
+        elif entry.outputs or assessment.has_only_values:
             by_partition.pop(entry.source, None)
     longest = max(by_partition.values(), key=len, default=[])
-    faults_end_us = max((fault.end_us or seen.activity.ended_us for fault in seen.activity.faults), default=None)
+    faults_end_us = max(
+        (fault.end_us or assessment.activity.ended_us for fault in assessment.activity.faults), default=None
+    )
     is_after_faults = bool(longest) and faults_end_us is not None and longest[-1].sent_us > faults_end_us
     return longest if is_after_faults or len(longest) >= WORKING_RECORDS else []
 

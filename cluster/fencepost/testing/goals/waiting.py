@@ -45,6 +45,8 @@ async def final_result(
                 result = combined(goal, outcome, await evaluate_invariants())
                 if is_last or result.is_final:
                     return result
+                if any(invariant.pending for invariant in result.run.checks[1:]):
+                    checked_at = None  # they may be waiting for something that the goal does not depend on
         await asyncio.sleep(min(pause_s, max(_FIRST_PAUSE_S, deadline_s - loop.time())))
         pause_s = min(pause_s * _GROWTH, _PAUSE_MAX_S)
 

@@ -41,7 +41,8 @@ Capability = Literal[
     "bootstrap-list",
     "registry",
 ]
-Injection = Literal["aborted", "duplicate", "malformed"]
+Injection = Literal["aborted", "duplicate", "malformed", "dead-letter"]
+"""Special input after the faults. `dead-letter` is a single malformed record during the first fault instead."""
 
 PROGRAM_VALUES = ("working", "hits", "commits", "joined", "left", "crashes", "probed")
 """Numeric condition functions that take a program's name, such as `working(billing)`."""
@@ -172,6 +173,9 @@ class Verify(Strict):
     yields: list[Annotated[int, Field(ge=0)]] | Literal["learn"] = Field(default_factory=lambda: [1])
     """How many outputs the first, second, ... input yields. The list repeats."""
 
+    may_exit: Flag = False
+    """Whether the faults include an error that a client cannot retry, so that an exit is no crash."""
+
     needs: list[Capability] = Field(default_factory=list)
     start_timeout: DurationUs = 45_000_000
     stall_timeout: DurationUs | None = None
@@ -224,6 +228,11 @@ class Verify(Strict):
     def has_input(self) -> bool:
         """Whether Fencepost gives the program its input."""
         return self.input is not None or self.feed is not None
+
+    @property
+    def injects_malformed(self) -> bool:
+        """Whether some inputs cannot be parsed. They have no ID, and neither has their output."""
+        return self.inject in ("malformed", "dead-letter")
 
     @property
     def has_tombstones(self) -> bool:
@@ -316,6 +325,9 @@ class Program(Strict):
     dependencies: dict[Identifier, str] = Field(default_factory=dict)
     instances: int = Field(default=1, ge=1, le=32)
     env: dict[str, ConfigText] = Field(default_factory=dict)
+    config_files: TextList = Field(default_factory=list)
+    """Templates that are written to `{dir}` with their placeholders replaced."""
+
     cwd: str | None = None
     grace: DurationUs = 10_000_000
     verify: Verify | None = None
@@ -346,6 +358,20 @@ class Program(Strict):
         if both := self.processes.keys() & {*self.dependencies, "broker"}:
             raise ValueError(f"{{{min(both)}.port}} would have two meanings: rename the process")
         return self
+
+    @model_validator(mode="after")
+    def _has_usable_config_files(self) -> Program:
+        names = [path.name for path in self.config_paths]
+        if twice := [name for name in names if names.count(name) > 1]:
+            raise ValueError(f"two config files would be written to {{dir}}/{twice[0]}: rename one")
+        if names and self.compose:
+            raise ValueError("a container cannot read a config file in {dir}; it keeps its own address for Kafka")
+        return self
+
+    @property
+    def config_paths(self) -> list[Path]:
+        """The templates of the config files. A relative path starts where the commands run."""
+        return [Path(self.cwd or "", name) for name in self.config_files]
 
     @property
     def commands(self) -> list[list[str]]:

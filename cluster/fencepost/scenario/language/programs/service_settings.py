@@ -38,6 +38,8 @@ GROUPS: dict[str, tuple[ServiceSetting, ...]] = {
         _define("name", "text", "NAME", "The service's name in reports.", "billing"),
         _define("env", "pairs", "NAME=VALUE", "Set a variable, such as X={bootstrap}.",
                 '{KAFKA: "{bootstrap}", PORT: "{port}"}', "env"),
+        _define("config-file", "paths", "FILE", "Copy a file to {dir}, and replace its placeholders. Repeatable.",
+                "billing.conf"),
         _define("grace", "text", "TIME", "Time from SIGTERM to SIGKILL. Default: 10s.", "30s", "grace"),
     ),
     "Databases and other dependencies": (

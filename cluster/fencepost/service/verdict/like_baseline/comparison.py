@@ -20,22 +20,22 @@ _NOTHING_TO_COMPARE: dict[BaselineCheck, str] = {
 }
 
 
-def with_values(profile: Profile, seen: Assessment, *, is_counted: bool) -> Profile:
+def with_values(profile: Profile, assessment: Assessment, *, is_counted: bool) -> Profile:
     """Add the values of a run to its profile. `is_counted`: its outputs are matched to inputs by ID."""
-    verify, tracker = seen.verify, seen.tracker
-    if seen.total is not None:
-        final = Aggregates(tracker.first_id, seen.total, seen.final_values(), seen.has_only_values)
+    verify, tracker = assessment.verify, assessment.tracker
+    if assessment.total is not None:
+        final = Aggregates(tracker.first_id, assessment.total, assessment.final_values(), assessment.has_only_values)
         profile = replace(profile, aggregates=final)
     if is_counted and verify.is_baseline:
-        totals, has_other = TotalLearner(verify, tracker, seen.records).learn()
-        outputs = learn_contents(verify, tracker, seen.records)
+        totals, has_other = TotalLearner(verify, tracker, assessment.records).learn()
+        outputs = learn_contents(verify, tracker, assessment.records)
         profile = replace(profile, totals=totals, contents=outputs, has_unchecked_total=has_other)
     return profile
 
 
-def findings_by_id(seen: Assessment, healed_us: int) -> list[ServiceFinding]:
+def findings_by_id(assessment: Assessment, healed_us: int) -> list[ServiceFinding]:
     """Compare the outputs that carry an input's ID with the baseline's."""
-    run = seen.verify, seen.tracker, seen.records, seen.activity, healed_us
+    run = assessment.verify, assessment.tracker, assessment.records, assessment.activity, healed_us
     return [*content_findings(*run), *total_findings(*run)]
 
 
@@ -54,7 +54,7 @@ def cannot_compare(name: BaselineCheck, reason: str) -> str:
     return f"`like-baseline: {name}` cannot be checked, because {reason}. Remove it, or state `totals` or `latest`"
 
 
-def comparison_doubt(verify: Verify, profile: Profile) -> str:
+def why_baseline_is_incomparable(verify: Verify, profile: Profile) -> str:
     """Name a stated comparison for which the baseline has nothing, so that no schedule could make it."""
     if not verify.is_baseline or verify.compare != "auto":
         return ""
@@ -63,17 +63,17 @@ def comparison_doubt(verify: Verify, profile: Profile) -> str:
     return cannot_compare(lacking[0], _NOTHING_TO_COMPARE[lacking[0]]) if lacking else ""
 
 
-def value_doubt(seen: Assessment) -> str:
+def why_values_are_incomparable(assessment: Assessment) -> str:
     """Return why the final values cannot be compared with the baseline's, or an empty string."""
-    learned, inputs = seen.verify.learned, seen.tracker.inputs
+    learned, inputs = assessment.verify.learned, assessment.tracker.inputs
     is_repeated = any(len(entry.offsets) > 1 and entry.injection is None for entry in inputs)
-    if is_repeated or sum(bool(entry.offsets) for entry in inputs) != (seen.total or 0) - learned.omitted:
+    if is_repeated or sum(bool(entry.offsets) for entry in inputs) != (assessment.total or 0) - learned.omitted:
         return "Fencepost could not write the same input as in the baseline"
-    if not seen.final_values() and not learned.final_values:
+    if not assessment.final_values() and not learned.final_values:
         return "the service has no final values to compare"
-    is_guessed = seen.verify.compare == "auto" and seen.verify.main_output and seen.has_only_values
-    if is_guessed and not has_updates(seen.tracker.unmatched):  # a duplicate would go unnoticed
+    is_guessed = assessment.verify.compare == "auto" and assessment.verify.main_output and assessment.has_only_values
+    if is_guessed and not has_updates(assessment.tracker.unmatched):  # a duplicate would go unnoticed
         return f"the output carries no input's ID, and no key was updated. {ID_HINT}"
-    if final_values(seen.earlier_results, seen.records) == learned.final_values:
+    if final_values(assessment.earlier_results, assessment.records) == learned.final_values:
         return "the results had the baseline's values before the service started; keep its data in {dir}"
     return ""

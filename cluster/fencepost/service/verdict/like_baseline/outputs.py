@@ -35,12 +35,12 @@ _COUNT_HINT = "If that number is a count, state `totals`. If it is a row version
 
 def learn_contents(verify: Verify, tracker: InputTracker, records: RecordFormat) -> tuple[str, ...]:
     """Return the repeating pattern of a fault-free run's outputs, or nothing if they vary or have nothing to check."""
-    seen: dict[int, set[str]] = defaultdict(set)
+    assessment: dict[int, set[str]] = defaultdict(set)
     for entry, text in _final_outputs(verify, tracker, records):
-        seen[entry.number % records.cycle].add(text)
-    if any(len(texts) > 1 for texts in seen.values()):
+        assessment[entry.number % records.cycle].add(text)
+    if any(len(texts) > 1 for texts in assessment.values()):
         return ()
-    cycle = [min(seen[position], default="") for position in range(records.cycle)]
+    cycle = [min(assessment[position], default="") for position in range(records.cycle)]
     has_values = any(text if tracker.round_size > 1 else numbers_in(text) for text in cycle)
     if not has_values or max(map(len, cycle)) > _LENGTH_MAX:
         return ()
@@ -60,13 +60,17 @@ def content_findings(
     later = [entry for entry in expected if entry.sent_us > healed_us]
     is_temporary = bool(later) and set(different).isdisjoint([next(iter(expected)), *later])
     is_join = tracker.round_size > 1
-    wrong = [one for one in different if is_join or _was_counted_again(activity, one, expected[one], actual[one])]
+    wrong = [
+        entry for entry in different if is_join or _was_counted_again(activity, entry, expected[entry], actual[entry])
+    ]
     if not wrong or len(different) == len(expected):  # then it varies from run to run, as a process ID does
         return []
-    then, now = ({f"ID {tracker.first_id + one.number}": texts[one] for one in wrong} for texts in (expected, actual))
+    then, now = (
+        {f"ID {tracker.first_id + entry.number}": texts[entry] for entry in wrong} for texts in (expected, actual)
+    )
     (finding,) = compare_values(verify, then, now, activity)
     may_write_twice = verify.guarantee == "at-least-once" and not is_join
-    if may_write_twice and all(_may_be_version(pattern, expected[one], actual[one]) for one in wrong):
+    if may_write_twice and all(_may_be_version(pattern, expected[entry], actual[entry]) for entry in wrong):
         summary = counted(len(wrong), "changed value")
         cause = replace(finding.cause, code=COUNT_OR_VERSION) if is_temporary else finding.cause
         evidence = f"{finding.evidence} {_COUNT_HINT}"
@@ -79,7 +83,7 @@ def _final_outputs(verify: Verify, tracker: InputTracker, records: RecordFormat)
     """Yield the last output of each input that was given once and should yield one."""
     for entry in tracker.inputs[: tracker.required]:
         outputs = entry.outputs_in(verify.main_output)
-        is_single = all(one.copies == 1 for one in tracker.round_of(entry)) and tracker.expected(entry.number) == 1
+        is_single = all(peer.copies == 1 for peer in tracker.round_of(entry)) and tracker.expected(entry.number) == 1
         if outputs and is_single and not tracker.dead_letters(entry):
             yield entry, records.without_ids(records.value_text(outputs[-1]))
 
@@ -94,7 +98,7 @@ def _was_counted_again(activity: Activity, entry: TrackedInput, expected: str, a
         return False
     pairs = zip(numbers_in(expected), numbers_in(actual), strict=True)
     factors = [now / then if then else 0 for then, now in pairs if now != then]
-    return bool(factors) and all(round(each) > 1 and math.isclose(each, round(factors[0])) for each in factors)
+    return bool(factors) and all(round(factor) > 1 and math.isclose(factor, round(factors[0])) for factor in factors)
 
 
 def _may_be_version(pattern: Sequence[str], expected: str, actual: str) -> bool:

@@ -31,14 +31,14 @@ def with_confirmed_aggregates(
 ) -> tuple[ServiceResult, str]:
     """Return the baseline without final values that its repeats show to be unreliable, and a note if it had some."""
     profile = baseline.profile
-    if profile.aggregates is None or not (doubt := unreliable_aggregates_reason(profile.aggregates, *repeats)):
+    if profile.aggregates is None or not (reason := unreliable_aggregates_reason(profile.aggregates, *repeats)):
         return baseline, ""
     if profile.aggregates.is_all_output:
-        return replace(baseline, inconclusive=doubt), ""
+        return replace(baseline, inconclusive=reason), ""
     if "final-values" in stated.like_baseline:
-        return replace(baseline, inconclusive=cannot_compare("final-values", doubt)), ""
+        return replace(baseline, inconclusive=cannot_compare("final-values", reason)), ""
     contract = Contract.model_validate(profile.contract or {})
     others = [name for name in contract.like_baseline if name != "final-values"]
     keys = contract.model_copy(update={"like_baseline": others}).to_document()
     result = replace(baseline, profile=replace(profile, aggregates=None, contract=keys))
-    return result, f"Output without an ID is not checked, because {doubt}."
+    return result, f"Output without an ID is not checked, because {reason}."

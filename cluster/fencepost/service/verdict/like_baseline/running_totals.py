@@ -44,7 +44,9 @@ def total_findings(
     """Return the finding for the total that is most clearly wrong, if any is."""
     totals = verify.learned.totals if verify.compares("running-totals") else ()
     found = [
-        each for one in totals for each in _TotalCheck(verify, tracker, records, one).findings(activity, healed_us)
+        finding
+        for total in totals
+        for finding in _TotalCheck(verify, tracker, records, total).findings(activity, healed_us)
     ]
     return sorted(found, key=lambda finding: finding.severity != "fail")[:1]
 
@@ -104,7 +106,13 @@ class _TotalCheck:
     def _keeps_deviating(self, groups: list[_Group]) -> bool:
         """Whether most inputs after the faults continue from no other output. The first may follow a fault's effect."""
         continued = sum(
-            len({value for value in (0, *group.values) if any(_is_same(value, one) for one in group.later[1:])})
+            len(
+                {
+                    value
+                    for value in (0, *group.values)
+                    if any(_is_same(value, later_value) for later_value in group.later[1:])
+                }
+            )
             for group in groups
         )
         return 2 * continued < sum(len(group.later[1:]) for group in groups)

@@ -38,7 +38,7 @@ class TotalLearner:
         self._tracker = tracker
         self._cycle = records.cycle
         last = ((entry, found[-1]) for entry in tracker.inputs if (found := entry.outputs_in(verify.main_output)))
-        self._outputs = dict(sorted(last, key=lambda each: each[1].order))
+        self._outputs = dict(sorted(last, key=lambda pair: pair[1].order))
         self._texts = {entry: output_text(records, output) for entry, output in self._outputs.items()}
         self._records = records
         fields: dict[str, dict[TrackedInput, float]] = defaultdict(dict)
@@ -56,7 +56,9 @@ class TotalLearner:
         """Return the totals, and whether another number grows as a total would. A timestamp grows too little."""
         totals = {name: total for name, values in self._fields.items() if (total := self._as_total(name, values))}
         others = (values for name, values in self._fields.items() if name not in totals)
-        has_other = any(self._mostly(values, lambda one, other: 0 < _GROWTH_MIN * one <= other) for values in others)
+        has_other = any(
+            self._mostly(values, lambda smaller, other: 0 < _GROWTH_MIN * smaller <= other) for values in others
+        )
         return tuple(totals.values()), has_other or self._has_growing_rows()
 
     def _mostly(self, values: _Values, compare: Callable[[float, float], bool]) -> bool:
@@ -100,14 +102,14 @@ class TotalLearner:
         """Return the group and the amount of each input of the cycle, or nothing if they do not repeat."""
         numbers: dict[Hashable, int] = {}
         latest: dict[int, float] = defaultdict(float)
-        seen: dict[int, tuple[int, float]] = {}
+        assessment: dict[int, tuple[int, float]] = {}
         for entry, value in ascending.items():
             group = numbers.setdefault(groups[entry], len(numbers))
             amount, latest[group] = round(value - latest[group], 8), value
-            first_group, first_amount = seen.setdefault(entry.number % self._cycle, (group, amount))
+            first_group, first_amount = assessment.setdefault(entry.number % self._cycle, (group, amount))
             if group != first_group or not math.isclose(amount, first_amount, abs_tol=1e-6):
                 return ()
-        return tuple(seen[at] for at in range(self._cycle)) if len(seen) == self._cycle else ()
+        return tuple(assessment[at] for at in range(self._cycle)) if len(assessment) == self._cycle else ()
 
 
 def _is_offset(values: _Values) -> bool:

@@ -1,0 +1,32 @@
+"""Write a program's config files from their templates."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Mapping
+from pathlib import Path
+
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.scenario.language.programs.program import Program
+from fencepost.service.recording.placeholders import fill
+
+
+def read_templates(program: Program) -> dict[Path, str]:
+    """Return the text of each template, in which bytes that are not UTF-8 are kept. Raises LabError (usage)."""
+    templates = {}
+    for path in program.config_paths:
+        try:
+            templates[path] = path.read_bytes().decode(errors="surrogateescape")
+        except OSError as error:
+            cause = f"The template of a config file cannot be read: {path}: {error.strerror}."
+            raise LabError(cause, "Name an existing file. Fencepost writes a copy of it to {dir}.", USAGE) from None
+    return templates
+
+
+def write_config_files(templates: Mapping[Path, str], directory: Path, values: Mapping[str, object]) -> None:
+    """Write each template to a directory, with its name and its permissions."""
+    for template, text in templates.items():
+        directory.mkdir(exist_ok=True)
+        path = directory / template.name
+        path.write_bytes(fill(text, values).encode(errors="surrogateescape"))
+        shutil.copymode(template, path)

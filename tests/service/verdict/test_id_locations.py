@@ -1,0 +1,138 @@
+"""An ID counts in one location of each destination, and a mention elsewhere counts for nothing."""
+
+import base64
+import json
+
+import pytest
+from tests.service.verdict.test_deletes_windows_and_fields import COUNT, FIRST_ID, check  # noqa: F401
+
+from fencepost.service.recording.records import ServiceRecord
+
+# ruff: noqa: F811
+IDS = list(range(FIRST_ID, FIRST_ID + COUNT))
+DROPPED = IDS[2::10]
+COPIES = "expect: {out: 1}\n"
+DEAD_LETTERS = f"{COPIES}dead-letter: dead\n"
+ROWS = "results: [rows]\nexpect: {results: 1}\n"
+
+
+def output(value, key=None, topic="out", **headers):
+    text = value if isinstance(value, str) else json.dumps(value)
+    pairs = tuple((name, str(content).encode()) for name, content in headers.items())
+    return ServiceRecord(key and str(key).encode(), text.encode(), pairs, topic)
+
+
+CHAINS = {
+    "field": (COPIES, lambda own, other: output({"previous": other, "order": own}), "field:order"),
+    "nested": (COPIES, lambda own, other: output({"body": json.dumps({"id": own, "after": other})}), "field:body.id"),
+    "header": (COPIES, lambda own, other: output({"order": own}, after=other), "field:order"),
+    "key": (COPIES, lambda own, other: output({"previous": other}, key=own), "key"),
+    "text": (COPIES, lambda own, other: output(f"order {own} follows order {other}"), "the first ID in value"),
+    "csv": (COPIES, lambda own, other: output(f"{other},{own}"), "the last ID in value"),
+    "row": (ROWS, lambda own, other: output(f"{other}|{own}|5", topic=""), "column:2"),
+}
+
+
+@pytest.mark.parametrize("name", CHAINS)
+def test_output_that_mentions_its_predecessor_does_not_replace_that_ones_output(check, name):
+    settings, make, location = CHAINS[name]
+    outputs = {own: make(own, other) for own, other in zip(IDS, [None, *IDS], strict=False)}
+    correct = check(f"{settings}guarantee: exactly-once", lambda _: outputs.values())
+    assert (correct.status, *correct.id_locations.values()) == ("pass", location)
+    broken = check(settings, lambda _: [record for own, record in outputs.items() if own not in DROPPED])
+    assert [(finding.kind, list(finding.ids)) for finding in broken.findings] == [("lost", DROPPED)]
+
+
+BATCHES = {
+    "list": lambda ids: output({"orders": ids}, key=ids[0]),
+    "objects": lambda ids: output({"first": ids[0], "lines": [{"id": number} for number in ids]}),
+    "mapping": lambda ids: output({f"order-{number}": 5 for number in ids}),
+    "json-lines": lambda ids: output("\n".join(json.dumps({"id": number}) for number in ids)),
+    "separated": lambda ids: output(",".join(f"order-{number}" for number in ids)),
+    "text": lambda ids: output(" and ".join(f"{number} was billed" for number in ids)),
+}
+
+
+@pytest.mark.parametrize("name", BATCHES)
+def test_batch_counts_for_each_of_its_items(check, name):
+    def batches(ids):
+        return lambda _: [BATCHES[name](ids[start : start + 3]) for start in range(0, len(ids), 3)]
+
+    assert check(f"{COPIES}guarantee: exactly-once", batches(IDS)).status == "pass"
+    assert check(COPIES, batches([number for number in IDS if number != IDS[4]])).summary == "1 record lost"
+
+
+def test_join_has_a_location_for_each_input_topic(check):
+    joined = [output({"order": order, "payment": order + 1}) for order in IDS[::2]]
+    result = check(f"{COPIES}guarantee: exactly-once", lambda _: joined, topics="[orders, payments]")
+    assert (result.status, result.id_locations) == ("pass", {"out": "field:order and field:payment"})
+
+
+@pytest.mark.parametrize(("paid", "status"), [(lambda n: n, "pass"), (lambda n: n + 1, "fail")])
+def test_input_with_its_own_output_lends_its_fields_to_the_one_with_its_key(check, paid, status):
+    settings = """inputs: {payments: {template: '{"id": {id}, "paid": {n}}', key: "{ref}"}}\nrequire: {equal: paid}\n"""
+    lines = [output({"id": number, "paid": paid(at // 2)}) for at, number in enumerate(IDS)]
+    assert check(COPIES + settings, lambda _: lines, topics="orders").status == status
+
+
+@pytest.mark.parametrize(
+    ("outputs", "stated"),
+    [
+        ([output({"approved" if number % 3 else "rejected": number}) for number in IDS], "value"),
+        ([output({"buy": number, "sell": number + 1}) for number in IDS[::2]], "value"),
+        (
+            [output({"id": n, "recent": IDS[max(0, at - 2) : at + 1]}) for at, n in enumerate(IDS) if at != 2],
+            "field:recent",
+        ),
+    ],
+    ids=["two shapes", "pairs", "sliding window"],
+)
+def test_contract_that_holds_only_by_an_uncertain_location_warns_unless_it_is_stated(check, outputs, stated):
+    result = check(COPIES, lambda _: outputs)
+    assert (result.status, result.findings[0].cause.code) == ("warn", "id-location")
+    assert check(f"{COPIES}output-id: {stated}", lambda _: outputs).status == "pass"
+
+
+def test_stated_location_overrides_the_best_one(check):
+    outputs = [output({"order": number, "lines": [{"id": IDS[-1]}]}) for number in IDS]
+    assert check(f"{COPIES}output-id: field:lines.*.id", lambda _: outputs).status == "fail"
+    rows = [output(f"{number}|{IDS[-1]}", topic="") for number in IDS]
+    assert check(f"{ROWS}output-id: column:2", lambda _: rows).status == "fail"
+
+
+@pytest.mark.parametrize(
+    ("notice", "status"),
+    [
+        (lambda number: output({"warning": f"skipped {number}"}), "fail"),
+        (lambda number: output({"order": number + 1, "skipped": number}), "fail"),
+        (lambda number: output(f"order {number + 1} follows a gap at {number}", topic="dead"), "inconclusive"),
+        (lambda number: output({"order": number + 1, "previous": number}, topic="dead"), "warn"),
+        (lambda number: output({"failed": number, "first": DROPPED[0]}, topic="dead"), "pass"),
+    ],
+)
+def test_notice_about_a_dropped_input_is_no_output(check, notice, status):
+    invoices = [output({"order": number}) for number in IDS if number not in DROPPED]
+    assert check(DEAD_LETTERS, lambda _: [*invoices, *map(notice, DROPPED)], healed_us=2).status == status
+
+
+@pytest.mark.parametrize(
+    ("encoding", "encode"), [("base64", base64.b64encode), ("hex", lambda raw: raw.hex().encode())]
+)
+def test_encoded_dead_letters_make_a_loss_inconclusive_until_they_are_decoded(check, encoding, encode):
+    def service(inputs, silently_dropped=None):
+        for number, record in zip(IDS, inputs, strict=True):
+            if number in DROPPED:
+                yield output({"value": encode(record.value).decode(), "error": "no price"}, topic="dead")
+            elif number != silently_dropped:
+                yield output({"order": number})
+
+    assert f"--dead-letter-encoding to {encoding}" in check(DEAD_LETTERS, service, healed_us=2).inconclusive
+    settings = f"{DEAD_LETTERS}dead-letter-encoding: {encoding}"
+    assert check(settings, service, healed_us=2).status == "pass"
+    assert check(settings, lambda inputs: service(inputs, IDS[5]), healed_us=2).findings[0].ids == (IDS[5],)
+
+
+def test_input_with_its_output_and_a_dead_letter_is_a_warning(check):
+    outputs = [*(output({"order": number}) for number in IDS), output({"order": IDS[3]}, topic="dead")]
+    result = check(DEAD_LETTERS, lambda _: outputs, healed_us=2)
+    assert (result.status, result.findings[0].cause.code) == ("warn", "also-dead-lettered")
