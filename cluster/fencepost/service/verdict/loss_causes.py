@@ -17,6 +17,7 @@ from itertools import chain, pairwise
 
 from fencepost.base.trace.events import NodeFaulted
 from fencepost.base.trace.groups import OffsetFetched, TxnOffsetCommitted
+from fencepost.client.errors import RETRIABLE
 from fencepost.service.recording.activity import NEVER_US
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, Kind
@@ -29,6 +30,7 @@ from fencepost.service.verdict.write_facts import batch_key
 _TIMER_INTERVAL_US = 500_000
 """Input arrives several times a second, so a service that commits after each batch does so more often than this."""
 
+_RETRIABLE_ERRORS = frozenset(code.name for code in RETRIABLE)
 _RETRY_OR_EXIT = "retry until the write succeeds, or exit without committing."
 
 
@@ -270,7 +272,7 @@ class _Loss:
         if self._stage is None:
             error = self._rejected[-1].event.error if self._rejected else ""
             return causes.explain_unsent(error, *self._failed[-1:], ended)
-        if commit is None:
+        if commit is None or self._was_rejected_for_good(commit):
             return None
         proof = *self._failed[-1:], commit, ended
         stops = self._history.select(facts.StopRequested, self._last_us, commit.time_us)
@@ -378,6 +380,16 @@ class _Loss:
         topics, sinks = self._histories.alternatives(self._history.topic), self._histories.verify.sinks
         calls = (call for call in self._history.select(facts.SinkCalled) if call.request.sink in topics)
         return [call for call in calls if call.request.status != sinks[call.request.sink].status]
+
+    def _was_rejected_for_good(self, commit: facts.Committed) -> bool:
+        """Whether a write had failed before the commit, with an error that no producer retries.
+
+        The process then had no pending write to lose, whenever it ended.
+        """
+        return any(
+            write.event.error not in _RETRIABLE_ERRORS and self._last_us <= write.last_us <= commit.time_us
+            for write in self._rejected
+        )
 
     def _is_redelivered(self) -> bool:
         return any(fetch.is_again for fetch in self._fetches)
