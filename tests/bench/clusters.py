@@ -34,6 +34,8 @@ class Peer:
     name: str
     bootstrap: str
     pids: tuple[int, ...]
+    cluster: str = ""
+    """The `--name` of a Fencepost cluster."""
 
 
 @contextmanager
@@ -45,7 +47,7 @@ def fencepost_cluster(*options: str, program: str = FENCEPOST, name: str = "Fenc
         started = subprocess.run([*up, *options, *where], capture_output=True, text=True, check=True)
         try:
             status = json.loads(started.stdout)
-            yield Peer(name, status["bootstrap"], _family(status["supervisor_pid"]))
+            yield Peer(name, status["bootstrap"], _family(status["supervisor_pid"]), status["name"])
         finally:
             subprocess.run([program, "down", *where], capture_output=True, check=True)
 

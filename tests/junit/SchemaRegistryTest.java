@@ -1,0 +1,21 @@
+package shop;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import fencepost.junit.Cluster;
+import fencepost.junit.FencepostTest;
+import java.io.InputStream;
+import java.net.Proxy;
+import java.net.URI;
+import org.junit.jupiter.api.Test;
+
+@FencepostTest(brokers = 1, schemaRegistry = true)
+class SchemaRegistryTest {
+    @Test
+    void registryStartsWithTheCluster(Cluster cluster) throws Exception {
+        URI subjects = URI.create(cluster.schemaRegistryUrl() + "/subjects");
+        try (InputStream response = subjects.toURL().openConnection(Proxy.NO_PROXY).getInputStream()) {
+            assertEquals("[]", new String(response.readAllBytes()));
+        }
+    }
+}
