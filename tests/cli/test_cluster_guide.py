@@ -13,7 +13,7 @@ from tests.doubles.manual import DOCS, assert_shows, blocks, session
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
-VARYING = r"(?: ?…)?(?: ?[\d.│]+)+"
+VARYING = r"(?: ?…)?(?: ?\d+(?:\.\d+)*│?)+"
 """Figures, and whole rows of offsets."""
 
 _READ_ONLY = ("fencepost top", "fencepost topic describe")

@@ -1,4 +1,4 @@
-"""Runs the commands of `make demo`, the README, docs/cluster.md and docs/import.md, on free ports."""
+"""Runs the commands of `make demo`, the README and docs/import.md, on free ports."""
 
 import json
 import os
@@ -29,9 +29,8 @@ def run(tmp_path):
     return run
 
 
-@pytest.mark.parametrize("text", [CLUSTER, (ROOT / "docs/cluster.md").read_text()], ids=["README", "guide"])
-def test_local_cluster_example_prints_the_documented_output(run, text):
-    (up, _), *steps, (down, _) = session(text)
+def test_local_cluster_example_prints_the_documented_output(run):
+    (up, _), *steps, (down, _) = session(CLUSTER)
     bootstrap = json.loads(run(f"{up} --port 0 --json"))["bootstrap"]
     try:
         for command, shown in steps:

@@ -128,6 +128,17 @@ def test_names_and_records_cannot_emit_control_sequences():
     assert "[bold]日本語" in screen
 
 
+def test_two_clients_with_one_id_have_their_own_lines_and_rates():
+    story = Story()
+    writer = {"client": "rdkafka", "role": "producer", "partitions": ["orders-0"], "acks": "1", "group": ""}
+    story.watch.state["connected"] = [{**writer, "counters": [key], "positions": {}, "problem": ""} for key in "ab"]
+    story.watch.count_records(0.0)
+    assert story.screen().count("?/s") == 2
+    story.watch.state |= {"a": 8, "b": 40}
+    story.watch.count_records(4.0)
+    assert [line.split()[-1] for line in story.screen().splitlines() if "rdkafka" in line] == ["2/s", "10/s"]
+
+
 def test_lost_quorum_is_stated():
     story = Story()
     story.metadata(0, (1, 2, 3))

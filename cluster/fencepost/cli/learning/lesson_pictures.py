@@ -36,6 +36,8 @@ def _picture(state: State, focus: str, width: int) -> list[str]:
     lines: list[str] = []
     for number, partition in enumerate(about):
         more = [shown(plain(line), 2 * width) for line in partition_lines(state, partition, width)]
+        if len(state[f"partition/{partition}/replicas"]) == 1:
+            more[0] = partition  # the first chapters have not introduced epochs or in-sync replicas
         if lines and len(lines) + len(more) > _LINES_MAX:
             lines.append(f"and {len(about) - number} more")
             break

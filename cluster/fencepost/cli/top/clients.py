@@ -2,41 +2,52 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections import Counter
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.top.lines import Line, Span, name_spans
+from fencepost.cli.top.replica_logs import topic_of
 from fencepost.cli.top.watch import ClusterWatch
 
+_NO_ID = "(no client.id)"
 _NAME_WIDTH_MAX = 20
 _ACTIVITY_WIDTH_MAX = 32
 _ERROR_IS_CURRENT_US = 3 * US_PER_SECOND
 _ERROR_IS_SHOWN_US = 60 * US_PER_SECOND
 
 
+class _Client(NamedTuple):
+    """`counters` are the state keys that grow with its records, and `problem` says why it is not connected."""
+
+    name: str
+    is_producer: bool
+    topics: list[str]
+    acks: str
+    group: str
+    counters: list[str]
+    problem: str
+
+
 def client_names(watch: ClusterWatch) -> list[str]:
-    """Return the sample clients and the connected ones. Those with a current error come first."""
-    state = watch.state
-    connected = [name for name in state.get("clients") or () if state.get(f"client/{name}/brokers")]
-    names = dict.fromkeys([*(sample["name"] for sample in watch.samples), *connected])
-    return sorted(names, key=lambda name: _error(watch, name, _ERROR_IS_CURRENT_US) is None)
+    """Return the IDs of the clients, in the order of their lines."""
+    return list(dict.fromkeys(client.name for client in _clients(watch)))
 
 
 def client_lines(watch: ClusterWatch, width: int, selected: str) -> list[Line]:
     """Return a line for each client, and for each group that has none of them as a member."""
-    state, samples = watch.state, {sample["name"]: sample for sample in watch.samples}
-    rows = [(name, *_client_columns(watch, name, samples.get(name))) for name in client_names(watch)]
-    covered = {_group_of(watch, name, samples.get(name)) for name, *_ in rows}
+    state, clients = watch.state, _clients(watch)
+    rows = [(client.name, _activity(client), _rate(watch, client), _notes(watch, client)) for client in clients]
+    covered = {client.group for client in clients}
     for group in state.get("groups") or ():
-        if group not in covered:
-            members = count(len(state.get(f"group/{group}/members") or ()), "member")
-            rows.append((group, f"group with {members}", "", _lag(watch, group)))
-    if not rows:
-        return [[Span("  No client is connected. `fencepost sample start` adds two.", "dim")]]
-    name_width = min(max(len(name) for name, *_ in rows), max(_NAME_WIDTH_MAX, width // 4))
-    activity_width = min(max(len(activity) for _, activity, *_ in rows), max(_ACTIVITY_WIDTH_MAX, width // 3))
-    return [
+        members, lag = len(state.get(f"group/{group}/members") or ()), _lag(watch, group)
+        if group not in covered and (members or lag):
+            rows.append((group, f"group with {count(members, 'member')}", "", lag))
+    name_width = min(max((len(name) for name, *_ in rows), default=0), max(_NAME_WIDTH_MAX, width // 4))
+    activity_width = min(max((len(row[1]) for row in rows), default=0), max(_ACTIVITY_WIDTH_MAX, width // 3))
+    lines = [
         [
             *name_spans(name, selected, name_width),
             Span(f"  {_shortened(activity, activity_width):<{activity_width}} {rate:>6}"),
@@ -44,31 +55,84 @@ def client_lines(watch: ClusterWatch, width: int, selected: str) -> list[Line]:
         ]
         for name, activity, rate, notes in rows
     ]
+    if state.get("connected") is None:
+        return [*lines, [Span("  No broker has reported its clients.", "dim")]]
+    return lines or [[Span("  No client is connected. `fencepost sample start` adds two.", "dim")]]
 
 
-def _client_columns(watch: ClusterWatch, name: str, sample: dict[str, Any] | None) -> tuple[str, str, Line]:
-    state, group = watch.state, _group_of(watch, name, sample)
-    writes, reads = state.get(f"client/{name}/writes") or [], state.get(f"client/{name}/reads") or []
-    acks = state.get(f"client/{name}/acks")
-    if sample is not None:
-        writes, reads = ([sample["topic"]], []) if sample["role"] == "producer" else ([], [sample["topic"]])
-        acks = sample["acks"]
-    activities = []
-    if writes:
-        activities.append(f"writes {', '.join(writes)}" + ("" if acks is None else f", acks={acks}"))
-    if reads:
-        activities.append(f"reads {', '.join(reads)}" + (f" in {group}" if group and group != name else ""))
-    elif group:
-        activities.append(f"member of {group}")
-    rate = _rate_text(watch.rate(name, "acked" if writes else "read")) if writes or reads else ""
-    notes = [Span(sample["state"], "bad")] if sample is not None and sample["state"] != "running" else []
-    notes += [*_error_notes(watch, name), *(_lag(watch, group) if group else ())]
-    return "; ".join(activities) or "connected", rate, notes
+def _clients(watch: ClusterWatch) -> list[_Client]:
+    """Return the sample clients, also while they are down, and the connected ones. Current errors come first."""
+    connected = sorted(watch.state.get("connected") or (), key=lambda entry: bool(entry["problem"]))
+    clients = []
+    for sample in watch.samples:
+        entry = next((entry for entry in connected if entry["client"] == sample["name"]), None)
+        if entry is not None:
+            connected.remove(entry)
+        clients.append(_sample_client(sample, entry))
+    clients += map(_connected_client, connected)
+    uses = Counter(client.name for client in clients)
+    clients = [client if uses[client.name] > 1 else _counted_by_id(client) for client in clients]
+    return sorted(clients, key=lambda client: _error(watch, client.name, _ERROR_IS_CURRENT_US) is None)
 
 
-def _group_of(watch: ClusterWatch, name: str, sample: dict[str, Any] | None) -> str | None:
-    group: str | None = watch.state.get(f"client/{name}/group") if sample is None else sample["group"]
-    return group
+def _connected_client(entry: Mapping[str, Any]) -> _Client:
+    return _Client(
+        name=entry["client"] or _NO_ID,
+        is_producer=entry["role"] == "producer",
+        topics=list(dict.fromkeys(map(topic_of, entry["partitions"]))),
+        acks=entry["acks"],
+        group=entry["group"],
+        counters=[*entry["counters"], *entry["positions"].values()],
+        problem=entry["problem"],
+    )
+
+
+def _sample_client(sample: Mapping[str, Any], entry: Mapping[str, Any] | None) -> _Client:
+    is_idle_member = entry is not None and entry["role"] == "member" and not entry["partitions"]
+    return _Client(
+        name=sample["name"],
+        is_producer=sample["role"] == "producer",
+        topics=[] if is_idle_member else [sample["topic"]],
+        acks=sample["acks"] or "",
+        group=sample["group"] or "",
+        counters=[] if entry is None else _connected_client(entry).counters,
+        problem=sample["state"] if sample["state"] != "running" else "" if entry is None else entry["problem"],
+    )
+
+
+def _counted_by_id(client: _Client) -> _Client:
+    """Use the totals of a client ID that only one client has. Unlike those of connections, they survive a failover."""
+    if client.name == _NO_ID:
+        return client
+    return client._replace(counters=[f"client/{client.name}/{'acked' if client.is_producer else 'read'}"])
+
+
+def _activity(client: _Client) -> str:
+    topics = ", ".join(client.topics)
+    if client.is_producer:
+        return f"writes {topics}, acks={client.acks}"
+    if not topics:
+        return f"in {client.group}, no partition" if client.group else "connected"
+    return f"reads {topics}" + (f" in {client.group}" if client.group not in ("", client.name) else "")
+
+
+def _rate(watch: ClusterWatch, client: _Client) -> str:
+    if not client.topics:
+        return ""
+    rate = watch.rate(client.counters)
+    if rate is None:
+        return "?/s"
+    return f"{rate:.1f}/s" if 0 < rate < 1 else f"{rate:,.0f}/s"
+
+
+def _notes(watch: ClusterWatch, client: _Client) -> Line:
+    notes = [Span(client.problem, "bad")] if client.problem else []
+    notes += _lag(watch, client.group) if client.group else []
+    if error := _error(watch, client.name, _ERROR_IS_CURRENT_US):
+        notes.append(Span(error["name"] + (f", {error['count']:,} times" if error["count"] > 1 else ""), "bad"))
+    elif error := _error(watch, client.name, _ERROR_IS_SHOWN_US):
+        notes.append(Span(f"{error['name']} {(watch.now_us - error['t']) // US_PER_SECOND} s ago", "dim"))
+    return notes
 
 
 def _lag(watch: ClusterWatch, group: str) -> Line:
@@ -80,20 +144,6 @@ def _error(watch: ClusterWatch, name: str, age_max_us: int) -> dict[str, Any] | 
     """Return a client's latest error, unless it is older. One at time zero is from before the watch began."""
     error: dict[str, Any] | None = watch.state.get(f"client/{name}/error")
     return error if error and error["t"] > 0 and watch.now_us - error["t"] <= age_max_us else None
-
-
-def _error_notes(watch: ClusterWatch, name: str) -> Line:
-    if error := _error(watch, name, _ERROR_IS_CURRENT_US):
-        return [Span(error["name"] + (f", {error['count']:,} times" if error["count"] > 1 else ""), "bad")]
-    if error := _error(watch, name, _ERROR_IS_SHOWN_US):
-        return [Span(f"{error['name']} {(watch.now_us - error['t']) // US_PER_SECOND} s ago", "dim")]
-    return []
-
-
-def _rate_text(rate: float | None) -> str:
-    if rate is None:
-        return "?/s"
-    return f"{rate:.1f}/s" if 0 < rate < 1 else f"{rate:,.0f}/s"
 
 
 def _shortened(text: str, width: int) -> str:

@@ -12,6 +12,7 @@ import time
 import tty
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
+from typing import Literal
 
 from rich.console import Console, Group
 from rich.live import Live
@@ -82,40 +83,61 @@ async def print_once(name: str, topic: str) -> None:
 
 async def show_until_quit(name: str, topic: str) -> None:
     """Draw frames on the alternate screen, and handle keys. Raises LabError when the cluster stops."""
-    watch, choices, console = ClusterWatch(name), Choices(topic), Console()
-    is_due, is_quitting = asyncio.Event(), asyncio.Event()
-    keys = Keys(watch, choices, is_due.set)
+    await _Session(name, topic).run()
 
-    def on_key(key: str) -> None:
+
+class _Session:
+    """The interactive screen. It gives the terminal back before the process ends or is suspended."""
+
+    def __init__(self, name: str, topic: str) -> None:
+        self._watch, self._choices, self._console = ClusterWatch(name), Choices(topic), Console()
+        self._is_due = asyncio.Event()
+        self._keys = Keys(self._watch, self._choices, self._is_due.set)
+        self._request: Literal["", "quit", "suspend"] = ""
+
+    async def run(self) -> None:
+        loop = asyncio.get_running_loop()
+        loop.add_signal_handler(signal.SIGWINCH, self._is_due.set)
+        loop.add_signal_handler(signal.SIGTSTP, self._leave, "suspend")
+        for number in (signal.SIGTERM, signal.SIGHUP):
+            loop.add_signal_handler(number, self._leave, "quit")
+        async with _following(self._watch) as pause:
+            while await self._show(pause) == "suspend":
+                os.kill(os.getpid(), signal.SIGSTOP)
+            await self._keys.finish()
+
+    def _leave(self, request: Literal["quit", "suspend"]) -> None:
+        self._request = request
+        self._is_due.set()
+
+    def _on_key(self, key: str) -> None:
         if key == "q":
-            is_quitting.set()
-            is_due.set()
-        elif watch.is_open and not is_quitting.is_set():
-            keys.press(key)
+            self._leave("quit")
+        elif self._watch.is_open and not self._request:
+            self._keys.press(key)
 
-    loop = asyncio.get_running_loop()
-    loop.add_signal_handler(signal.SIGWINCH, is_due.set)
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        loop.add_signal_handler(number, on_key, "q")
-    async with _following(watch) as pause:
-        with _reading_keys(on_key), Live(console=console, screen=True, auto_refresh=False) as live:
-            drawn, samples_due_s = None, 0.0
-            while not is_quitting.is_set():
-                is_due.clear()
+    async def _show(self, pause: _Pause) -> str:
+        """Draw frames until the user leaves the screen, and return how."""
+        watch, console = self._watch, self._console
+        drawn, samples_due_s = None, 0.0
+        with _reading_keys(self._on_key), Live(console=console, screen=True, auto_refresh=False) as live:
+            while not self._request:
+                self._is_due.clear()
                 if time.monotonic() >= samples_due_s:
                     await watch.refresh_samples()
                     samples_due_s = time.monotonic() + _SAMPLES_EVERY_S
                 width, height = console.size
                 if watch.is_open:
                     watch.count_records(time.monotonic())
-                    keys.select_leader()
-                choices.footer = keys.footer(width)
-                lines = frame(watch, choices, width, height)
+                    self._keys.select_leader()
+                self._choices.footer = self._keys.footer(width)
+                lines = frame(watch, self._choices, width, height)
                 if (lines, width, height) != drawn:
                     live.update(render(lines, console), refresh=True)
                     drawn = lines, width, height
-                await pause(_FRAME_S if watch.is_open else _FRAME_S / 10, is_due)
-        await keys.finish()
+                await pause(_FRAME_S if watch.is_open else _FRAME_S / 10, self._is_due)
+        request, self._request = self._request, ""
+        return request
 
 
 @asynccontextmanager

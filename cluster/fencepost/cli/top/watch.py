@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import defaultdict, deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -100,17 +100,25 @@ class ClusterWatch(Recording):
 
     def count_records(self, now_s: float) -> None:
         """Note the clients' counters, from which rates are calculated."""
-        keys = [f"client/{name}/{key}" for name in self.state.get("clients") or () for key in ("acked", "read")]
-        self._counts.append((now_s, {key: self.state.get(key) or 0 for key in keys}))
+        names = [*(row["client"] for row in self.state.get("connected") or ()), *(row["name"] for row in self.samples)]
+        keys = [f"client/{name}/{counter}" for name in names for counter in ("acked", "read")]
+        counts = {key: self.state.get(key) or 0 for key in keys}
+        for client in self.state.get("connected") or ():
+            counts |= {key: self.state.get(key) or 0 for key in (*client["counters"], *client["positions"].values())}
+        self._counts.append((now_s, counts))
         while len(self._counts) > 2 and now_s - self._counts[1][0] >= _RATE_SPAN_S:
             self._counts.popleft()
 
-    def rate(self, client: str, counter: str) -> float | None:
-        """Return how fast `acked` or `read` has grown in the last few seconds, or None if that is not known yet."""
-        if not self._counts or self._counts[-1][0] - self._counts[0][0] < RATE_SPAN_MIN_S:
-            return None
-        (first_s, first), (last_s, last), key = self._counts[0], self._counts[-1], f"client/{client}/{counter}"
-        return max(0, last.get(key, 0) - first.get(key, 0)) / (last_s - first_s)
+    def rate(self, counters: Iterable[str]) -> float | None:
+        """Return how fast these state keys have grown together, or None if one has not been observed long enough."""
+        total = 0.0
+        for key in counters:
+            values = [(time_s, counts[key]) for time_s, counts in self._counts if key in counts]
+            if not values or values[-1][0] - values[0][0] < RATE_SPAN_MIN_S:
+                return None
+            (first_s, first), (last_s, last) = values[0], values[-1]
+            total += max(0, last - first) / (last_s - first_s)
+        return total
 
     def _add_batches(self, part: Mapping[str, Any]) -> None:
         for partition, first, _, epoch, _, action, *details in part.get("records", ()):

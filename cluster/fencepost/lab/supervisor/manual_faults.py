@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.fault_hits import ANY_CLIENT
+from fencepost.base.own_clients import RESERVED_NAMES
 from fencepost.base.trace.events import StepEnded, StepFired
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.errors import USAGE, LabError, sentence
@@ -27,10 +28,10 @@ from fencepost.lab.faults.fault import FaultRecord
 from fencepost.lab.faults.injector import HEALED, FaultInjector
 from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.security.credentials import ADMIN
-from fencepost.lab.selectors import NothingSelected, did_you_mean
+from fencepost.lab.selectors import ROLES, Name, NothingSelected, did_you_mean, parts_of
 from fencepost.lab.targets.interface import LAB
 from fencepost.lab.targets.local.target import LocalTarget
-from fencepost.rpc.inspect_pb2 import DescribeReply
+from fencepost.rpc.inspect_pb2 import Activity, DescribeReply
 
 if TYPE_CHECKING:
     from fencepost.lab.operations.operator import Operator
@@ -298,18 +299,31 @@ class ManualFaults:
             require_bound(action.variables, self.bindings)
             bound_clients = (one for name in action.variables for one in self.bindings[name] if one not in nodes)
             clients = tuple(dict.fromkeys((*request.clients, *self._clients, *bound_clients)))
+            clients += await self._connected_among(action, (*nodes, *clients))
             cluster = await self._target.observe(clients)
             check_action(action, nodes, clients, cluster.topics(), list(cluster.racks.values()))
             return action, resolve_action(action, cluster, (*nodes, *clients), self._rng, self.bindings)
         except ValueError as error:
             remedy = f"See `fencepost break {request.verb} --help`."
             if BY_VERB[request.verb].group == "network":
-                remedy += " To name a client, declare its client.id with --client (client_ids in Python)."
+                remedy += (
+                    " To name a client that is not connected, declare its ID with --client (client_ids in Python)."
+                )
             raise LabError(sentence(str(error)), remedy, USAGE) from None
         except NothingSelected as error:
             raise LabError(
                 f"{error}.", "`fencepost topic describe` and `fencepost ps` show the current roles."
             ) from None
+
+    async def _connected_among(self, action: FaultAction, known: Collection[str]) -> tuple[str, ...]:
+        """Return the other names in a fault's selectors that are the IDs of connected clients."""
+        names = [part.text for selector in action.selectors() for part in parts_of(selector) if isinstance(part, Name)]
+        unknown = [name for name in dict.fromkeys(names) if name not in (*known, *ROLES, *RESERVED_NAMES)]
+        if not unknown or not BY_VERB[action.verb].takes_clients:
+            return ()
+        activities = map(Activity.FromString, (await self._target.activity()).values())
+        connected = {connection.client for activity in activities for connection in activity.connections}
+        return tuple(name for name in unknown if name in connected)
 
     def _ended(self, fault_id: str) -> None:
         self._performed[fault_id].ended_ms = _now_ms()

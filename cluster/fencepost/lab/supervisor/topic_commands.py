@@ -95,15 +95,18 @@ def _partition_rows(observation: Observation) -> list[dict[str, Any]]:
                     "high_watermark": None if own is None else own.high_watermark,
                 }
             )
+        leader = observation.names([state.leader])[0] if state.leader >= 0 else None
+        on_leader = local.get((leader or "", state.topic, state.partition))
         rows.append(
             {
                 "topic": state.topic,
                 "partition": state.partition,
-                "leader": observation.names([state.leader])[0] if state.leader >= 0 else None,
+                "leader": leader,
                 "leader_epoch": state.leader_epoch,
                 "partition_epoch": state.partition_epoch,
                 "isr": observation.names(state.isr),
                 "elr": observation.names(state.elr),
+                "min_isr": on_leader.min_isr if on_leader and on_leader.min_isr else None,
                 "replicas": replicas,
             }
         )

@@ -112,6 +112,7 @@ def _local_replica_state(replica: Partition, image: MetadataImage) -> inspect_pb
         log_start_offset=replica.log.log_start_offset,
         log_end_offset=replica.log.log_end_offset,
         high_watermark=replica.high_watermark,
+        min_isr=replica.leadership.min_isr if replica.leadership else 0,
         awaits_follower=any(follower.log_end_offset < 0 for follower in followers),
     )
 
