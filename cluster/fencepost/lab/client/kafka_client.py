@@ -27,6 +27,25 @@ _PORT_MAX = 65535
 _CHECK_ADDRESS = "Check that a broker is listening there. `fencepost ps` shows the addresses of a local cluster."
 _USE_NEWER_BROKER = "Use a newer broker, or one without an older `version` or --as-version."
 _CHECK_SECURITY = "If the cluster requires TLS or a SASL login, pass the client properties with --command-config FILE."
+_CHECK_CONTROLLER = (
+    "The broker forwards this request to the controller, and keeps trying for a minute, so it may still take effect. "
+    "`fencepost ps` shows whether a local cluster has an active controller."
+)
+
+_FORWARDED = (
+    ApiKey.ALTER_PARTITION_REASSIGNMENTS,
+    ApiKey.CREATE_PARTITIONS,
+    ApiKey.CREATE_TOPICS,
+    ApiKey.DELETE_TOPICS,
+    ApiKey.ELECT_LEADERS,
+    ApiKey.ALTER_CLIENT_QUOTAS,
+    ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
+    ApiKey.CREATE_ACLS,
+    ApiKey.DELETE_ACLS,
+    ApiKey.INCREMENTAL_ALTER_CONFIGS,
+    ApiKey.UPDATE_FEATURES,
+)
+"""The changes that a broker passes on to the controller."""
 
 
 class NoResponse(LabError):
@@ -85,9 +104,16 @@ class KafkaClient:
         """
         if self._guard is not None:
             await self._guard(api, fields)
-        async with self._connected(address, timeout_s) as connection:
-            bounds = (0, max_version) if version is None else (version, version)
-            return await connection.send(api, connection.version(api, *bounds), fields)
+        is_sent = False
+        try:
+            async with self._connected(address, timeout_s) as connection:
+                bounds = (0, max_version) if version is None else (version, version)
+                is_sent = True
+                return await connection.send(api, connection.version(api, *bounds), fields)
+        except NoResponse as error:
+            if is_sent and api in _FORWARDED and isinstance(error.__cause__, TimeoutError):
+                raise NoResponse(error.cause, _CHECK_CONTROLLER) from error
+            raise
 
     async def request_any(
         self, addresses: Sequence[str], api: ApiKey, fields: Fields, *, version: int | None = None
