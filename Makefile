@@ -66,6 +66,7 @@ bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that 
 	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m tests.bench
 	$(BIN)/python -m tests.bench.production
 	$(BIN)/python -m tests.bench.service_suite
+	$(BIN)/python -m tests.bench.watched_poll
 	$(BIN)/python -m tests.bench.browser
 	$(BIN)/python tests/mutants/explore_benchmark.py
 

@@ -37,6 +37,7 @@ nav:
   - Learning:
       - lessons.md
       - tour.md
+      - verdict-tour.md
   - Project:
       - troubleshooting.md
       - architecture.md
