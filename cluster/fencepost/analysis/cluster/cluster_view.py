@@ -375,7 +375,8 @@ class ClusterView:
         owned = consumer.owned
         if owned is None:  # the consumer never reported its assignment
             owned = tuple(partition for partition in self.partitions if partition.topic in topics)
-        return sum(self._left(partition, consumer.positions.get(partition, 0)) for partition in owned)
+        seen = [self.observed[client]] if client in self.observed else []
+        return sum(self._left(key, consumer.positions.get(key, _first_offset(seen, key))) for key in owned)
 
     def fetch_lag(self, client: ObservedClient) -> int:
         """Committed records beyond what a client has fetched, in its assigned partitions or else in those it read."""
@@ -384,7 +385,8 @@ class ClusterView:
             for member, partitions in group.owned.items():
                 if group.clients.get(member) == client.name:
                     for key in parse_partitions(partitions):
-                        positions[key] = max(client.positions.get(key, 0), group.committed.get(key, 0))
+                        start = group.committed.get(key, client.first_offsets.get(key, 0))
+                        positions[key] = max(client.positions.get(key, 0), start)
         return sum(self._left(*position) for position in (positions or client.positions).items())
 
     def group_lags(self, group: str) -> dict[TopicPartition, int]:
@@ -396,7 +398,11 @@ class ClusterView:
         for topic, last in dict(sorted(known.ever_assigned)).items():  # a subscription includes added partitions
             added = (TopicPartition(topic, number) for number in count(last + 1))
             keys |= dict.fromkeys(takewhile(self.partitions.__contains__, added))
-        return {key: self._left(key, known.committed.get(key, 0)) for key in keys}
+        offsets = known.committed
+        if len(keys) > len(offsets):  # the records before a new group's first position are not its backlog
+            members = [client for client in self.observed.values() if group in client.groups]
+            offsets = {key: _first_offset(members, key) for key in keys} | offsets
+        return {key: self._left(key, offsets[key]) for key in keys}
 
     def group_lag(self, group: str) -> int | None:
         """A group's lag over all partitions; None before its first commit."""
@@ -422,6 +428,11 @@ class ClusterView:
         """The state of a transactional ID, as last reported by its coordinator."""
         known = self.transactions.get(transactional_id)
         return None if known is None else known.state
+
+
+def _first_offset(clients: Sequence[ObservedClient], key: TopicPartition) -> int:
+    """Return the lowest offset at which any of some clients has begun to read a partition, or 0."""
+    return min((client.first_offsets[key] for client in clients if key in client.first_offsets), default=0)
 
 
 Updates = dict[str, Callable[[ClusterView, Traced, Any], None]]

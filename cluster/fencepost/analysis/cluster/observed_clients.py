@@ -140,6 +140,8 @@ class ObservedClient(Struct):
     groups: dict[str, None] = field(default_factory=dict)
     positions: dict[TopicPartition, int] = field(default_factory=dict)
     """The offset after the last one that it fetched."""
+    first_offsets: dict[TopicPartition, int] = field(default_factory=dict)
+    """The lowest offset that it has looked up or fetched. Without a committed offset, its lag counts from there."""
     errors: Counter[tuple[str, str]] = field(default_factory=Counter)
     """Responses by API and error."""
     send_errors: Counter[str] = field(default_factory=Counter)
@@ -155,6 +157,11 @@ class ObservedClient(Struct):
     latency: Timer = field(default_factory=Timer)
     is_current: bool = True
     """Whether the client has been active since its counts were reset."""
+
+    def saw_offset(self, key: TopicPartition, offset: int) -> None:
+        """Record an offset that the client has looked up, or at which it has fetched."""
+        if 0 <= offset < self.first_offsets.get(key, offset + 1):
+            self.first_offsets[key] = offset
 
     def reset_counts(self) -> None:
         """Start counting again, for the next test on a shared cluster."""

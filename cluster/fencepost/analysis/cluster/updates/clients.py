@@ -13,6 +13,7 @@ from fencepost.base.trace.clients import (
     ClientIdentified,
     HandshakeFailed,
     LoginFailed,
+    OffsetListed,
     ProduceAppended,
     ProduceCompleted,
     RecordsFetched,
@@ -32,7 +33,7 @@ def _on_placed(cluster: ClusterView, traced: Traced, event: ConsumerPlaced) -> N
     group = cluster.groups.get(cluster.setting.client(traced.node).group)
     if event.by_group:  # the consumer resumes from the group's committed offsets, not its old position
         committed = {} if group is None else group.committed
-        client.positions = {partition: committed.get(partition, 0) for partition in client.owned}
+        client.positions = {partition: committed[partition] for partition in client.owned if partition in committed}
 
 
 def _on_connected(cluster: ClusterView, traced: Traced, event: ClientConnected) -> None:
@@ -103,8 +104,15 @@ def _on_produce_completed(cluster: ClusterView, traced: Traced, event: ProduceCo
 def _on_fetched(cluster: ClusterView, traced: Traced, event: RecordsFetched) -> None:
     client = cluster.observed_client(event.client)
     client.fetches.mark(traced.time_us, event.count)
-    client.positions[partition_key(event.topic, event.partition)] = event.last_offset + 1
+    key = partition_key(event.topic, event.partition)
+    client.positions[key] = event.last_offset + 1
+    client.saw_offset(key, event.first_offset)
     cluster.mark("BytesOutPerSec", traced.node, event.topic, amount=event.size_bytes)
+
+
+def _on_listed(cluster: ClusterView, traced: Traced, event: OffsetListed) -> None:
+    if event.client in cluster.observed:
+        cluster.observed[event.client].saw_offset(partition_key(event.topic, event.partition), event.offset)
 
 
 def _on_share_fetched(cluster: ClusterView, traced: Traced, event: ShareRecordsFetched) -> None:
@@ -134,6 +142,7 @@ UPDATES: Updates = {
     ProduceAppended.kind: _on_produce_appended,
     ProduceCompleted.kind: _on_produce_completed,
     RecordsFetched.kind: _on_fetched,
+    OffsetListed.kind: _on_listed,
     RequestFailed.kind: _on_request_failed,
     RequestsServed.kind: _on_requests_served,
 }
