@@ -58,6 +58,8 @@ class ProducerWorkload(Workload):
                 acks, producer = self.client.acks, self.new_producer(self.client)
                 continue
             await producer.flush()
+            if self._pending:  # flush may return before the callbacks of the last outcomes have run
+                await asyncio.sleep(0)
             while self.should_run and self.problem:
                 if not self.is_run_ending:
                     await asyncio.sleep(RETRY_S)
