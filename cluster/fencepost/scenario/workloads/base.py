@@ -87,6 +87,11 @@ class Workload(CoroutineClient, ABC):
         deadline_us = self._recovery_deadline_us
         return bool(self.problem) and (deadline_us is None or self.target.now_us() < deadline_us)
 
+    @property
+    def extra_recovery_s(self) -> float:
+        """How much longer than other clients it may need to recover at the end of a run."""
+        return 0.0
+
     def idle(self, seconds: float) -> Awaitable[None]:
         """Sleep, but only briefly once the client is stopping or has new settings."""
         return asyncio.sleep(seconds) if seconds <= RETRY_S else self._sleep_in_steps(seconds)

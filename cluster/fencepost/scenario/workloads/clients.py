@@ -55,7 +55,7 @@ class Workloads:
         while waiting:
             written = {one.client.writes for one in waiting} - {None}
             ready = [one for one in waiting if one.client.transact not in written] or waiting  # the latter in a cycle
-            await asyncio.gather(*(one.finish(timeout_s) for one in ready))
+            await asyncio.gather(*(one.finish(timeout_s + one.extra_recovery_s) for one in ready))
             waiting = [one for one in waiting if one not in ready]
 
     def copied_topics(self) -> list[tuple[str, str]]:

@@ -22,6 +22,8 @@ from fencepost.scenario.workloads.libraries import RETRY_S, error_name
 from fencepost.scenario.workloads.records import RecordSource
 from fencepost.scenario.workloads.transaction_log import TransactionLog
 
+_DEFAULT_TRANSACTION_TIMEOUT_MS = 60_000
+
 
 class TransactionalProducer(Workload):
     """A producer with a transactional ID."""
@@ -40,6 +42,12 @@ class TransactionalProducer(Workload):
     def accepts(cls, client: Client) -> bool:
         """Accept producers with a transactional ID."""
         return client.transactional_id is not None
+
+    @property
+    def extra_recovery_s(self) -> float:
+        """A transaction may be stuck until the coordinator aborts it. A timeout above the default is not awaited."""
+        timeout_ms = int(self.client.config.get("transaction.timeout.ms", _DEFAULT_TRANSACTION_TIMEOUT_MS))
+        return min(timeout_ms, _DEFAULT_TRANSACTION_TIMEOUT_MS) / 1000
 
     async def run(self) -> None:
         """Write until the workload stops or is fenced. A new producer aborts its predecessor's open transaction."""
