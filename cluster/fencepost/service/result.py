@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
 from fencepost.analysis.plurals import noun_for
 from fencepost.base.cause_codes import LOOK_FOR, CauseCode
+from fencepost.base.json_objects import JsonFields
 from fencepost.scenario.language.programs.program import Capability
 
 Status = Literal["pass", "warn", "fail", "inconclusive", "skip"]
@@ -103,7 +104,7 @@ class ServiceFinding:
 
     def to_json(self) -> dict[str, Any]:
         """Return the finding's object in a JSON result."""
-        fields = asdict(self)
+        fields = SERVICE_FIELDS.object_of(self)
         fields["cause"]["look_for"] = self.cause.look_for
         return fields
 
@@ -247,3 +248,26 @@ class ServiceResult:
         parts += [f"{finding.summary} (allowed)" for finding in self.findings]
         parts += [] if self.recovery_s is None else [f"recovered in {self.recovery_s:.1f} s"]
         return ", ".join(parts)
+
+
+SERVICE_FIELDS = JsonFields(
+    {
+        ServiceResult: """
+            findings skipped inconclusive inputs outputs filtered recovery_s faults output_times_s crash_times_s
+            duration_s log_tail profile was_killed dead_lettered is_error destinations id_locations""",
+        ServiceFinding: "kind severity count summary cause evidence ids partition cells histories",
+        Cause: "code text fix proof",
+        HistoryLine: "kind at_s seen_by text",
+        Cell: "id offset expected outputs affected",
+        InputHistory: "id lines proof",
+        Span: "label start_s end_s is_outage",
+        Profile: """
+            client_ids groups capabilities yields shared_resources start_s memory_bytes unused_outputs cycle record_s
+            output_delay_s commit_interval_s aggregates contents totals has_unchecked_total contract equal_outputs
+            uses_consumer_protocol first_time_ms weak_outputs unexplained other_servers closed_connections""",
+        Aggregates: "first_id inputs final_values is_all_output",
+        RunningTotal: "field inputs",
+        DestinationOutcomes: "name runs",
+    }
+)
+"""The fields of the JSON results. Once a release has had one, it must stay."""

@@ -3,17 +3,25 @@
 from __future__ import annotations
 
 import time
-from dataclasses import asdict
 from typing import Annotated, Any
 
 import typer
 
 from fencepost.analysis.cluster.fault_hits import describe_miss
-from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE
+from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE, FaultKind
+from fencepost.base.json_objects import JsonFields
 from fencepost.base.trace.faults import FaultHits
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json, show_table
 from fencepost.lab.supervisor.client import send_command
+
+_KIND_FIELDS = JsonFields(
+    {
+        FaultKind: """
+            verb group takes text undo options needs example limits lacking ends_process loses_responses signals_clients
+            takes_down spares_processes damages_disk loses_unsynced on"""
+    }
+)
 
 
 def register(app: typer.Typer) -> None:
@@ -60,7 +68,7 @@ def report_no_active_faults(name: str) -> None:
 
 def _show_catalogue(as_json: bool) -> None:
     if as_json:
-        show_json([asdict(kind) for kind in CATALOGUE])
+        show_json([_KIND_FIELDS.object_of(kind) for kind in CATALOGUE])
         return
     for group in dict.fromkeys(kind.group for kind in CATALOGUE):
         typer.echo(f"{group}:")

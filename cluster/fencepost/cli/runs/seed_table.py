@@ -7,11 +7,11 @@ import io
 import json
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import asdict, fields
 from statistics import median
 from typing import TYPE_CHECKING
 
 from fencepost.analysis.report.layout import aligned
+from fencepost.base.json_objects import JsonFields
 from fencepost.base.plain_text import spreadsheet_text
 
 if TYPE_CHECKING:
@@ -27,6 +27,10 @@ _HEADINGS = {
     "p99_ms": "P99",
 }
 _UNITS = {"leaderless_s": " s", "p50_ms": " ms", "p99_ms": " ms"}
+
+_FIELDS = JsonFields(
+    {SeedFigures: "variant seed verdict acked failed unknown lost duplicates leaderless_s p50_ms p99_ms"}
+)
 
 
 def table(figures: Sequence[SeedFigures], variants: Sequence[str]) -> list[str]:
@@ -49,8 +53,8 @@ def table(figures: Sequence[SeedFigures], variants: Sequence[str]) -> list[str]:
 def as_csv(figures: Sequence[SeedFigures]) -> str:
     """Return a header and one CSV row per run."""
     text = io.StringIO()
-    rows = [{**asdict(one), "variant": spreadsheet_text(one.variant)} for one in figures]
-    writer = csv.DictWriter(text, [field.name for field in fields(figures[0])], lineterminator="\n")
+    rows = [_FIELDS.object_of(run) | {"variant": spreadsheet_text(run.variant)} for run in figures]
+    writer = csv.DictWriter(text, _FIELDS.names(SeedFigures), lineterminator="\n")
     writer.writeheader()
     writer.writerows(rows)
     return text.getvalue()
@@ -58,7 +62,7 @@ def as_csv(figures: Sequence[SeedFigures]) -> str:
 
 def as_json(figures: Sequence[SeedFigures]) -> str:
     """Return one JSON object per line."""
-    return "".join(f"{json.dumps(asdict(one))}\n" for one in figures)
+    return "".join(f"{json.dumps(_FIELDS.object_of(run))}\n" for run in figures)
 
 
 def _range(values: Sequence[float], name: str) -> str:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import asdict
 from math import ceil
 from typing import Any
 
 from fencepost.analysis.report import RunResult, TopicResult
 from fencepost.analysis.report.html.templates import environment
+from fencepost.analysis.report.result import RESULT_FIELDS
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
 from fencepost.importer.survival.findings import Finding, Survey
 from fencepost.importer.survival.matrix import Column
@@ -19,7 +19,7 @@ from fencepost.importer.survival.summary import Summary
 def run_json(survey: Survey, result: RunResult, column: Column) -> dict[str, Any]:
     """Return a run's JSON with every real topic. Only a simulated topic has counts of records."""
     measured = {each.topic: each for each in result.topics}
-    rows = {name: asdict(each) for name, each in measured.items()}
+    rows = {name: RESULT_FIELDS.object_of(each) for name, each in measured.items()}
     for name, impact in column.topics.items():
         if name in INTERNAL_TOPICS:
             continue
@@ -44,9 +44,9 @@ def _inferred(name: str, impact: Impact, measured: TopicResult | None) -> dict[s
         unreadable_until_healed=impact.stays_unreadable,
     )
     if measured is None:
-        return asdict(row) | {"acked": None}
+        return RESULT_FIELDS.object_of(row) | {"acked": None}
     lost = (measured.lost or None) if impact.loses_records or impact.is_unknown else 0
-    return asdict(row) | {"acked": measured.acked, "lost": lost}
+    return RESULT_FIELDS.object_of(row) | {"acked": measured.acked, "lost": lost}
 
 
 def findings_json(survey: Survey, findings: Sequence[Finding]) -> dict[str, Any]:

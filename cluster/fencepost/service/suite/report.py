@@ -6,7 +6,7 @@ import json
 import shlex
 from collections import ChainMap, Counter
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -15,7 +15,7 @@ from fencepost.base.plain_text import shown
 from fencepost.lab.errors import COULD_NOT_START
 from fencepost.scenario.language.programs.contract import Contract
 from fencepost.scenario.language.programs.program import Verify
-from fencepost.service.result import ServiceResult, Status, counted
+from fencepost.service.result import SERVICE_FIELDS, ServiceResult, Status, counted
 from fencepost.service.suite.pages import CLUSTER_PAGE, PAGE, render
 from fencepost.service.suite.wording import contract_sentence, harm_sentence, locations_sentence, short_history
 from fencepost.service.verdict.proposal import one_line, unchecked
@@ -41,7 +41,7 @@ class ScheduleOutcome:
     def to_json(self) -> dict[str, Any]:
         """Return the schedule's entry in what `--json` prints."""
         row = {"name": self.name, "status": self.result.status, "summary": self.result.summary}
-        without_findings = asdict(replace(self.result, findings=()))
+        without_findings = SERVICE_FIELDS.object_of(replace(self.result, findings=()))
         return row | without_findings | {"findings": [finding.to_json() for finding in self.result.findings]}
 
     def lines(self, name_width: int = 0) -> list[str]:
