@@ -50,6 +50,10 @@ class Clients:
             yield self.workloads.clients[name]
         yield from (client for client in self.histories.instances.values() if name in client.names)
 
+    def errors(self) -> Iterator[Send]:
+        """Yield the sends that ended with an error. The end of the run is none, nor is an abort on purpose."""
+        return (send for send in self.failures if not (send.is_cut_off or send.is_aborted_on_purpose))
+
     def _keep_failure(self, send: Send) -> None:
         if send.outcome != "acknowledged" and send.count and send.producer.source != "brokers":
             self.failures.append(send)

@@ -35,8 +35,8 @@ class _Measurement:
         self._origin_us = tracker.phases["faults"]
         self._length_us = max(0, tracker.clients_until_us(now_us) - self._origin_us)
         self._failures: defaultdict[str, list[Send]] = defaultdict(list)
-        for send in tracker.clients.failures:
-            if send.ended_us >= self._origin_us and not (send.is_cut_off or send.is_aborted_on_purpose):
+        for send in tracker.clients.errors():
+            if send.ended_us >= self._origin_us:
                 self._failures[send.producer.subject].append(send)
 
     def of_producer(self, instances: Sequence[ProducerWaits]) -> Delay:

@@ -16,6 +16,7 @@ Selectors are resolved at the time of the call. Faults that are still active are
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field, replace
@@ -24,11 +25,13 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from fencepost.analysis.cluster.wording import count
 from fencepost.base.config.configs import DEFINITIONS
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
 from fencepost.base.fault_hits import Hits
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import RESERVED_NAMES
+from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import (
     TIMED_OUT,
     ControllerActivated,
@@ -73,6 +76,10 @@ _ROLE_CHANGES = (
     StepFired.kind,
 )
 """Events after which an empty selector may match; a step binds variables."""
+
+
+_ERRORS_MAX = 3
+"""The most errors of sends that a failed condition lists."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,10 +168,15 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         return self._planner.expression(condition).is_true(scope)
 
     def describe_values(self, condition: str) -> str:
-        """Return the current values of a condition's terms, such as `acked(shop) was 37`."""
+        """Return the current values of a condition's terms, such as `acked(shop) was 37`, and the errors of sends."""
         scope = self._observer.scope
         scope.now_us = self._target.now_us()
-        return current_values(self._planner.expression(condition), scope)
+        errors = Counter((send.producer.subject, send.error) for send in self._observer.ledger.clients.errors())
+        failed = (
+            f"{count(sends, 'send')} of {shown(name)} ended with {shown(error)}"
+            for (name, error), sends in errors.most_common(_ERRORS_MAX)
+        )
+        return "; ".join(filter(None, (current_values(self._planner.expression(condition), scope), *failed)))
 
     def is_vacuous(self, condition: str) -> bool:
         """Whether a condition is about the outcomes of records, and there have been none."""
