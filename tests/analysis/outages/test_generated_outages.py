@@ -1,17 +1,17 @@
-"""Compares outages with the gaps that applications measured on their own clocks, in generated runs.
+"""Compares outages and delays with what applications measured on their own clocks, in generated runs.
 
     python -m tests.analysis.outages.test_generated_outages FIRST END
 
-Even seeds run aiokafka applications, which keep their own notes. Odd seeds run built-in workloads, whose notes are
-their reports of each record. An application knows only that a record was committed between its send and its
-acknowledgement, so a consumer's gap has a lower and an upper bound.
+Even seeds run aiokafka applications, which keep their own notes. Two machines run the producer, with one client ID. Odd
+seeds run built-in workloads, whose notes are their reports of each record. A consumer's gap begins with a send at the
+earliest, and with its acknowledgement at the latest.
 """
 
 import asyncio
 import logging
 import sys
 from collections import defaultdict
-from contextlib import suppress
+from functools import partial
 from math import inf
 from random import Random
 
@@ -21,9 +21,10 @@ from aiokafka.errors import KafkaError
 
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.run_clock import RunClock
-from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordSent
+from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordFailed, RecordSent, RecordUnknown
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.shares import ShareRecordProcessed
+from fencepost.base.trace.waits import WorkloadBlocked
 from fencepost.runtime.sim.patches import patched
 from fencepost.scenario import make_plan, run_in_simulation, run_story
 from fencepost.testing.sim import Sim
@@ -41,10 +42,30 @@ FAULTS = [
 
 
 class Notes:
-    """When each record was sent, acknowledged and first processed, by partition and value."""
+    """When each record was sent, acknowledged and first processed, by partition and value.
+
+    An application retries a failed send, so `calls`, `call_ends` and `first_reads` have the times of each attempt.
+    """
 
     def __init__(self):
         self.sent, self.acked, self.processed = defaultdict(dict), defaultdict(dict), defaultdict(dict)
+        self.machines = {}
+        self.calls, self.call_ends, self.first_reads, self.failed = {}, {}, {}, 0
+
+    def producer_gaps(self):
+        """Return the gaps of each machine by itself."""
+        found = []
+        for machine in sorted(set(self.machines.values())):
+            own = {
+                partition: {value: time_s for value, time_s in acked.items() if self.machines[value] == machine}
+                for partition, acked in self.acked.items()
+            }
+            found += gaps(self.sent, own)
+        return found
+
+    def waits(self, kind):
+        ends = self.call_ends if kind == "producer" else self.first_reads
+        return [(self.calls[call], end_s) for call, end_s in ends.items() if call in self.calls]
 
 
 def gaps(began, finished, since_s=0, *, counts_skipped=False):
@@ -74,6 +95,22 @@ def disagreements(outages, least, most):
             yield f"not reported: {start_s:.2f} to {end_s:.2f}"
 
 
+def delay_disagreements(delay, waits, *, is_exact):
+    """Compare the longest delay and each cell of the lane. A record that was never processed can only add to them."""
+    lane, longest_s = delay.lane, max(end_s - start_s for start_s, end_s in waits)
+    if longest_s > delay.longest_s + TOLERANCE_S or (is_exact and delay.longest_s > longest_s + TOLERANCE_S):
+        yield f"{delay.term} is {delay.longest_s}, but the application measured {longest_s:.3f}"
+    for index, age_s in enumerate(lane.waited_s):
+        low_s, high_s = index * lane.step_s, (index + 1) * lane.step_s
+        least_s, most_s = (
+            max([0, *(min(end_s, high_s) - start_s for start_s, end_s in waits if end_s >= low_s + margin_s)])
+            for margin_s in (TOLERANCE_S, -TOLERANCE_S)
+        )
+        if least_s > (age_s or 0) + TOLERANCE_S or (is_exact and (age_s or 0) > most_s + TOLERANCE_S):
+            yield f"the lane of {delay.name} has {age_s} at {low_s:.1f}, but the application measured {least_s:.3f}"
+            return
+
+
 def cluster_of(rng):
     topic = {"partitions": rng.randint(1, 3), "replication-factor": rng.randint(1, 3)}
     config = {"min.insync.replicas": rng.randint(1, 2), "offsets.topic.num.partitions": 1}
@@ -90,15 +127,20 @@ def run_applications(document, faults, rng, seed):
         sim, clock = Sim(lab, seed), asyncio.get_running_loop().time
         began_s = clock()
 
-        async def shop():
+        async def shop(machine):
             async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop", acks="all") as producer:
                 while (now_s := clock() - began_s) < SENDS_UNTIL_S:
-                    partition, value = rng.randrange(partitions), str(now_s).encode()
-                    notes.sent[partition][value] = now_s
+                    partition, value = rng.randrange(partitions), f"{machine} {now_s}".encode()
+                    notes.sent[partition][value], notes.machines[value] = now_s, machine
                     while value not in notes.acked[partition]:
-                        with suppress(KafkaError):
-                            await producer.send_and_wait("orders", value, partition=partition)
+                        call = str(len(notes.calls)).encode()
+                        notes.calls[call] = clock() - began_s
+                        try:
+                            await producer.send_and_wait("orders", value, call, partition=partition)
                             notes.acked[partition][value] = clock() - began_s
+                        except KafkaError:
+                            notes.failed += 1
+                        notes.call_ends[call] = clock() - began_s
                     await asyncio.sleep(pause_s)
 
         async def worker():
@@ -106,10 +148,11 @@ def run_applications(document, faults, rng, seed):
             async with AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **options) as consumer:
                 async for record in consumer:
                     notes.processed[record.partition].setdefault(record.value, clock() - began_s)
+                    notes.first_reads.setdefault(record.key, clock() - began_s)
                     if seed % 4:
                         sim.processed(record)
 
-        sending = asyncio.create_task(lab.client("shop", shop))
+        sending = asyncio.gather(*(lab.client(name, partial(shop, name)) for name in ("shop", "second")))
         working = asyncio.create_task(lab.client("worker", worker))
         for at_s, verb, target, length_s in faults:
             await asyncio.sleep(began_s + at_s - clock())
@@ -146,6 +189,17 @@ def run_workloads(document, faults, rng, seed):
         for one in select(run.trace, kind):
             if one.node in clients:
                 times[one.event.partition].setdefault(one.event.value, clock.seconds(one.time_us))
+    for one in select(run.trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, processed):
+        if one.node in clients and getattr(one.event, "acknowledgement", "") != "release":
+            times = {RecordSent: notes.calls, processed: notes.first_reads}.get(type(one.event), notes.call_ends)
+            times.setdefault(one.event.value, clock.seconds(one.time_us))
+            notes.machines[one.event.value] = "shop"
+            notes.failed += isinstance(one.event, RecordFailed | RecordUnknown)
+    for blocked in select(run.trace, WorkloadBlocked):  # the wait for metadata belongs to the next record
+        blocked_s = clock.seconds(blocked.time_us)
+        later = (call for call, time_s in notes.calls.items() if blocked.node == "shop" and time_s >= blocked_s)
+        if (call := next(later, None)) is not None:
+            notes.calls[call] = clock.seconds(blocked.time_us - blocked.event.waited_us)
     return run.result, notes
 
 
@@ -155,12 +209,18 @@ def compare(seed):
     faults = [(at_s, *rng.choice(FAULTS), rng.randint(1, 7)) for at_s in (FAULTS_FROM_S, 16)]
     result, notes = (run_workloads if seed % 2 else run_applications)(document, faults, rng, seed)
     writes, reads = ([one for one in result.outages if one.kind == kind] for kind in ("producer", "group"))
-    sends = gaps(notes.sent, notes.acked)
+    sends = notes.producer_gaps()
     at_most = gaps(notes.sent, notes.processed, counts_skipped=seed % 8 == SHARED)
     problems = [
         *disagreements(writes, sends, sends),
         *disagreements(reads, gaps(notes.acked, notes.processed, FAULTS_FROM_S), at_most),
     ]
+    delays = {delay.kind: delay for delay in result.delays}
+    is_all_read = all(acked.keys() <= notes.processed[partition].keys() for partition, acked in notes.acked.items())
+    problems += delay_disagreements(delays["producer"], notes.waits("producer"), is_exact=True)
+    problems += delay_disagreements(delays["group"], notes.waits("group"), is_exact=is_all_read)
+    if delays["producer"].failed != notes.failed:
+        problems.append(f"{delays['producer'].failed} failed sends, but the application counted {notes.failed}")
     return result, [f"{faults}: {one}" for one in problems]
 
 
@@ -189,7 +249,7 @@ def seeds(quick, total, *further):
 
 
 @pytest.mark.parametrize("seed", seeds(1, 16, 38, 55))
-def test_outages_agree_with_the_gaps_that_applications_measured(seed):
+def test_outages_and_delays_agree_with_what_applications_measured(seed):
     result, problems = compare(seed)
     assert problems == [], terminal_text(result)
 
@@ -198,6 +258,7 @@ def test_outages_agree_with_the_gaps_that_applications_measured(seed):
 def test_healthy_run_has_no_outage(seed):
     result = run_healthy(seed)
     assert result.acked and result.outages == (), terminal_text(result)
+    assert not any(delay.failed for delay in result.delays)
 
 
 def test_comparison_notices_a_missing_outage():

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable
 from itertools import count
 
-from fencepost.analysis.clients.model import NO_TOPIC, Client, Delivery, Send
+from fencepost.analysis.clients.model import ANY_PARTITION, NO_TOPIC, Client, Delivery, Send
 from fencepost.analysis.clients.subscribers import Subscribers
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.base.ids import partition_key
-from fencepost.base.trace.clients import RecordProcessed
+from fencepost.base.trace.clients import ProduceAppended, RecordProcessed
 from fencepost.base.trace.events import CLIENT_EXITS, PhaseBegan, Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.histories import (
@@ -26,6 +26,7 @@ from fencepost.base.trace.histories import (
     SendRepeated,
     TransactionBegan,
 )
+from fencepost.base.trace.recorder import crc_of
 
 _START = "start"
 """The key of a producer's pending start."""
@@ -49,6 +50,8 @@ class Histories:
         """The latest sends that never left their client."""
         self._repeated_us: dict[str, int] = {}
         """By instance: when the send was first called that its next one repeats."""
+        self._unlocated: defaultdict[tuple[str, int], dict[Send, None]] = defaultdict(dict)
+        """By topic and checksum: the sends that may be stored at an offset that their producer does not know."""
         self._reporters: dict[tuple[str, str], Client] = {}
         """By group and machine. A report of processing does not say which instance polled the record."""
         self.handlers: Handlers = {
@@ -68,9 +71,19 @@ class Histories:
             RecordProcessed.kind: self._on_processed,
         }
 
+    def first_send_of(self, batch: ProduceAppended) -> Send | None:
+        """Return the send of a batch's first record, if its checksum fits exactly one that has no offset yet."""
+        candidates = self._unlocated.get((batch.topic, batch.first_record), {})
+        if len(candidates) != 1:
+            return None
+        (send,) = candidates
+        is_own = send.producer.client_id in ("", batch.client)
+        return send if is_own and send.requested_partition in (ANY_PARTITION, batch.partition) else None
+
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         if event.phase == "test":
             self.instances, self.sends, self._reporters = {}, {}, {}
+            self._unlocated.clear()
 
     def _on_opened(self, traced: Traced, event: ClientOpened) -> None:
         if traced.node in self.instances:
@@ -143,6 +156,7 @@ class Histories:
                 checksum=event.checksum,
                 timestamp=event.timestamp,
             )
+            self._index(send)
             for notify in self._subscribers.called:
                 notify(send)
 
@@ -151,6 +165,18 @@ class Histories:
             send.checksum = max(send.checksum, event.checksum)
             if not send.outcome:
                 send.rank = next(self._ranks)
+                self._index(send)
+
+    def _index(self, send: Send) -> None:
+        if self._keeps_history and send.checksum >= 0:
+            self._unlocated[send.partition.topic, crc_of(send.checksum)][send] = None
+
+    def _remove_from_index(self, send: Send) -> None:
+        key = send.partition.topic, crc_of(send.checksum)
+        if key in self._unlocated:
+            self._unlocated[key].pop(send, None)
+            if not self._unlocated[key]:
+                del self._unlocated[key]
 
     def _on_ended(self, traced: Traced, event: SendEnded) -> None:
         send = self.sends.get((traced.node, event.serial))
@@ -164,6 +190,8 @@ class Histories:
             send.reported_partition = event.partition
             send.partition = partition_key(send.partition.topic, event.partition)
         self.match_batch(send)
+        if send.outcome != "unknown":
+            self._remove_from_index(send)
         if send.outcome == "failed":
             self._rejected.append(send)
         elif send.producer.defers_reports:

@@ -1,7 +1,8 @@
 """Who waited, and for how long. This package measures, and names no cause.
 
-`tracker` follows a trace. It measures periods without service in `cluster`, `producers` and `consumers`, and conditions
-read those. At the end of a run, `delays` and `explanation` turn them into the values of the result, by these rules:
+`tracker` follows a trace. It measures periods without service in `cluster`, `producers` and `consumers`, and `limits`
+answers conditions from those.
+At the end of a run, `delays` and `explanation` turn them into the values of the result, by these rules:
 
 1. A record's delay runs from the call that sends it to its acknowledgement, or to its processing by a group.
 2. An outage is a period without service of at least a second. `thresholds` has the limits.

@@ -12,10 +12,10 @@ from collections import defaultdict, deque
 from copy import deepcopy
 from itertools import chain
 
+from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.clients.model import Send
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
-from fencepost.analysis.logs.writes import Writes
 from fencepost.analysis.outages.cluster import Track
 from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Reason
@@ -149,8 +149,10 @@ class PartitionBacklog:
 class Backlog:
     """Follows the leaders' logs. If the brokers are not traced, acknowledgements stand in for them."""
 
-    def __init__(self, state: ClusterView, writes: Writes, *, is_traced: bool) -> None:
-        self._state, self._writes = state, writes
+    def __init__(self, state: ClusterView, ledger: Ledger, *, is_traced: bool) -> None:
+        self._state, self._writes, self._histories = state, ledger.writes, ledger.histories
+        self._first_copies: dict[Send, int] = {}
+        """The offsets of the sends that were recognized when they were appended, until they are acknowledged."""
         self.is_traced = is_traced
         self.origin_us = 0
         """When measuring began."""
@@ -180,6 +182,9 @@ class Backlog:
         if not self.is_traced:
             partition.sent.put(send.offset, 1, send.called_us)
             return send.offset < partition.passed_end
+        first_copy = self._first_copies.pop(send, None)
+        if first_copy is not None and partition.sent.at(first_copy) == send.called_us:
+            return False  # if the offsets differ, this is a duplicate, for which no reader has waited since the call
         if send.called_us < partition.elected_us and not self._is_in_current_log(send):
             return False
         return partition.sent.backdate(send.offset, send.called_us) and send.offset < partition.passed_end
@@ -217,9 +222,18 @@ class Backlog:
             partition.appended.append((end, event))
             if isinstance(event, ProduceAppended):
                 partition.sent.put(event.base_offset, event.count, traced.time_us)
+                self._recognize(partition, event)
             has_no_follower = self._state.partitions[key].replicas[traced.node].high_watermark >= end
             if has_no_follower:
                 partition.commit(end, traced.time_us)
+
+    def _recognize(self, partition: PartitionBacklog, batch: ProduceAppended) -> None:
+        """A send whose response is lost may never get an offset. A batch's first record is also its oldest."""
+        if (send := self._histories.first_send_of(batch)) is not None:
+            first_copy = self._first_copies.get(send)
+            if first_copy is None or partition.sent.at(first_copy) != send.called_us:
+                partition.sent.backdate(batch.base_offset, send.called_us)
+                self._first_copies[send] = batch.base_offset
 
     def _on_committed(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
         partition = self._state.partitions.get(partition_key(event.topic, event.partition))

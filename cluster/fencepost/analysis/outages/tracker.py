@@ -31,7 +31,7 @@ class OutageTracker:
     def __init__(self, model: TraceModel, *, is_traced: bool = True) -> None:
         self._model = model
         self.state, self.clients = model.state, model.ledger.clients
-        self.backlog = Backlog(self.state, model.ledger.writes, is_traced=is_traced)
+        self.backlog = Backlog(self.state, model.ledger, is_traced=is_traced)
         self.cluster = ClusterOutages(self.state)
         self.sends = ProducerOutages(self.state, self.clients)
         self.reads = ConsumerOutages(self.state, self.backlog, self.clients)

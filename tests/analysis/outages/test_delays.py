@@ -1,0 +1,182 @@
+"""What counts as a record's delay, and the condition that limits it."""
+
+import asyncio
+from contextlib import suppress
+from random import Random
+
+import pytest
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+from aiokafka.errors import KafkaError
+from tests.analysis.outages.test_outages import ONE_REPLICA, SHOP, WORKER, expecting, outage_of
+from tests.scenario.run.test_what_a_result_says import run
+from tests.testing.test_goals import outcome
+
+from fencepost import simulated
+from fencepost.analysis.outages.delay import Lane
+from fencepost.analysis.outages.wait_times import CELLS_MAX, WaitTimes, step_for
+from fencepost.scenario import ScenarioError
+
+SHORT_TIMEOUTS = "clients/shop/config={delivery.timeout.ms: 1000, request.timeout.ms: 500}"
+once = simulated(brokers=1, topics={"orders": 1}, seeds=1, profile="fast", config={"offsets.topic.num.partitions": 1})
+
+
+def delay_of(result, name):
+    return next(delay for delay in result.delays if delay.name == name)
+
+
+def outcomes(result, count):
+    return [check.outcome for check in result.checks[:count]]
+
+
+def test_group_waits_from_the_send_and_not_from_the_append():
+    limits = expecting("delay(shop) < 2s", "delay(group:billing) < 2s", "delay(worker) < 5s", "delay(group:typo) < 5s")
+    result = run(SHOP + WORKER + "steps: [{id: s, at: 2s, isolate: shop, for: 3s}]" + limits)
+    assert outcomes(result, 4) == ["violated", "violated", "holds", "unknown"]
+    billing = delay_of(result, "billing")
+    assert billing.longest_s == pytest.approx(delay_of(result, "shop").longest_s, abs=0.05) == billing.unusual_s
+    assert billing.records == result.sent and max(filter(None, billing.lane.waited_s)) == billing.longest_s
+    assert list(result.to_json()["delays"][0])[:5] == ["name", "kind", "longest_s", "failed", "pending"]
+
+
+def test_record_from_before_a_group_started_counts_from_that_start():
+    result = run(SHOP + WORKER, "clients/worker/starts=4s", "cluster/topics/orders/records=20")
+    billing = delay_of(result, "billing")
+    assert billing.longest_s < 1 and (billing.unusual_s, billing.records) == (0, 20 + result.sent)
+    assert result.sent == delay_of(result, "shop").records, "the records that a topic starts with are no sends"
+
+
+def test_new_group_at_the_latest_offset_waits_for_no_earlier_record():
+    text = SHOP + "  late: {consume: orders, group: live, commit: after, starts: 8s}"
+    settings = "cluster/profile=kafka", "duration=15s", "cluster/topics/orders/partitions=4"
+    result = run(text + expecting("delay(group:live) < 1s", "lag(group:live) < 10", kind="always"), *settings)
+    assert outcomes(result, 2) == ["holds", "holds"]
+
+
+def test_record_that_still_waits_at_the_end_is_pending_and_leaves_a_limit_open():
+    steps = "steps: [{id: s, at: 2s, add-partitions: {topic: orders, total: 2}}, {id: r, at: 3s, restart: shop}]"
+    result = run(SHOP + WORKER + steps + expecting("delay(worker) < 1m", "delay(worker) < 2s"))
+    assert delay_of(result, "billing").pending > 0 and outcomes(result, 2) == ["unknown", "violated"]
+
+
+def test_failed_send_ends_its_wait_and_its_group_is_out_meanwhile():
+    steps = "steps: [{id: s, at: 1s, isolate: shop, for: 4s}]" + expecting("delay(shop) < 2s", "outage(worker) < 3s")
+    result = run(SHOP + WORKER + steps, ONE_REPLICA, SHORT_TIMEOUTS)
+    shop = delay_of(result, "shop")
+    assert shop.failed == result.failed + result.unknown == sum(shop.lane.failed) == shop.errors[0].count > 0
+    assert outcomes(result, 2) == ["holds", "violated"] and "failed" in result.checks[0].caveat
+
+
+def test_producer_with_acks_0_has_arrivals_instead_of_a_delay():
+    text = SHOP + "steps: [{id: s, at: 2s, isolate: shop, for: 2s}]" + expecting("delay(shop) < 1m")
+    result = run(text, "clients/shop/acks=0")
+    shop = delay_of(result, "shop")
+    assert (shop.longest_s, outcomes(result, 1)) == (None, ["unknown"])
+    assert shop.arrived == result.records[0].stored
+
+
+def test_committed_reader_waits_for_a_transaction_but_not_for_an_aborted_one():
+    result = run("""clients:
+  job: {produce: orders, rate: 5/s, transactional-id: job, transaction: 1s, abort-every: 2}
+  strict: {consume: orders, config: {isolation.level: read_committed, auto.offset.reset: earliest}}""")
+    strict, job = delay_of(result, "strict"), delay_of(result, "job")
+    assert 1 <= strict.longest_s < 2 and strict.records == result.acked
+    assert (job.failed, job.unusual_s, strict.unusual_s) == (0, 0, 0)
+
+
+def test_rejected_records_are_an_outage_of_their_producer_only():
+    result = run(SHOP + WORKER + "  wide: {produce: orders, rate: 1/s, size: 2MB}")
+    assert outage_of(result, "wide").failed == delay_of(result, "wide").failed == result.failed
+    assert [outage.name for outage in result.outages] == ["wide"] and result.topics[0].writable
+
+
+def test_topic_that_serves_another_producer_is_not_down():
+    result = run(SHOP + "  other: {produce: orders, rate: 5/s}\nsteps: [{id: s, at: 1s, isolate: shop, for: 3s}]")
+    assert outage_of(result, "shop").duration_s > 2 and result.topics[0].writable
+
+
+@pytest.mark.parametrize("subject", ["orders", "topic:orders", "b1", "controllers", "shopp", ""])
+def test_delay_of_anything_but_a_client_or_group_is_rejected(subject):
+    with pytest.raises(ScenarioError, match="expected a client"):
+        run(SHOP + expecting(f"delay({subject}) < 2s"))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("value", ["outage", "delay"])
+@pytest.mark.parametrize("role", ["shop", "reader"])
+def test_instance_is_not_hidden_by_another_with_its_client_id(role, value):
+    @once
+    async def test(sim, name):
+        async def shop():
+            async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop") as producer:
+                for _ in range(16):
+                    await producer.send_and_wait("orders", b"tea")
+                    await asyncio.sleep(0.5)
+
+        async def reader():
+            async with AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap) as consumer:
+                async for _ in consumer:
+                    pass
+
+        readers = [asyncio.create_task(sim.client(f"reader-{pod}", reader)) for pod in "ab"]
+        shops = asyncio.gather(*(sim.client(f"shop-{pod}", shop) for pod in "ab"))
+        await asyncio.sleep(2)
+        await sim.isolate(f"{role}-a", for_="4s")
+        await shops
+        await asyncio.sleep(1)
+        sim.check(f"{value}({name}) < 2s")
+        for task in readers:
+            task.cancel()
+
+    assert outcome(test, name=f"{role}-a").startswith("CheckFailed")
+    assert not outcome(test, name=f"{role}-b").startswith(("CheckFailed", "Inconclusive"))
+
+
+@pytest.mark.thorough
+def test_record_whose_response_is_lost_still_counts_from_its_call():
+    @once
+    async def test(sim):
+        options = {"group_id": "billing", "client_id": "worker", "auto_offset_reset": "earliest"}
+        async with (
+            AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **options) as consumer,
+            AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop", linger_ms=3000) as producer,
+        ):
+            await producer.send_and_wait("orders", b"first")
+            sim.processed(await consumer.getone())
+            await sim.hold("clients -> brokers", apis=["Produce"], for_="6s")
+            await sim.hold("brokers -> clients", apis=["Produce"])
+            await producer.send("orders", b"tea")
+            sim.processed(await consumer.getone())
+            sim.check("delay(group:billing) < 5s")
+
+    assert outcome(test).startswith("CheckFailed")
+
+
+def test_failed_condition_names_the_errors_of_a_recorded_producer():
+    @once
+    async def test(sim):
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop", max_request_size=99) as producer:
+            with suppress(KafkaError):
+                await producer.send_and_wait("orders", b"x" * 100)
+        sim.check("failed(shop) == 0")
+
+    assert "1 send of shop ended with MessageSizeTooLargeError" in outcome(test)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_lane_has_the_age_of_the_oldest_wait_in_bounded_memory(seed):
+    rng, parts, length_us = Random(seed), [WaitTimes(7), WaitTimes(7)], 10 ** (6 + seed)
+    waits = [sorted(7 + rng.randrange(length_us // rng.choice([1, 9])) for _ in "ab") for _ in range(40)]
+    for began_us, ended_us in waits:
+        rng.choice(parts).add(began_us, ended_us)
+    ages_us, step_us = WaitTimes.merged(7, parts).ages_us(length_us), step_for(length_us)
+    assert len(ages_us) <= CELLS_MAX
+    for index, age_us in enumerate(ages_us):
+        low_us, high_us = 7 + index * step_us, 7 + (index + 1) * step_us
+        inside = [min(ended, high_us) - began for began, ended in waits if began < high_us and ended >= low_us]
+        assert age_us == max(inside, default=None)
+
+
+@pytest.mark.parametrize("columns", [1, 2, 3, 7, 50])
+def test_resampled_lane_keeps_its_peak_and_its_failures(columns):
+    lane = Lane(1.0, (None, 0.5, 9.0, None, 2.0), (0, 1, 0, 0, 3)).resampled(columns, 5.0)
+    assert (len(lane.waited_s), max(filter(None, lane.waited_s)), sum(lane.failed)) == (columns, 9.0, 4)
