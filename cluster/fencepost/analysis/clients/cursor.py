@@ -272,14 +272,16 @@ class ReadCursor(Struct, eq=False):
 
         If its successor was fetched twice, that explains two reports, unless the first may have been for the lost one.
         """
-        others = [one for one, offsets in self.delivered.items() if one is not run.origin and offset in offsets]
+        others = [
+            leader for leader, offsets in self.delivered.items() if leader is not run.origin and offset in offsets
+        ]
         if not others:
             return None
-        is_fetched_again = any(one.origin is run.origin and offset in one.offsets for one in self.redeliveries)
+        is_fetched_again = any(again.origin is run.origin and offset in again.offsets for again in self.redeliveries)
         if is_fetched_again and offset not in self.possible_skips:
             return None
-        fetches = (one for one in reversed(self.deliveries) if one.origin in others and offset in one.offsets)
-        return next((one for one in fetches if offset not in self.processed[one.origin]), None)
+        fetches = (fetch for fetch in reversed(self.deliveries) if fetch.origin in others and offset in fetch.offsets)
+        return next((fetch for fetch in fetches if offset not in self.processed[fetch.origin]), None)
 
     def process(self, origin: Leadership, offset: int, time_us: int, client: str, move: Move | None) -> None:
         """Record that a record was processed. If that is a repeat, `move` led to it."""
@@ -300,7 +302,7 @@ class ReadCursor(Struct, eq=False):
 
     def continue_with(self, other: ReadCursor) -> None:
         """Add the fetches of a client that has been identified as another consumer of this group."""
-        self.moves = sorted((*self.moves, *other.moves), key=lambda one: one.time_us)
+        self.moves = sorted((*self.moves, *other.moves), key=lambda move: move.time_us)
         for run in other.deliveries:
             self.deliver(run.origin, run.first, run.end, run.time_us, run.client, committed_only=run.committed_only)
         self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position

@@ -110,17 +110,14 @@ class Members:
 
     def _on_disconnected(self, traced: Traced, event: ClientDisconnected) -> None:
         closed = self._connections.get(traced.node, event.connection, event.client)
-        if self.end_us is None:
-            for cursors in self._assigned.values():
-                for cursor in cursors:
-                    assert cursor.owner is not None
-                    both = cursor.owner.connection, cursor.connection
-                    if (
-                        closed in both
-                        and all(one and one.is_closed_by_client for one in both)
-                        and self.has_owner(cursor)
-                    ):
-                        cursor.vanished_us = traced.time_us
+        if self.end_us is not None:
+            return
+        for cursor in (cursor for cursors in self._assigned.values() for cursor in cursors):
+            assert cursor.owner is not None
+            connections = cursor.owner.connection, cursor.connection
+            are_both_closed = all(connection and connection.is_closed_by_client for connection in connections)
+            if closed in connections and are_both_closed and self.has_owner(cursor):
+                cursor.vanished_us = traced.time_us
 
     def _on_faulted(self, traced: Traced, event: ClientFaulted) -> None:
         if event.state in ("killed", "stopped"):

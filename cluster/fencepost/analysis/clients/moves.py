@@ -27,21 +27,30 @@ def passing_event(
 ) -> Move | LedgerCommit | None:
     """Return the move or commit that first took a group permanently past a record."""
     # A former owner may still fetch from its old position, and nothing passes the record again after that.
-    returns_us = [one.time_us for one in moves if one.offset <= offset and one.time_us > appended_us]
-    for seek in [one for one in moves if one.time_us < appended_us][-1:]:
-        if seek.cause == "seek" and seek.previous <= offset < seek.offset and not returns_us:
-            return seek  # it went beyond the log end, and the log grew before its next fetch
+    returns_us = [move.time_us for move in moves if move.offset <= offset and move.time_us > appended_us]
+    earlier = [move for move in moves if move.time_us < appended_us]
+    if (
+        earlier
+        and not returns_us
+        and earlier[-1].cause == "seek"
+        and earlier[-1].previous <= offset < earlier[-1].offset
+    ):
+        return earlier[-1]  # it went beyond the log end, and the log grew before its next fetch
     for since_us in (*reversed(returns_us), appended_us):
-        jumps = (one for one in moves if one.offset > offset and one.time_us >= since_us and one.cause != "refetch")
-        commits = (one for one in cursor.commits if one.offset > offset and one.time_us >= since_us)
-        events: list[Move | LedgerCommit] = [one for one in (next(jumps, None), next(commits, None)) if one is not None]
+        jumps = (
+            move for move in moves if move.offset > offset and move.time_us >= since_us and move.cause != "refetch"
+        )
+        commits = (commit for commit in cursor.commits if commit.offset > offset and commit.time_us >= since_us)
+        events: list[Move | LedgerCommit] = [
+            event for event in (next(jumps, None), next(commits, None)) if event is not None
+        ]
         if events:
-            return min(events, key=lambda one: one.time_us)
+            return min(events, key=lambda event: event.time_us)
     is_ahead = cursor.commit is not None and cursor.commit.offset > offset
     return cursor.commit if is_ahead else None  # it was committed before the record existed
 
 
 def diverges_at(log: PartitionLog, offset: int, committed: int) -> bool:
     """Whether a log was truncated to an offset below a committed one, so that a consumer resumes there (KIP-320)."""
-    is_divergence = offset < committed and any(one.inherited.end == offset for one in log.leaders)
+    is_divergence = offset < committed and any(leader.inherited.end == offset for leader in log.leaders)
     return is_divergence and log.was_truncated(committed - 1)

@@ -97,8 +97,8 @@ class ShareCursor(Struct, eq=False):
 
     def passed_us(self, offset: int, appended_us: int) -> int | None:
         """Return when the start offset was first beyond a record. It may have passed an earlier one at that offset."""
-        first = max(bisect_left(self.starts, appended_us, key=lambda one: one.time_us) - 1, 0)
-        return next((max(one.time_us, appended_us) for one in self.starts[first:] if one.offset > offset), None)
+        first = max(bisect_left(self.starts, appended_us, key=lambda start: start.time_us) - 1, 0)
+        return next((max(start.time_us, appended_us) for start in self.starts[first:] if start.offset > offset), None)
 
 
 class LedgerShares:
@@ -138,7 +138,7 @@ class LedgerShares:
     def names(self, group: str) -> tuple[str, ...]:
         """Return the client IDs of a group's members, and the machines and programs that use them."""
         observed, ids = self._timeline.model.observed, self.clients[group]
-        return *ids, *(owner for one in ids if one in observed for owner in observed[one].owners)
+        return *ids, *(owner for client in ids if client in observed for owner in observed[client].owners)
 
     def groups_reading(self, event: RecordProcessed) -> list[str]:
         """Return the share groups that a report of processing may be from."""
@@ -157,14 +157,14 @@ class LedgerShares:
                 return
             cursor = self.cursor(group, log)
         appenders = cursor.log.appenders(event.offset)
-        origins = [one for one in appenders if event.offset in cursor.records[one].acquired]
+        origins = [leader for leader in appenders if event.offset in cursor.records[leader].acquired]
         if not origins:
             if not cursor.has_begun_before_mark:
                 cursor.undelivered_report = event.offset
             return
         *earlier, origin = origins
-        delivered = (one for one in earlier if event.offset in cursor.records[one].delivered)
-        unreported = [one for one in delivered if event.offset not in cursor.records[one].processed]
+        delivered = (leader for leader in earlier if event.offset in cursor.records[leader].delivered)
+        unreported = [leader for leader in delivered if event.offset not in cursor.records[leader].processed]
         if unreported and event.offset in cursor.records[origin].processed:  # a member may have worked on a lost record
             origin, cursor.possible_repeat = unreported[-1], event.offset
         records = cursor.records[origin]

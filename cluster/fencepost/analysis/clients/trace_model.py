@@ -60,7 +60,7 @@ class TraceModel:
         for kind, handler in handlers.items():
             removed = _unwrapped(kind, handler)
             for by_kind in (self._handlers, self._follower_handlers):
-                by_kind[kind] = tuple(one for one in by_kind[kind] if one != removed)
+                by_kind[kind] = tuple(kept for kept in by_kind[kind] if kept != removed)
 
     def subscribe_ahead(self, listener: Callable[[Traced], None]) -> None:
         """Pass each event to a listener while the state is still the one before that event."""

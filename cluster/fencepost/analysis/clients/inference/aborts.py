@@ -14,7 +14,7 @@ def reported_before_abort(logs: FinalLogs, cursor: ReadCursor) -> BeforeAbort:
     """Return the offsets that the aborts of a group's producers leave in doubt."""
     reported, possibly_undone = Ranges(), Ranges()
     for abort in _unrecorded_aborts(logs, cursor):
-        earlier = (one.offset for one in cursor.first_reports if one.time_us <= abort.time_us)
+        earlier = (report.offset for report in cursor.first_reports if report.time_us <= abort.time_us)
         offsets = Ranges.of(earlier).within(abort.offset)
         reported |= offsets
         offsets -= Ranges(*(run.offsets for run in cursor.repeats if run.time_us > abort.time_us))
@@ -24,27 +24,27 @@ def reported_before_abort(logs: FinalLogs, cursor: ReadCursor) -> BeforeAbort:
 
 
 def _unrecorded_aborts(logs: FinalLogs, cursor: ReadCursor) -> list[Abort]:
-    aborts = [one for one in cursor.aborts if logs.ledger.reads.commits_with(one.producer_id, cursor)]
+    aborts = [abort for abort in cursor.aborts if logs.ledger.reads.commits_with(abort.producer_id, cursor)]
     if not aborts:
         return []
-    writers = {one.event.producer_id for one in logs.observed}
+    writers = {batch.event.producer_id for batch in logs.observed}
     if cursor.is_recorded:
-        writers -= {one.event.producer_id for one in logs.observed if one.is_confirmed}
-    return [one for one in aborts if one.producer_id in writers]
+        writers -= {batch.event.producer_id for batch in logs.observed if batch.is_confirmed}
+    return [abort for abort in aborts if abort.producer_id in writers]
 
 
 def _is_written_again(logs: FinalLogs, cursor: ReadCursor, abort: Abort) -> bool:
     """Whether the group's next commit came with the aborted output. Other input can have equal output."""
-    commit_us = next((one.time_us for one in cursor.commits if one.time_us > abort.time_us), abort.time_us)
-    own = [one for one in logs.observed if one.event.producer_id == abort.producer_id]
-    last = max((one.transaction for one in own if one.appended_us <= abort.time_us), default=-1)
+    commit_us = next((commit.time_us for commit in cursor.commits if commit.time_us > abort.time_us), abort.time_us)
+    own = [batch for batch in logs.observed if batch.event.producer_id == abort.producer_id]
+    last = max((batch.transaction for batch in own if batch.appended_us <= abort.time_us), default=-1)
     aborted: Counter[object] = Counter()
     committed: Counter[object] = Counter()
     for batch in own:
-        records = ((batch.event.topic, one.key, one.value) for one in logs.records.get(batch, ()))
+        records = ((batch.event.topic, record.key, record.value) for record in logs.records.get(batch, ()))
         if not logs.ledger.transactions.is_visible(batch):
             aborted.update(records if batch.transaction == last else ())
         elif abort.time_us < batch.appended_us <= commit_us:
             committed.update(records)
-    has_new_input = any(abort.time_us < one.time_us < commit_us for one in cursor.first_reports)
+    has_new_input = any(abort.time_us < report.time_us < commit_us for report in cursor.first_reports)
     return bool(aborted) and (is_carried_over(aborted, committed) if has_new_input else aborted <= committed)

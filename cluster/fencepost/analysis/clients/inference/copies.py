@@ -44,7 +44,7 @@ class StoredCopies:
         def is_later(number: int) -> bool:
             return batches[number].appended_us >= failed.arrived_us
 
-        for number in (self._numbers[one] for one in appended_attempts(failed) if one in self._numbers):
+        for number in (self._numbers[attempt] for attempt in appended_attempts(failed) if attempt in self._numbers):
             if is_later(number):
                 return StoredCopy(number, batches[number].event.base_offset, Repetition("retry", failed))
             if includes_all(event, batches[number].event):
@@ -53,10 +53,15 @@ class StoredCopies:
         for number, offset, timestamp in copies:
             if is_later(number) and timestamp == event.first_timestamp:
                 return StoredCopy(number, offset, Repetition("retry", failed))
-        for one in failed.possible_retries:
-            is_unreadable = event.first_record < 0 or one not in self._records
-            if isinstance(one, LedgerBatch) and one in self._numbers and is_unreadable and is_later(self._numbers[one]):
-                return StoredCopy(self._numbers[one], one.event.base_offset, Repetition("unknown", failed))
+        for retry in failed.possible_retries:
+            is_unreadable = event.first_record < 0 or retry not in self._records
+            if (
+                isinstance(retry, LedgerBatch)
+                and retry in self._numbers
+                and is_unreadable
+                and is_later(self._numbers[retry])
+            ):
+                return StoredCopy(self._numbers[retry], retry.event.base_offset, Repetition("unknown", failed))
         # If the content had been stored before, the application is replaying its input, which is duplication.
         if copies and is_later(copies[0][0]) and not batches[copies[0][0]].event.transactional_id:
             return StoredCopy(copies[0][0], copies[0][1], Repetition("resend", failed))

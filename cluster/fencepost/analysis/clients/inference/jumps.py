@@ -9,15 +9,15 @@ from fencepost.analysis.clients.cursor import LedgerCommit, Move, ReadCursor, Re
 
 def repeating_move(cursor: ReadCursor, offset: int, time_us: int) -> Move | None:
     """Return the move after which a group had last fetched a record again by some time."""
-    runs = [one for one in cursor.redeliveries if offset in one.offsets and one.time_us <= time_us]
-    moves = [one for one in cursor.moves if one.offset <= offset and runs and one.time_us <= runs[-1].time_us]
-    move = next((one for one in reversed(moves) if one.cause != "refetch" and one.previous >= 0), None)
+    runs = [run for run in cursor.redeliveries if offset in run.offsets and run.time_us <= time_us]
+    moves = [jump for jump in cursor.moves if jump.offset <= offset and runs and jump.time_us <= runs[-1].time_us]
+    move = next((jump for jump in reversed(moves) if jump.cause != "refetch" and jump.previous >= 0), None)
     return move if move is not None and _may_cause_repeat(cursor, move, runs[-1], offset) else None
 
 
 def _may_cause_repeat(cursor: ReadCursor, move: Move, again: RecordRange, offset: int) -> bool:
     """Whether a move came after a record's first delivery, or left a former owner that fetched the record too."""
-    first = next((one for one in cursor.deliveries if one.origin is again.origin and offset in one.offsets), again)
+    first = next((run for run in cursor.deliveries if run.origin is again.origin and offset in run.offsets), again)
     if first is again or move.time_us > first.time_us:
         return True
     return move.is_new_owner and (first.client != again.client or len(cursor.clients) == 1)
@@ -26,7 +26,7 @@ def _may_cause_repeat(cursor: ReadCursor, move: Move, again: RecordRange, offset
 def seek_after_commit(moves: Sequence[Move], event: Move | LedgerCommit) -> Move | None:
     """Return a seek that directly follows a commit. Empty fetches are not traced, so it may have preceded it."""
     commit_us = event.time_us if isinstance(event, LedgerCommit) else event.cause_us
-    move = next((one for one in moves if one.time_us > commit_us and one.cause != "refetch"), None)
+    move = next((jump for jump in moves if jump.time_us > commit_us and jump.cause != "refetch"), None)
     return move if move is not None and move.cause == "seek" else None
 
 

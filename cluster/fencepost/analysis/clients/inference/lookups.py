@@ -36,11 +36,11 @@ class Offer(Struct):
     @property
     def lowest_reset(self) -> Listing:
         """The lookup that a consumer followed, unless it skipped even more. The others measure the lag."""
-        return min(self.resets, key=lambda one: one.offset)
+        return min(self.resets, key=lambda reset: reset.offset)
 
     def leads_to(self, offset: int) -> bool:
         """Whether a consumer that follows this response continues at an offset."""
-        return offset == self.offset or any(one.offset == offset for one in self.resets)
+        return offset == self.offset or any(reset.offset == offset for reset in self.resets)
 
 
 def explain_move(
@@ -54,7 +54,7 @@ def explain_move(
 ) -> Move:
     """Return a move with its cause. `was_rejected`: the client got OFFSET_OUT_OF_RANGE since its last fetch."""
     if offer is not None and offer.leads_to(move.offset):
-        lookup = next((one.timestamp for one in offer.resets if one.offset == move.offset), None)
+        lookup = next((reset.timestamp for reset in offer.resets if reset.offset == move.offset), None)
         return replace(move, cause=offer.cause, cause_us=offer.cause_us, lookup=lookup)
     if listing is not None and was_rejected and listing.timestamp in (EARLIEST, LATEST):
         invalid = offer.offset if offer is not None and offer.offset >= 0 else move.previous

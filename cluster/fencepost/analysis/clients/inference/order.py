@@ -66,7 +66,9 @@ class _Connections:
     def may_be_abandoned(self, connection: ObservedConnection, ahead: LedgerBatch) -> bool:
         """Whether a connection reached a leader before a batch did, and has carried no newer records."""
         is_older = connection.opened_us <= ahead.arrived_us and connection is not ahead.connection
-        had_led = any(one.node == connection.node and one.began_us <= ahead.arrived_us for one in ahead.log.leaders)
+        had_led = any(
+            leader.node == connection.node and leader.began_us <= ahead.arrived_us for leader in ahead.log.leaders
+        )
         return is_older and had_led and self._timestamps.get(connection, -1) <= ahead.event.first_timestamp
 
     def is_other_producer(self, connection: ObservedConnection, other: ObservedConnection, ahead: LedgerBatch) -> bool:
@@ -93,11 +95,11 @@ def overtaken_records(logs: FinalLogs, streams: Container[tuple[str, TopicPartit
             stored[key].append(batch)
         elif batch.acknowledged_us is None and not batch.survives:
             failed[key].append(batch)
-    for one in writes.rejections:
-        if one.arrived_us >= logs.since_us:
-            key = one.event.client, TopicPartition(one.event.topic, one.event.partition)
-            failed[key].append(one)
-            first_used_us[key].setdefault(one.connection, one.arrived_us)
+    for rejection in writes.rejections:
+        if rejection.arrived_us >= logs.since_us:
+            key = rejection.event.client, TopicPartition(rejection.event.topic, rejection.event.partition)
+            failed[key].append(rejection)
+            first_used_us[key].setdefault(rejection.connection, rejection.arrived_us)
     for key, batches in stored.items():
         if key not in streams:
             continue
@@ -105,14 +107,14 @@ def overtaken_records(logs: FinalLogs, streams: Container[tuple[str, TopicPartit
         copies = StoredCopies(batches if failed[key] else (), logs.records)
         found = {attempt: copies.find(attempt) for attempt in sorted(failed[key], key=_rank)}
         parts = _parts(batches, filter(None, found.values()))
-        untraced = [one for one, copy in found.items() if _has_untraced_records(one, copy)]
+        untraced = [attempt for attempt, copy in found.items() if _has_untraced_records(attempt, copy)]
         connections = _Connections(batches)
         after_reconnection = _after_reconnection(found, batches, first_used_us[key])
         retried = list(_by_attempt(parts, untraced, after_reconnection, connections))
         yield from retried
-        known = {(one.batch, one.offsets) for one in retried}
+        known = {(pair.batch, pair.offsets) for pair in retried}
         older = _by_timestamp(parts, first_used_us[key], connections, logs.ledger.repetitions)
-        yield from (one for one in older if (one.batch, one.offsets) not in known)
+        yield from (pair for pair in older if (pair.batch, pair.offsets) not in known)
 
 
 def _by_sequence(batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
@@ -138,8 +140,12 @@ def _after_reconnection(
     """Return the failed attempts that came over a later connection, before any of its batches was stored."""
     began_us = min(first_used_us.values())
     first_stored_us = {batch.connection: batch.arrived_us for batch in reversed(stored)}
-    later = (one for one in failed if first_used_us[one.connection] > began_us)
-    return {one for one in later if one.arrived_us <= first_stored_us.get(one.connection, one.arrived_us)}
+    later = (attempt for attempt in failed if first_used_us[attempt.connection] > began_us)
+    return {
+        attempt
+        for attempt in later
+        if attempt.arrived_us <= first_stored_us.get(attempt.connection, attempt.arrived_us)
+    }
 
 
 def _parts(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> list[_BatchSlice]:
@@ -154,7 +160,7 @@ def _parts(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> list
     parts: list[_BatchSlice] = []
     for batch in batches:
         known, start = first.get(batch, {}), batch.event.base_offset
-        changes = [one for one in batch.offsets[1:] if known.get(one) != known.get(one - 1)] if known else []
+        changes = [at for at in batch.offsets[1:] if known.get(at) != known.get(at - 1)] if known else []
         for end in (*changes, batch.offsets.stop):
             parts.append(_BatchSlice(batch, range(start, end), *known.get(start, (None, False))))
             start = end
@@ -188,7 +194,7 @@ def _by_attempt(
         is_in_sequence = stored.producer_id >= 0 and numbering[0] == numbering[1] and not late.is_resend
         if late.repetition is None or late.is_assumed or is_in_sequence:
             continue
-        follows_untraced = late.is_resend and any(_rank(one) < _rank(late.first) for one in untraced)
+        follows_untraced = late.is_resend and any(_rank(attempt) < _rank(late.first) for attempt in untraced)
         for earlier in range(number - 1, -1, -1):
             ahead = parts[earlier]
             if ahead.batch.appended_us < late.first.arrived_us:
@@ -215,7 +221,7 @@ def _of_one_producer(
     if own & others:
         yield overtaken
     elif not late.is_resend and not any(
-        connections.is_other_producer(one, other, ahead.batch) for one in own for other in others
+        connections.is_other_producer(connection, other, ahead.batch) for connection in own for other in others
     ):
         client = shown(late.batch.event.client)
         yield replace(overtaken, doubt=f"{place} may have been overtaken, unless several producers are named {client}")
@@ -245,7 +251,9 @@ def _by_timestamp(
             # Only a fault holds up a request for so long that its producer moves to another connection.
             had_fault = repetitions.had_fault(batch, batch.connection.opened_us)
             for candidates in newest.values() if had_fault else [newest[batch.connection]]:
-                if newer := [one for one in candidates if _may_be_newer(one.batch, batch, connections)]:
+                if newer := [
+                    candidate for candidate in candidates if _may_be_newer(candidate.batch, batch, connections)
+                ]:
                     place, ahead = f"{batch.log.key}@{part.offsets[0]}", newer[-1]
                     doubt = f"{place} may have been sent before @{ahead.offsets[0]}, in a lost or delayed request"
                     yield Overtaken(
@@ -253,7 +261,7 @@ def _by_timestamp(
                     )
         latest_timestamp = max(latest_timestamp, timestamp)
         own = newest[batch.connection]
-        own[:] = sorted((*own, part), key=lambda one: one.batch.event.first_timestamp)[-2:]
+        own[:] = sorted((*own, part), key=lambda kept: kept.batch.event.first_timestamp)[-2:]
 
 
 def _may_be_newer(ahead: LedgerBatch, late: LedgerBatch, connections: _Connections) -> bool:

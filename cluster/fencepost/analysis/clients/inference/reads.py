@@ -109,16 +109,18 @@ class LedgerReads(GroupCursors):
 
     def readers(self, key: TopicPartition) -> list[ReadCursor]:
         """Return the cursors that have fetched from a partition since the mark, with or without a group."""
-        return [one for one in (*self.cursors[key].values(), *self.ungrouped[key].values()) if one.deliveries]
+        return [cursor for cursor in (*self.cursors[key].values(), *self.ungrouped[key].values()) if cursor.deliveries]
 
     def is_built_in(self, cursor: ReadCursor) -> bool:
         """Whether a cursor's consumer is built in."""
         model = self._timeline.model
-        return self.has_reporting_workload(cursor) or any(is_built_in(model, one) for one in cursor.clients)
+        return self.has_reporting_workload(cursor) or any(is_built_in(model, client) for client in cursor.clients)
 
     def has_reporting_workload(self, cursor: ReadCursor) -> bool:
         """Whether a cursor's group has a built-in member, which reports each record and processes them in order."""
-        return bool(cursor.group) and any(one.group == cursor.group for one in self._timeline.setting.clients.values())
+        return bool(cursor.group) and any(
+            client.group == cursor.group for client in self._timeline.setting.clients.values()
+        )
 
     def moves(self, cursor: ReadCursor) -> list[Move]:
         """Return a cursor's moves since the mark."""
@@ -145,7 +147,7 @@ class LedgerReads(GroupCursors):
         abandons_fetches = lookup is not None and cursor.has_new_owner  # even if it resumes where they ended
         if offset == -1 or (offset == cursor.position and not abandons_fetches):
             return None
-        if any(one.time_us >= time_us for one in cursor.moves[-1:]):
+        if cursor.moves and cursor.moves[-1].time_us >= time_us:
             return None
         return Move(offer.cause, time_us, client, cursor.position, offset, lookup, offer.cause_us, cursor.has_new_owner)
 
@@ -221,7 +223,7 @@ class LedgerReads(GroupCursors):
         """Whether a fetch that continues its stream may also be the first after an assignment."""
         cursor = stream.cursor
         if not cursor.group:
-            return any(client in one.clients for one in self.cursors[cursor.key].values())
+            return any(client in grouped.clients for grouped in self.cursors[cursor.key].values())
         offer = self._offers[client, cursor.key].get(cursor)
         is_former_owner = offer is not None and not offer.leads_to(stream.position)
         return cursor.is_resuming and not is_former_owner
@@ -231,7 +233,9 @@ class LedgerReads(GroupCursors):
         cursor, offer = stream.cursor, stream.bypassed
         if offer is not None and cursor.has_used_last_fetch:  # so the lookups after it only measured the lag
             own, fetched_us = cursor.connection, stream.fetched_us
-            offer.resets = [one for one in offer.resets if one.connection is not own or one.time_us <= fetched_us]
+            offer.resets = [
+                reset for reset in offer.resets if reset.connection is not own or reset.time_us <= fetched_us
+            ]
         if offer is not None and offer.leads_to(offset):
             self._offers[client, cursor.key].setdefault(cursor, offer)
             if cursor.moves and (cursor.moves[-1].time_us, cursor.moves[-1].cause) == (stream.fetched_us, "seek"):
@@ -241,7 +245,7 @@ class LedgerReads(GroupCursors):
         """If a connection follows its own reset, the fetch that bypassed it on another one was a former owner's."""
         for cursor in self.cursors[key].values():
             offer = self._bypassed(cursor)
-            if offer and any(one.connection is connection and one.offset == offset for one in offer.resets):
+            if offer and any(reset.connection is connection and reset.offset == offset for reset in offer.resets):
                 self._offers[connection.client, key].setdefault(cursor, offer)
 
     def _reposition(
@@ -252,7 +256,9 @@ class LedgerReads(GroupCursors):
         Returns its cursor, and the lookup that preceded it.
         """
         key, client = log.key, connection.client
-        listing = next((one for one in reversed(self._listings[connection, key]) if one.offset == offset), None)
+        listing = next(
+            (listed for listed in reversed(self._listings[connection, key]) if listed.offset == offset), None
+        )
         stream = self._streams.get((connection, key))
         was_rejected = self._rejected_us(client, key) >= (stream.fetched_us if stream else 0)
         cursor = self._attribute(connection, log, offset, is_seek=listing is not None and not was_rejected)
@@ -266,9 +272,8 @@ class LedgerReads(GroupCursors):
         # A member that was cut off continues its latest fetch, or repeats it if the response did not arrive.
         expected = (() if own is None else (own.start, own.stop)) if is_former_owner else (cursor.position,)
         is_known = offset in expected and not is_resumed
-        if not (is_continued or is_known) or (
-            is_resumed and (cursor.is_resuming or cursor.connection is not connection)
-        ):
+        is_new_start = is_resumed and (cursor.is_resuming or cursor.connection is not connection)
+        if is_new_start or not (is_continued or is_known):
             cursor.clients[client] = None
             if not is_resumed:  # it may have resumed, and moved on before its first record
                 self._settle(cursor, log)
@@ -311,9 +316,11 @@ class LedgerReads(GroupCursors):
             if self._is_outsider(cursor, connection):
                 continue
             is_expected = client in cursor.clients or cursor.owner is None
-            if any(one.connection is connection for one in offer.resets) or (is_expected and offer.offset == offset):
+            if any(reset.connection is connection for reset in offer.resets) or (
+                is_expected and offer.offset == offset
+            ):
                 return cursor
-        for cursor in sorted(self.cursors[key].values(), key=lambda one: one.is_read_by_other(connection)):
+        for cursor in sorted(self.cursors[key].values(), key=lambda candidate: candidate.is_read_by_other(connection)):
             is_candidate = client in cursor.clients and cursor.may_be_member(connection)
             if is_candidate and _continues(cursor, log, offers.get(cursor), offset, is_seek=is_seek):
                 return cursor
@@ -335,10 +342,9 @@ class LedgerReads(GroupCursors):
         if log is not None:
             self._settle(cursor, log)
         self._offers[event.client, cursor.key][cursor] = Offer(traced.time_us, event.offset, *reason)
-        if event.offset >= 0 and log is not None and (cursor.commit is None or event.offset > cursor.commit.offset):
-            self._commit(
-                cursor, LedgerCommit(event.offset, traced.time_us, "")
-            )  # its response was lost, or is not traced
+        is_unseen_commit = event.offset >= 0 and (cursor.commit is None or event.offset > cursor.commit.offset)
+        if is_unseen_commit and log is not None:  # its response was lost, or is not traced
+            self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
         has_ended = cursor.connection is not None and cursor.connection.is_closed_by_client
         if cursor.owner is None and has_ended and event.client in cursor.clients:
             cursor.replaced_us = traced.time_us
@@ -347,7 +353,7 @@ class LedgerReads(GroupCursors):
         key = partition_key(event.topic, event.partition)
         connection = self._connections.get(traced.node, event.connection, event.client)
         listing = Listing(traced.time_us, connection, event.timestamp, event.offset)
-        others = [one for one in self._listings[connection, key] if one.timestamp != event.timestamp]
+        others = [earlier for earlier in self._listings[connection, key] if earlier.timestamp != event.timestamp]
         self._listings[connection, key] = [*others[-1:], listing]
         self.listed[event.client, key].add(event.offset)
         if stream := self._streams.get((connection, key)):
@@ -360,7 +366,7 @@ class LedgerReads(GroupCursors):
         waiting += filter(None, (self._awaited_reset(cursor, connection) for cursor in self.cursors[key].values()))
         own = [offer for offer in waiting if offer.resets and offer.resets[0].connection is connection]
         for offer in (own or [offer for offer in waiting if not offer.resets])[:1]:
-            if all(one.timestamp != event.timestamp for one in offer.resets):  # a later one only measures the lag
+            if all(reset.timestamp != event.timestamp for reset in offer.resets):  # a later one only measures the lag
                 offer.resets.append(listing)
 
     def _may_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
@@ -401,7 +407,8 @@ class LedgerReads(GroupCursors):
             offer = self._offers[client, key].get(cursor) if cursor.is_resuming else None
             position = cursor.position if offer is None else offer.offset
             # The log may have grown since the rejection, which concerns only a position that is older than it.
-            moved_us = max((one.time_us for one in cursor.moves[-1:]), default=0) if offer is None else offer.time_us
+            last_move_us = cursor.moves[-1].time_us if cursor.moves else 0
+            moved_us = last_move_us if offer is None else offer.time_us
             end = leader.end_before(rejected_us + 1) if max(moved_us, leader.began_us) <= rejected_us else leader.end
             if position >= 0 and not log.start_offset <= position <= end:
                 self._settle(cursor, log)
@@ -433,7 +440,7 @@ class LedgerReads(GroupCursors):
             cursors = [self.cursor(event.group, event.topic, event.partition)]
         else:
             known = self.cursors[partition_key(event.topic, event.partition)].values()
-            cursors = [one for one in known if one.is_active] or [one for one in known if one.clients]
+            cursors = [cursor for cursor in known if cursor.is_active] or [cursor for cursor in known if cursor.clients]
         if len(cursors) == 1:
             self._adopt_only_reader(cursors[0], event.offset)
             self._process(cursors[0], event.offset, traced.time_us, "")
@@ -447,7 +454,7 @@ class LedgerReads(GroupCursors):
         if cursor.connection is not None or cursor.owner is not None:
             return
         readers = (*self.cursors[cursor.key].values(), *self.ungrouped[cursor.key].values())
-        fetchers = [one for one in readers if one.latest_delivery(offset) is not None]
+        fetchers = [reader for reader in readers if reader.latest_delivery(offset) is not None]
         if len(fetchers) == 1 and not fetchers[0].group:
             self._adopt(cursor, next(iter(fetchers[0].clients)))
 
@@ -530,8 +537,8 @@ class LedgerReads(GroupCursors):
         if other is None or log is None or other.latest_delivery(committed - 1) is None:
             return
         offer = self._offers[client, cursor.key].get(cursor)
-        for move in other.moves[:1]:
-            first = replace(move, previous=cursor.position)
+        if other.moves:
+            first = replace(other.moves[0], previous=cursor.position)
             other.moves[0] = explain_move(first, cursor, log, offer, None, was_rejected=False)
         cursor.continue_with(other)
         self._reassign_streams(cursor, client)

@@ -85,9 +85,9 @@ class Repetitions:
             or bool(late.attempts)
             or (predates_connection and self.had_fault(late, 0))
             or any(
-                (one.event.client, one.event.topic, one.event.partition) == key
-                and one.arrived_us <= overtaker.appended_us
-                for one in rejections
+                (rejection.event.client, rejection.event.topic, rejection.event.partition) == key
+                and rejection.arrived_us <= overtaker.appended_us
+                for rejection in rejections
             )
         )
 
@@ -97,20 +97,20 @@ class Repetitions:
         A restarted client has nothing to retry, and a response that was sent can only be lost through a fault.
         """
         between = range(original.appended_us, copy.connection.opened_us + 1)
-        if any(one.fired_us in between and self._ends(one, copy) for one in self._faults()):
+        if any(fault.fired_us in between and self._ends(fault, copy) for fault in self._faults()):
             return False
         return original.acknowledged_us is None or self.had_fault(copy, original.appended_us)
 
     def had_fault(self, batch: LedgerBatch, since_us: int) -> bool:
         """Whether a fault that a batch's client survived was active between a time and the batch's append."""
         return any(
-            one.fired_us <= batch.appended_us and (one.ended_us is None or one.ended_us >= since_us)
-            for one in self._faults()
-            if not self._ends(one, batch)
+            step.fired_us <= batch.appended_us and (step.ended_us is None or step.ended_us >= since_us)
+            for step in self._faults()
+            if not self._ends(step, batch)
         )
 
     def _faults(self) -> list[Firing]:
-        return [one for one in self._steps.firings.values() if one.event.action not in _NO_FAULTS]
+        return [step for step in self._steps.firings.values() if step.event.action not in _NO_FAULTS]
 
     def _ends(self, firing: Firing, batch: LedgerBatch) -> bool:
         """Whether a step terminated a batch's client."""
@@ -122,4 +122,4 @@ def _timestamp(batch: LedgerBatch, offset: int, records: StoredRecords) -> int |
     """Return the timestamp that the client gave a record. With LogAppendTime, only the trace has it."""
     if offset == batch.event.base_offset and batch.event.first_timestamp >= 0:
         return batch.event.first_timestamp
-    return next((one.timestamp for one in records.get(batch, ()) if one.offset == offset), None)
+    return next((record.timestamp for record in records.get(batch, ()) if record.offset == offset), None)

@@ -31,11 +31,11 @@ def has_every_poll(run: RecordedRun, recorded: ReadCursor, observed: ReadCursor,
 
 def _first_unpolled(ledger: Ledger, recorded: ReadCursor, observed: ReadCursor) -> int | None:
     """Return a record that a group fetched and committed, and that its histories neither polled nor jumped over."""
-    jumps = (one for one in recorded.moves if one.cause not in ("committed-offset", "unknown"))
-    known = Ranges(*(range(max(0, one.previous), one.offset) for one in jumps)) | observed.fetched_compacted
+    jumps = (move for move in recorded.moves if move.cause not in ("committed-offset", "unknown"))
+    known = Ranges(*(range(max(0, move.previous), move.offset) for move in jumps)) | observed.fetched_compacted
     for polled in recorded.delivered.values():
         known |= polled
-    committed = max((one.offset for one in observed.commits), default=0)
+    committed = max((commit.offset for commit in observed.commits), default=0)
     for log in ledger.timeline.logs[observed.key]:
         for origin in log.leaders:
             fetched = observed.delivered.get(origin, Ranges()).below(committed) - known - _once_aborted(ledger, origin)
@@ -47,7 +47,7 @@ def _first_unpolled(ledger: Ledger, recorded: ReadCursor, observed: ReadCursor) 
 
 def _once_aborted(ledger: Ledger, origin: Leadership) -> Ranges:
     """Return the records whose first marker was an abort. If that is lost, the next marker can commit them."""
-    markers = ((one, ledger.transactions.marker(one)) for one in ledger.writes.transactional(origin))
+    markers = ((batch, ledger.transactions.marker(batch)) for batch in ledger.writes.transactional(origin))
     return Ranges(*(batch.offsets for batch, marker in markers if marker and not marker.event.is_commit))
 
 

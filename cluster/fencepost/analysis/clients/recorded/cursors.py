@@ -59,7 +59,7 @@ def repeating_move(earlier: Work, later: Work) -> Move | None:
     if earlier.delivery is later.delivery:
         return None
     moves = filter(None, (later.delivery.move, earlier.delivery.move))
-    return max(moves, key=lambda one: one.time_us, default=None)
+    return max(moves, key=lambda move: move.time_us, default=None)
 
 
 class RecordedCursors:
@@ -77,7 +77,7 @@ class RecordedCursors:
         if not self._are_all_recorded(observed, members, steps):
             return None
         members = self._without_monitors(observed, members, steps)
-        members = {name: one for name, one in members.items() if not self._only_peeks(one, observed, steps)}
+        members = {name: member for name, member in members.items() if not self._only_peeks(member, observed, steps)}
         records, positions = (
             PolledRecords(self._run, observed.key, steps),
             Positions(self._ledger, observed, members),
@@ -85,7 +85,7 @@ class RecordedCursors:
         deliveries: defaultdict[int, list[PolledOffset]] = defaultdict(list)
         latest: dict[Client, PolledOffset] = {}
         work: list[Work] = []
-        for step in merge(steps, self._steps.errors["OffsetFetch"], key=lambda one: one.number):
+        for step in merge(steps, self._steps.errors["OffsetFetch"], key=lambda entry: entry.number):
             if isinstance(step.event, RecordsPolled) and step.node in members:
                 for polled in records.deliveries(members[step.node], step):
                     positions.polled(polled)
@@ -99,8 +99,8 @@ class RecordedCursors:
             else:
                 positions.follow(step)
         cursor = self._new_cursor(observed)
-        self._add_polls(cursor, positions.moves(), [one for same in deliveries.values() for one in same])
-        if not all(one.is_simulated for one in members.values()):  # a member may be unwatched, or watched late
+        self._add_polls(cursor, positions.moves(), [polled for same in deliveries.values() for polled in same])
+        if not all(member.is_simulated for member in members.values()):  # a member may be unwatched, or watched late
             if not deliveries or not has_every_poll(self._run, cursor, observed, work):
                 return None
             if not work:  # nothing shows whether an unwatched member had these records, and did not commit them
@@ -111,21 +111,23 @@ class RecordedCursors:
 
     def _abandoned(self, deliveries: Mapping[int, Sequence[PolledOffset]]) -> Ranges:
         """Return the offsets below the seek from which the group read last, if their consumers had ended by then."""
-        last = max((same[-1] for same in deliveries.values()), key=lambda one: one.poll.number, default=None)
+        last = max((same[-1] for same in deliveries.values()), key=lambda polled: polled.poll.number, default=None)
         seek = None if last is None else last.move
         if seek is None or seek.cause != "seek":
             return Ranges()
         passed = (offset for offset in sorted(deliveries) if offset < seek.offset)
-        return Ranges.of(at for at in passed if all(one.consumer.has_ended(seek.time_us) for one in deliveries[at]))
+        return Ranges.of(
+            at for at in passed if all(polled.consumer.has_ended(seek.time_us) for polled in deliveries[at])
+        )
 
     def _members(self, observed: ReadCursor) -> dict[str, Client]:
         """Return a group's consumers. One that cannot name its group is a member if no other client reads."""
         is_only_reader = self._ledger.reads.readers(observed.key) == [observed]
         return {
-            name: one
-            for name, one in self._ledger.histories.instances.items()
-            if one.role == "consumer"
-            if one.group == observed.group or (is_only_reader and not (one.group or one.is_simulated))
+            name: client
+            for name, client in self._ledger.histories.instances.items()
+            if client.role == "consumer"
+            if client.group == observed.group or (is_only_reader and not (client.group or client.is_simulated))
         }
 
     def _without_monitors(
@@ -137,13 +139,15 @@ class RecordedCursors:
         """
         polls, commits = self._steps.polls, self._steps.by_instance
         has_reader = any(polls[name] for name in members)
-        seekers = {one.node for one in steps if has_reader and isinstance(one.event, SeekCalled)}
+        seekers = {step.node for step in steps if has_reader and isinstance(step.event, SeekCalled)}
         monitors = {name for name in seekers if not polls[name] and not commits[name]}
         for step in _assignments(observed, steps) if monitors else ():
             running = (
-                one for one in members.values() if one.opened_us <= step.time_us and not one.has_ended(step.time_us)
+                member
+                for member in members.values()
+                if member.opened_us <= step.time_us and not member.has_ended(step.time_us)
             )
-            owners = {one.name for one in running if one.may_own(step.connection)}
+            owners = {member.name for member in running if member.may_own(step.connection)}
             if owners <= monitors:
                 monitors -= owners
         return {name: one for name, one in members.items() if name not in monitors}
@@ -151,20 +155,20 @@ class RecordedCursors:
     def _only_peeks(self, consumer: Client, observed: ReadCursor, steps: Sequence[Step]) -> bool:
         """Whether a consumer read ahead of its group without joining it, and without committing or reporting that."""
         assignments = _assignments(observed, steps)
-        later = (one for one in assignments if consumer.opened_us <= one.time_us)
-        may_have_joined = any(consumer.may_own(one.connection) for one in later)
+        later = (assignment for assignment in assignments if consumer.opened_us <= assignment.time_us)
+        may_have_joined = any(consumer.may_own(assignment.connection) for assignment in later)
         if not consumer.is_simulated or not assignments or may_have_joined or self._steps.by_instance[consumer.name]:
             return False
-        polls = (one.event for one in steps if one.node == consumer.name and isinstance(one.event, RecordsPolled))
+        polls = (step.event for step in steps if step.node == consumer.name and isinstance(step.event, RecordsPolled))
         first = min((offset for poll in polls for offset in poll.offsets), default=None)
-        reported = [one.event.offset + 1 for one in steps if _is_report_of(observed, one)]
-        committed = [one.offset for one in observed.commits]
+        reported = [step.event.offset + 1 for step in steps if _is_report_of(observed, step)]
+        committed = [commit.offset for commit in observed.commits]
         return first is not None and bool(committed) and max(reported + committed) <= first
 
     def _are_all_recorded(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> bool:
-        owners = (one.connection for one in _assignments(observed, steps))
+        owners = (assignment.connection for assignment in _assignments(observed, steps))
         is_known = bool(members) and observed.key in self._ledger.timeline.logs
-        return is_known and all(any(one.may_own(owner) for one in members.values()) for owner in owners)
+        return is_known and all(any(member.may_own(owner) for member in members.values()) for owner in owners)
 
     def _new_cursor(self, observed: ReadCursor) -> RecordedCursor:
         shared = {name: getattr(observed, name) for name in _FROM_BROKERS}
@@ -176,26 +180,20 @@ class RecordedCursors:
     def _add_polls(
         self, cursor: RecordedCursor, moves: Sequence[tuple[int, Move]], polled: Sequence[PolledOffset]
     ) -> None:
-        resets = (one for one in cursor.commits if one.is_by_operator)
-        events: list[tuple[tuple[int, ...], Move | PolledOffset]] = [
-            *(
-                ((one.time_us,), Move("operator-reset", one.time_us, "", -1, one.offset, None, one.time_us))
-                for one in resets
-            ),
-            *(((move.time_us, number), move) for number, move in moves),
-            *(((one.poll.time_us, one.poll.number, one.offset), one) for one in polled),
-        ]
+        moved: list[tuple[tuple[int, ...], Move | PolledOffset]] = []
+        for commit in cursor.commits:
+            if commit.is_by_operator:
+                reset = Move("operator-reset", commit.time_us, "", -1, commit.offset, None, commit.time_us)
+                moved.append(((commit.time_us,), reset))
+        moved += [((move.time_us, number), move) for number, move in moves]
+        moved += [((record.poll.time_us, record.poll.number, record.offset), record) for record in polled]
         logs = self._ledger.timeline.logs[cursor.key]
-        for (time_us, *_), one in sorted(events, key=lambda pair: pair[0]):
-            if isinstance(one, Move):
-                cursor.move(one, next((log for log in logs if log.removal and log.removal.time_us > time_us), logs[-1]))
-                continue
-            cursor.deliver(
-                one.origin, one.offset, one.offset + 1, time_us, one.client, committed_only=one.committed_only
-            )
-            cursor.position, cursor.positions[one.log] = one.offset + 1, TimedOffset(one.offset + 1, time_us)
-            cursor.clients[one.client], cursor.is_active = None, True
-            cursor.connection = cursor.connection or one.poll.connection
+        for (time_us, *_), event in sorted(moved, key=lambda pair: pair[0]):
+            if isinstance(event, Move):
+                removed_later = (log for log in logs if log.removal and log.removal.time_us > time_us)
+                cursor.move(event, next(removed_later, logs[-1]))
+            else:
+                _add_poll(cursor, event)
 
     def _add_work(self, cursor: RecordedCursor, reports: Sequence[Work]) -> None:
         by_record: defaultdict[RecordId, list[Work]] = defaultdict(list)
@@ -204,7 +202,7 @@ class RecordedCursors:
         kept = [
             work for record, same in by_record.items() for work in _in_order(self._not_undone(cursor, record, same))
         ]
-        for work in sorted(kept, key=lambda one: one.report.number):
+        for work in sorted(kept, key=lambda kept_work: kept_work.report.number):
             delivery, time_us = work.delivery, work.report.time_us
             earlier = cursor.work.setdefault((delivery.origin, delivery.offset), [])
             if not earlier:
@@ -239,11 +237,11 @@ class RecordedCursors:
 
     def _is_same_work(self, work: Work, aborted: Transaction, rewritten: Sequence[Transaction]) -> bool:
         """Whether output that equals an aborted transaction's is its repetition. Other input can have equal output."""
-        end, steps = max(one.end for one in rewritten), self._steps
+        end, steps = max(transaction.end for transaction in rewritten), self._steps
         new_input = steps.polls[work.delivery.consumer.name], steps.first_reports[work.report.event.group]
-        has_new_input = any(bisect_left(one, aborted.end) < bisect_left(one, end) for one in new_input)
-        is_replaced = any(work.delivery.consumer.has_ended(one.began.time_us) for one in rewritten)
-        committed = Counter(content for one in dict.fromkeys(rewritten) for content in one.output)
+        has_new_input = any(bisect_left(numbers, aborted.end) < bisect_left(numbers, end) for numbers in new_input)
+        is_replaced = any(work.delivery.consumer.has_ended(transaction.began.time_us) for transaction in rewritten)
+        committed = Counter(content for transaction in dict.fromkeys(rewritten) for content in transaction.output)
         return not (has_new_input or is_replaced) or is_carried_over(Counter(aborted.output), committed)
 
     def _doubt(self, cursor: RecordedCursor, anomaly: str, work: Work, rollback: Rollback) -> None:
@@ -257,17 +255,25 @@ class RecordedCursors:
         self._run.add_doubt(anomaly, doubt)
 
 
+def _add_poll(cursor: RecordedCursor, polled: PolledOffset) -> None:
+    time_us, end = polled.poll.time_us, polled.offset + 1
+    cursor.deliver(polled.origin, polled.offset, end, time_us, polled.client, committed_only=polled.committed_only)
+    cursor.position, cursor.positions[polled.log] = end, TimedOffset(end, time_us)
+    cursor.clients[polled.client], cursor.is_active = None, True
+    cursor.connection = cursor.connection or polled.poll.connection
+
+
 def _in_order(reports: Sequence[Work]) -> list[Work]:
     """Pair a consumer's reports of one record with its polls in order. A queue may have held several at once."""
     by_consumer: defaultdict[Client, list[PolledOffset]] = defaultdict(list)
-    for work in sorted(reports, key=lambda one: one.delivery.poll.number, reverse=True):
+    for work in sorted(reports, key=lambda reported: reported.delivery.poll.number, reverse=True):
         by_consumer[work.delivery.consumer].append(work.delivery)
     return [work._replace(delivery=by_consumer[work.delivery.consumer].pop()) for work in reports]
 
 
 def _assignments(cursor: ReadCursor, steps: Sequence[Step]) -> list[Step]:
-    found = (one for one in steps if isinstance(one.event, GroupAssigned | ConsumerAssigned))
-    return [one for one in found if one.event.group == cursor.group]
+    found = (step for step in steps if isinstance(step.event, GroupAssigned | ConsumerAssigned))
+    return [step for step in found if step.event.group == cursor.group]
 
 
 def _is_report_of(cursor: ReadCursor, step: Step) -> bool:
@@ -277,4 +283,6 @@ def _is_report_of(cursor: ReadCursor, step: Step) -> bool:
         return False
     if event.group:
         return event.group == cursor.group
-    return event.offset == cursor.unwritten_report or any(event.offset in one for one in cursor.processed.values())
+    return event.offset == cursor.unwritten_report or any(
+        event.offset in offsets for offsets in cursor.processed.values()
+    )

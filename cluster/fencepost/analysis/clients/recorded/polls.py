@@ -136,19 +136,20 @@ class PolledRecords:
         self._run = run
         self._key = key
         self._logs = [log for log in run.ledger.timeline.logs.get(key, ()) if log.leaders]
-        self._fetches = [one for one in steps if isinstance(one.event, clients.RecordsFetched)]
+        self._fetches = [step for step in steps if isinstance(step.event, clients.RecordsFetched)]
         self._unfiltered: dict[Client, Ranges] = {}
 
     def deliveries(self, consumer: Client, poll: Step) -> Iterator[PolledOffset]:
         """Yield the records of a poll. One that no log of this cluster ever had is left out."""
         event: histories.RecordsPolled = poll.event
         for offset, timestamp, checksum in zip(event.offsets, event.timestamps, event.checksums, strict=True):
-            logs = [log for log in self._logs if any(offset < one.end for one in log.leaders)]
-            held = [(log, one) for log in logs for one in log.appenders(offset) or log.leaders[:1]]
+            logs = [log for log in self._logs if any(offset < leader.end for leader in log.leaders)]
+            held = [(log, leader) for log in logs for leader in log.appenders(offset) or log.leaders[:1]]
             fetch = self._fetch(consumer, poll, offset)
             if len(held) > 1:
-                held.sort(key=lambda one: self._match(one, offset, timestamp, checksum, fetch))
-            for log, origin in held[-1:]:
+                held.sort(key=lambda holder: self._match(holder, offset, timestamp, checksum, fetch))
+            if held:
+                log, origin = held[-1]
                 client = consumer.client_id or (fetch.event.client if fetch else consumer.name)
                 is_filtered = fetch is not None and offset not in self._unfiltered_offsets(consumer)
                 yield PolledOffset(consumer, poll, offset, timestamp, checksum, client, log, origin, is_filtered)
@@ -156,14 +157,18 @@ class PolledRecords:
     def _unfiltered_offsets(self, consumer: Client) -> Ranges:
         """Return what a consumer may have fetched with read_uncommitted. Another can have the same client ID."""
         if consumer not in self._unfiltered:
-            own = (one.event for one in self._fetches if consumer.may_own(one.connection))
-            offsets = (range(one.first_offset, one.last_offset + 1) for one in own if not one.committed_only)
+            own = (fetch_event.event for fetch_event in self._fetches if consumer.may_own(fetch_event.connection))
+            offsets = (
+                range(fetch_event.first_offset, fetch_event.last_offset + 1)
+                for fetch_event in own
+                if not fetch_event.committed_only
+            )
             self._unfiltered[consumer] = Ranges(*offsets)
         return self._unfiltered[consumer]
 
     def _fetch(self, consumer: Client, poll: Step, offset: int) -> Step | None:
         """Return the last response before a poll that gave its client an offset."""
-        for index in reversed(range(bisect_right(self._fetches, poll.number, key=lambda one: one.number))):
+        for index in reversed(range(bisect_right(self._fetches, poll.number, key=lambda step: step.number))):
             fetch = self._fetches[index]
             if fetch.event.first_offset <= offset <= fetch.event.last_offset and consumer.may_own(fetch.connection):
                 return fetch
@@ -194,25 +199,24 @@ def work_on(
     """Return the work of a report, given all `deliveries` of its offset, and each consumer's `latest` of any."""
     own = delivery.consumer
 
-    def is_neighbor(one: PolledOffset) -> bool:
-        return one.consumer is not own and one.consumer.host == own.host
+    def is_neighbor(other: PolledOffset) -> bool:
+        return other.consumer is not own and other.consumer.host == own.host
 
     others = list(filter(is_neighbor, deliveries))
-    is_taken_over = any(is_neighbor(one) and one.poll.number > delivery.poll.number for one in latest)
-    is_waiting = any(not one.is_reported and not one.consumer.has_ended(report.time_us) for one in others)
-    had_record = any(not one.consumer.has_ended(delivery.poll.time_us) for one in others)
+    is_taken_over = any(is_neighbor(other) and other.poll.number > delivery.poll.number for other in latest)
+    is_waiting = any(not other.is_reported and not other.consumer.has_ended(report.time_us) for other in others)
+    had_record = any(not other.consumer.has_ended(delivery.poll.time_us) for other in others)
     return Work(delivery, report, has_rival=is_taken_over or is_waiting, is_shared=is_taken_over or had_record)
 
 
 def reported_delivery(deliveries: Sequence[PolledOffset], report: Step) -> PolledOffset | None:
     """Return which of the earlier deliveries of an offset a report is for, or None if the record is not certain."""
     event: clients.RecordProcessed = report.event
-    found = [one for one in deliveries if one.checksum == event.checksum] or deliveries
-    found = [one for one in found if one.timestamp == event.timestamp] or found
-    found = [one for one in found if one.consumer.host == event.host] or found
-    found = [one for one in found if report.time_us <= (one.consumer.exited_us or report.time_us)] or found
-    found = [one for one in found if not one.is_reported] or found[-1:]
-    is_one_record = len({one.origin for one in found}) == 1 or {one.checksum for one in found} == {event.checksum} != {
-        -1
-    }
-    return found[-1] if is_one_record else None
+    found = [polled for polled in deliveries if polled.checksum == event.checksum] or deliveries
+    found = [polled for polled in found if polled.timestamp == event.timestamp] or found
+    found = [polled for polled in found if polled.consumer.host == event.host] or found
+    found = [polled for polled in found if report.time_us <= (polled.consumer.exited_us or report.time_us)] or found
+    found = [polled for polled in found if not polled.is_reported] or found[-1:]
+    has_one_leader = len({polled.origin for polled in found}) == 1
+    checksums_match = event.checksum != -1 and {polled.checksum for polled in found} == {event.checksum}
+    return found[-1] if has_one_leader or checksums_match else None

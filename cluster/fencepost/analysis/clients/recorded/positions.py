@@ -73,14 +73,18 @@ class Positions:
 
     def moves(self) -> list[tuple[int, Move]]:
         """Return the moves that happened, each with the number of its step."""
-        happened = (one for one in self._jumps if one.is_expected or one.is_followed or self._is_committed(one.move))
-        return [(one.number, one.move) for one in happened]
+        happened = (
+            jump for jump in self._jumps if jump.is_expected or jump.is_followed or self._is_committed(jump.move)
+        )
+        return [(jump.number, jump.move) for jump in happened]
 
     def _is_committed(self, move: Move) -> bool:
         """Whether only a commit shows where a seek to the end of the log has led."""
         if move.cause != "seek" or not 0 <= move.previous < move.offset:
             return False
-        commits = [one for one in self._observed.commits if one.offset == move.offset and not one.is_by_operator]
+        commits = [
+            commit for commit in self._observed.commits if commit.offset == move.offset and not commit.is_by_operator
+        ]
         if not commits:
             return False
         # Earlier polls cannot explain a commit that follows the seek.
@@ -113,31 +117,38 @@ class Positions:
         consumer = delivery.consumer
         self._polled_us[delivery.offset] = delivery.poll.time_us
         previous = self._latest.get(consumer)
-        since = bisect_left(self._jumps, previous.poll.number if previous else 0, key=lambda one: one.number)
-        recent = [one for one in self._jumps[since:] if consumer in one.consumers]
-        jump = self._leading_to(delivery, [one for one in recent if one.is_expected])
-        if jump is None and previous is not None and self._reaches(previous.offset + 1, delivery):
-            delivery.move = previous.move
+        since = bisect_left(self._jumps, previous.poll.number if previous else 0, key=lambda jump: jump.number)
+        recent = [jump for jump in self._jumps[since:] if consumer in jump.consumers]
+        followed = self._leading_to(delivery, [jump for jump in recent if jump.is_expected])
+        if followed is None and previous is not None and self._reaches(previous.offset + 1, delivery):
+            delivery.move = previous.move  # the consumer simply read on
         else:
-            possible = recent if consumer.is_simulated else [one for one in self._jumps if not one.is_followed]
-            jump = jump or self._leading_to(delivery, possible) or self._without_lookup(delivery, previous, recent)
-            delivery.move, jump.is_followed = jump.move, True
-            if jump.other_end is not None:
-                jump.other_end.is_expected = False
-        for one in recent:
-            is_bypassed = jump is None or one.number > jump.number
-            if is_bypassed and one.move.cause != "seek":
-                one.consumers = [other for other in one.consumers if other is not consumer]
-                one.is_expected &= bool(one.consumers)
-        if consumer.is_simulated:
-            self._needs.pop(consumer, None)
-        if jump is not None:
+            followed = followed or self._unexpected_jump(delivery, previous, recent)
+            delivery.move, followed.is_followed = followed.move, True
+            if followed.other_end is not None:
+                followed.other_end.is_expected = False
             self._unplaced.discard(consumer)
             self._is_new_owner = False
+        self._rule_out(consumer, [jump for jump in recent if followed is None or jump.number > followed.number])
+        if consumer.is_simulated:
+            self._needs.pop(consumer, None)
         self._latest[consumer], self._position = delivery, delivery.offset + 1
 
+    def _unexpected_jump(self, delivery: PolledOffset, previous: PolledOffset | None, recent: Sequence[_Jump]) -> _Jump:
+        """Return the jump that leads to a delivery. On real brokers, an older one may fit, as polls are traced late."""
+        possible = recent if delivery.consumer.is_simulated else [jump for jump in self._jumps if not jump.is_followed]
+        return self._leading_to(delivery, possible) or self._without_lookup(delivery, previous, recent)
+
+    @staticmethod
+    def _rule_out(consumer: Client, bypassed: Sequence[_Jump]) -> None:
+        """Record that a consumer did not follow some lookups. A seek is certain, because its history has it."""
+        for jump in bypassed:
+            if jump.move.cause != "seek":
+                jump.consumers = [other for other in jump.consumers if other is not consumer]
+                jump.is_expected &= bool(jump.consumers)
+
     def _leading_to(self, delivery: PolledOffset, jumps: Sequence[_Jump]) -> _Jump | None:
-        return next((one for one in reversed(jumps) if self._reaches(one.move.offset, delivery)), None)
+        return next((jump for jump in reversed(jumps) if self._reaches(jump.move.offset, delivery)), None)
 
     def _reaches(self, position: int, delivery: PolledOffset) -> bool:
         """Whether a delivery is the next from a position: only markers, aborted and compacted records are between."""
@@ -149,11 +160,11 @@ class Positions:
 
     def _without_lookup(self, delivery: PolledOffset, previous: PolledOffset | None, recent: Sequence[_Jump]) -> _Jump:
         """Add a jump that needs no lookup: back to where the log was truncated (KIP-320), or else an unknown one."""
-        expected = [one.move.offset for one in recent if one.is_expected]
+        expected = [jump.move.offset for jump in recent if jump.is_expected]
         position = expected[-1] if expected else -1 if previous is None else previous.offset + 1
         log, poll = delivery.log, delivery.poll
-        starts = (one.inherited.end for one in log.leaders if diverges_at(log, one.inherited.end, position))
-        start = next((one for one in starts if self._reaches(one, delivery)), None)
+        starts = (leader.inherited.end for leader in log.leaders if diverges_at(log, leader.inherited.end, position))
+        start = next((offset for offset in starts if self._reaches(offset, delivery)), None)
         move = Move("unknown", poll.time_us, delivery.client, position, delivery.offset)
         if start is not None:
             move = replace(move, cause="truncation", offset=start)
@@ -162,20 +173,22 @@ class Positions:
 
     def _senders(self, step: Step) -> list[Client]:
         """Return the members that a request can have come from."""
-        found = (one for one in self._members.values() if one.may_own(step.connection))
-        running = [one for one in found if not one.has_ended(step.time_us)]
-        traced_late = [one for one in running if not one.is_simulated][:1]
-        return [one for one in running if one.opened_us <= step.time_us] or traced_late
+        found = (member for member in self._members.values() if member.may_own(step.connection))
+        running = [member for member in found if not member.has_ended(step.time_us)]
+        traced_late = [member for member in running if not member.is_simulated][:1]
+        return [member for member in running if member.opened_us <= step.time_us] or traced_late
 
     def _is_of_a_member(self, connection: ObservedConnection) -> bool:
         """Whether no consumer outside the group can have a connection."""
-        consumers = (one for one in self._ledger.histories.instances.values() if one.role == "consumer")
-        return all(one.is_simulated and one.name in self._members for one in consumers if one.may_own(connection))
+        consumers = (client for client in self._ledger.histories.instances.values() if client.role == "consumer")
+        return all(
+            client.is_simulated and client.name in self._members for client in consumers if client.may_own(connection)
+        )
 
     def _is_outside_log(self, step: Step) -> bool:
         log = self._ledger.timeline.logs[self._observed.key][-1]
-        start = max((one.below for one in log.deletions if one.time_us <= step.time_us), default=0)
-        ends = [one.end_before(step.time_us) for one in log.leaders if one.began_us <= step.time_us]
+        start = max((deletion.below for deletion in log.deletions if deletion.time_us <= step.time_us), default=0)
+        ends = [leader.end_before(step.time_us) for leader in log.leaders if leader.began_us <= step.time_us]
         return self._position >= 0 and bool(ends) and not start <= self._position <= ends[-1]
 
     def _add(self, step: Step, move: Move, consumers: Sequence[Client], *, is_expected: bool) -> _Jump:
@@ -203,7 +216,7 @@ class Positions:
     def _on_offset_fetched(self, step: Step, event: OffsetFetched) -> None:
         cause, cause_us = self._observed.offers.get((step.time_us, event.offset), ("committed-offset", step.time_us))
         senders = self._senders(step)
-        unplaced = [one for one in senders if one in self._unplaced]
+        unplaced = [sender for sender in senders if sender in self._unplaced]
         if event.offset >= 0:
             move = Move(cause, step.time_us, event.client, self._position, event.offset, None, cause_us)
             self._add(step, move, unplaced or senders, is_expected=bool(unplaced))
@@ -221,14 +234,12 @@ class Positions:
 
     def _on_listed(self, step: Step, event: OffsetListed) -> None:
         self._listed[event.timestamp] = step
-        waiting = [
-            one for one in self._senders(step) if one in self._needs and event.timestamp in self._needs[one].ends
-        ]
+        senders = [member for member in self._senders(step) if member in self._needs]
+        waiting = [member for member in senders if event.timestamp in self._needs[member].ends]
         if not waiting:
             return
-        need = max(
-            (self._needs[one] for one in waiting), key=lambda one: (one.jump is None, one.is_certain, one.cause_us)
-        )
+        needs = (self._needs[member] for member in waiting)
+        need = max(needs, key=lambda need: (need.jump is None, need.is_certain, need.cause_us))
         previous = self._position if need.jump is None else need.jump.move.previous
         if need.jump is not None and (need.jump.move.lookup, event.timestamp) == (LATEST, EARLIEST):
             need.jump.is_expected = False  # its policy is not known, so only a poll can show which end it went to

@@ -74,8 +74,14 @@ class SentRecords:
         equal = self._by_content.get((batch.event.topic, checksum), ())
         if len(equal) > _EQUAL_SENDS_MAX:
             return []
-        found = [one for one in equal if _may_be_in(one, batch) and self._timestamp(one) in (-1, timestamp)]
-        stamped_by_library = [one for one in found if one.timestamp < 0 and self._timestamp(one) == timestamp]
+        found = [
+            candidate
+            for candidate in equal
+            if _may_be_in(candidate, batch) and self._timestamp(candidate) in (-1, timestamp)
+        ]
+        stamped_by_library = [
+            candidate for candidate in found if candidate.timestamp < 0 and self._timestamp(candidate) == timestamp
+        ]
         return stamped_by_library or found
 
     def _identity(self, batch: LedgerBatch, offset: int) -> tuple[int, int]:
@@ -105,7 +111,7 @@ class SentRecords:
 
     def covers(self, batch: LedgerBatch) -> bool:
         """Whether the histories show where each record of a batch belongs in the order of sending."""
-        may_be_resend = any(one.may_own(batch.connection) for one in self._unidentified)
+        may_be_resend = any(producer.may_own(batch.connection) for producer in self._unidentified)
         return not may_be_resend and all(self._is_ordered(batch, offset) for offset in batch.offsets)
 
     def _is_ordered(self, batch: LedgerBatch, offset: int) -> bool:
@@ -135,7 +141,7 @@ class SentRecords:
         latest: dict[tuple[object, ...], _Place] = {}
         stored: set[tuple[str, Send]] = set()
         unknown_clients: set[str] = set()
-        for batch, offset in ((one, held) for one in batches for held in one.offsets):
+        for batch, offset in ((in_log, held) for in_log in batches for held in in_log.offsets):
             if not self._is_ordered(batch, offset):
                 unknown_clients.add(batch.event.client)
                 continue
@@ -153,13 +159,15 @@ class SentRecords:
                     continue
                 stored.add((order, ranked))
                 keys = _ANY_KEY, _UNREADABLE_KEY if record is None else record.key
-                streams = dict.fromkeys((order, one.producer, key) for one in (ranked, send) for key in keys)
+                streams = dict.fromkeys((order, call.producer, key) for call in (ranked, send) for key in keys)
                 ahead = dict.fromkeys(_advance(latest, streams, _Place(ranked.rank, batch, offset)))
-                deleted = (latest.get((order, one.producer, _UNREADABLE_KEY)) for one in (ranked, send))
-                ahead |= dict.fromkeys(one for one in deleted if one is not None and one.rank > ranked.rank)
-                for one in ahead if may_be_late else ():
-                    late, early = range(offset, offset + 1), range(one.offset, one.offset + 1)
-                    yield Overtaken(batch, late, one.batch, early, doubt, send=ranked)
+                deleted = (latest.get((order, call.producer, _UNREADABLE_KEY)) for call in (ranked, send))
+                ahead |= dict.fromkeys(
+                    overtaker for overtaker in deleted if overtaker is not None and overtaker.rank > ranked.rank
+                )
+                for overtaker in ahead if may_be_late else ():
+                    late, early = range(offset, offset + 1), range(overtaker.offset, overtaker.offset + 1)
+                    yield Overtaken(batch, late, overtaker.batch, early, doubt, send=ranked)
 
 
 def _advance(

@@ -39,7 +39,7 @@ class Transaction(Struct, eq=False):
     @property
     def output(self) -> list[tuple[str, int]]:
         """The topic and the checksum of each send."""
-        return [(one.partition.topic, one.checksum) for one in self.sends]
+        return [(send.partition.topic, send.checksum) for send in self.sends]
 
     def offset_of(self, cursor: ReadCursor) -> int:
         """Return the offset that it commits for a group in a partition, or -1."""
@@ -70,19 +70,19 @@ class Transactions:
         """By the topic and the checksum of each of their sends."""
         latest: dict[str, Transaction] = {}
         for producer in run.ledger.histories.instances.values():
-            for one in self._read(producer, steps.by_instance[producer.name]):
+            for transaction in self._read(producer, steps.by_instance[producer.name]):
                 previous = latest.get(_identity(producer))
-                if previous is not None and previous.began.number < one.began.number:
-                    previous.end = min(previous.end, one.began.number)
-                latest[_identity(producer)] = one
-                self._by_producer.setdefault(producer, []).append(one)
-                self._groups[_identity(producer)].update(group for group, _ in one.offsets)
-                self._topics[_identity(producer)].update(send.partition.topic for send in one.sends)
-                if one.outcome == "unknown":
-                    one.outcome = self._outcome_in_logs(one)
-                if one.outcome == "committed":
-                    for content in dict.fromkeys(one.output):
-                        self._committed[content].append(one)
+                if previous is not None and previous.began.number < transaction.began.number:
+                    previous.end = min(previous.end, transaction.began.number)
+                latest[_identity(producer)] = transaction
+                self._by_producer.setdefault(producer, []).append(transaction)
+                self._groups[_identity(producer)].update(group for group, _ in transaction.offsets)
+                self._topics[_identity(producer)].update(send.partition.topic for send in transaction.sends)
+                if transaction.outcome == "unknown":
+                    transaction.outcome = self._outcome_in_logs(transaction)
+                if transaction.outcome == "committed":
+                    for content in dict.fromkeys(transaction.output):
+                        self._committed[content].append(transaction)
 
     def _read(self, producer: Client, steps: Sequence[Step]) -> list[Transaction]:
         found: list[Transaction] = []
@@ -107,23 +107,23 @@ class Transactions:
     def _accepted(self) -> Mapping[tuple[str, int], Sequence[TxnOffsetCommitted]]:
         """The transactional offsets that coordinators accepted, by partition and offset."""
         found: defaultdict[tuple[str, int], list[TxnOffsetCommitted]] = defaultdict(list)
-        for event in (one.event for one in select(self._run.trace, TxnOffsetCommitted)):
+        for event in (traced.event for traced in select(self._run.trace, TxnOffsetCommitted)):
             found[f"{event.topic}-{event.partition}", event.offset].append(event)
         return found
 
     def _group_of(self, transaction: Transaction, partition: str, offset: int) -> str:
         """Return the group of an offset according to its coordinator, if only one fits. librdkafka hides the name."""
-        names = {one.batch.event.transactional_id for one in transaction.sends if one.batch is not None}
+        names = {send.batch.event.transactional_id for send in transaction.sends if send.batch is not None}
         names = names or {transaction.producer.transactional_id} - {""}
         accepted = self._accepted.get((partition, offset), ())
-        groups = {one.group for one in accepted if not names or one.transactional_id in names}
+        groups = {commit.group for commit in accepted if not names or commit.transactional_id in names}
         return groups.pop() if len(groups) == 1 else ""
 
     def _outcome_in_logs(self, transaction: Transaction) -> str:
         """Return the outcome of a transaction whose producer never learned it."""
         run, sends = self._run, transaction.sends
         is_over = not run.is_running or transaction.producer.has_ended(run.time_us)
-        batch = next((one.batch for one in sends if one.batch is not None), None)
+        batch = next((send.batch for send in sends if send.batch is not None), None)
         if batch is not None:
             decision = run.ledger.transactions.decision(batch)
             return "committed" if decision else "aborted" if is_over or decision is False else "unknown"
@@ -135,35 +135,39 @@ class Transactions:
         found = []
         for topic, checksum in dict.fromkeys(transaction.output):
             equal = self._committed.get((topic, checksum), ()) if checksum >= 0 else ()
-            later = [one for one in equal if one.began.number > transaction.began.number]
+            later = [candidate for candidate in equal if candidate.began.number > transaction.began.number]
             if not later:
                 return []
-            found.append(min(later, key=lambda one: one.end))
+            found.append(min(later, key=lambda candidate: candidate.end))
         return found
 
     def rollback(self, work: Work, cursor: ReadCursor) -> Rollback | None:
         """Return the transaction that has, or may have, undone some work."""
         report, offset = work.report, work.delivery.offset
         nearby = list(self._since_poll(work, cursor))
-        finished = (one for one in nearby if one.end < report.number and one.outcome == "committed")
-        unfinished = [one for one in nearby if one.end > report.number]
-        current = [one for one in unfinished if one.began.number < report.number]
-        if committers := {one.producer for one in finished if one.offset_of(cursor) > offset}:
+        committed = (txn for txn in nearby if txn.end < report.number and txn.outcome == "committed")
+        unfinished = [txn for txn in nearby if txn.end > report.number]
+        open_at_report = [txn for txn in unfinished if txn.began.number < report.number]
+        if committers := {txn.producer for txn in committed if txn.offset_of(cursor) > offset}:
             # It was reported after its own commit, unless that was another member's.
-            others = (one for one in current if work.is_shared and committers != {one.producer})
-            return next((Rollback("possible", one) for one in others if one.outcome != "committed"), None)
-        candidates = current or [one for one in unfinished if one.sends and self._groups[_identity(one.producer)]]
+            others = (txn for txn in open_at_report if work.is_shared and committers != {txn.producer})
+            return next((Rollback("possible", txn) for txn in others if txn.outcome != "committed"), None)
+        candidates = open_at_report or [txn for txn in unfinished if txn.sends and self._commits_offsets(txn)]
         # The offsets of an older transaction prove nothing: it may be that of a member that took the partition over.
-        newer = (one for one in candidates if one.began.number > work.delivery.poll.number and not work.has_rival)
-        candidates = [one for one in newer if one.offset_of(cursor) > offset] or candidates
-        candidates = [one for one in candidates if not one.offsets or one.offset_of(cursor) >= 0] or candidates
-        failed = [one for one in candidates if one.outcome != "committed"]
+        newer = (txn for txn in candidates if txn.began.number > work.delivery.poll.number and not work.has_rival)
+        candidates = [txn for txn in newer if txn.offset_of(cursor) > offset] or candidates
+        candidates = [txn for txn in candidates if not txn.offsets or txn.offset_of(cursor) >= 0] or candidates
+        failed = [txn for txn in candidates if txn.outcome != "committed"]
         if not failed:
             return None
-        if not current:
+        if not open_at_report:
             return Rollback("later", failed[0])
-        is_certain = all(one.outcome == "aborted" and self._groups[_identity(one.producer)] for one in candidates)
+        is_certain = all(txn.outcome == "aborted" and self._commits_offsets(txn) for txn in candidates)
         return Rollback("undone" if is_certain else "possible", failed[0])
+
+    def _commits_offsets(self, transaction: Transaction) -> bool:
+        """Whether a transaction's producer, or a successor, has sent a group's offsets in any transaction."""
+        return bool(self._groups[_identity(transaction.producer)])
 
     def _since_poll(self, work: Work, cursor: ReadCursor) -> Iterator[Transaction]:
         """Yield the last transaction between a poll and its report, and the next, of each producer that may matter."""
@@ -174,8 +178,12 @@ class Transactions:
             is_unrelated = cursor.group not in groups if groups else cursor.key.topic in topics
             is_running = producer.opened_us <= report.time_us and not producer.has_ended(report.time_us)
             if producer.host in hosts and is_running and not is_unrelated:
-                index = bisect_left(own, report.number, key=lambda one: one.end)
-                yield from (one for one in own[max(0, index - 1) : index + 1] if one.end > work.delivery.poll.number)
+                index = bisect_left(own, report.number, key=lambda transaction: transaction.end)
+                yield from (
+                    transaction
+                    for transaction in own[max(0, index - 1) : index + 1]
+                    if transaction.end > work.delivery.poll.number
+                )
 
 
 def _identity(producer: Client) -> str:
