@@ -101,7 +101,9 @@ class ProducerCauses:
     def _by_arrival(self) -> Mapping[tuple[str, int, str], LedgerBatch]:
         """The batches of users' clients by client, time and partition. An empty partition stands for any."""
         batches = self._evidence.observed
-        return {(one.event.client, one.appended_us, key): one for one in batches for key in (str(one.log.key), "")}
+        return {
+            (batch.event.client, batch.appended_us, key): batch for batch in batches for key in (str(batch.log.key), "")
+        }
 
     def duplicated_by_workload(
         self, finding: Finding, original: LedgerBatch, copy: LedgerBatch
@@ -151,23 +153,23 @@ class ProducerCauses:
 
     def _producer_reloaded(self, original: LedgerBatch, copy: LedgerBatch) -> PermittedAnomaly | None:
         """Explain a copy with a new producer epoch, after a leader that had reloaded its log rejected a retry."""
-        one, other = original.event, copy.event
-        has_new_epoch = 0 <= one.producer_id == other.producer_id and one.producer_epoch < other.producer_epoch
+        first, second = original.event, copy.event
+        has_new_epoch = 0 <= first.producer_id == second.producer_id and first.producer_epoch < second.producer_epoch
         if not has_new_epoch or not may_be_retry(original, copy):
             return None
         for rejection in self._writes.rejections:
             retry, node = rejection.event, rejection.connection.node
             is_unrecognized = (
                 retry.error == "OUT_OF_ORDER_SEQUENCE_NUMBER"
-                and _sequence_owner(retry) == _sequence_owner(one)
-                and retry.base_sequence <= one.base_sequence
+                and _sequence_owner(retry) == _sequence_owner(first)
+                and retry.base_sequence <= first.base_sequence
                 and original.appended_us <= rejection.arrived_us <= copy.appended_us
             )
             if is_unrecognized and (reloaded := self._reload_before(retry, node, rejection.arrived_us)):
                 when = self._losses.at(
                     rejection.arrived_us + retry.latency_us, ProduceCompleted, node=node, error=retry.error
                 )
-                resent = facts.Resent(self.append_of(copy), other.client)
+                resent = facts.Resent(self.append_of(copy), second.client)
                 return contract.PRODUCER_STATE_RELOADED.because(reloaded, facts.RetryRejected(when), resent)
         return None
 
@@ -178,8 +180,8 @@ class ProducerCauses:
         """
         if stored.log is not renewed.log or not stored.survives or not _is_in_new_epoch(stored, renewed):
             return None
-        own = (one for one in self._writes.batches if one.event.producer_id == stored.event.producer_id)
-        first = next((one for one in own if one.log is stored.log and one.survives), stored)
+        own = (batch for batch in self._writes.batches if batch.event.producer_id == stored.event.producer_id)
+        first = next((batch for batch in own if batch.log is stored.log and batch.survives), stored)
         for rejection in self._writes.rejections:
             retry = rejection.event
             is_out_of_order = retry.error == "OUT_OF_ORDER_SEQUENCE_NUMBER"
@@ -217,16 +219,16 @@ class ProducerCauses:
         """Explain a record whose predecessor in the order of sending is at the later offset `previous`."""
         own, late = (self._writes.at(finding.partition, offset) for offset in (finding.offset, finding.previous))
         if finding.batch is not None:
-            stored = [one for one in late if one.survives and one.log.removal is None] or late
+            stored = [batch for batch in late if batch.survives and batch.log.removal is None] or late
             if finding.send is not None:
                 return self._late_send(finding.send, finding.batch, stored[-1], finding.previous)
             return self._sent_late(finding, finding.repetition, stored[-1]) if finding.repetition and stored else None
-        held = [(one, finding.previous) for one in late] + [(one, finding.offset) for one in own]
+        held = [(batch, finding.previous) for batch in late] + [(batch, finding.offset) for batch in own]
         # A lost batch is the likely cause only if the client got its offset. Others had merely held the same one.
         acknowledged = (pair for pair in held if pair[0].event.client == finding.process and not pair[0].is_pending)
         return (
             first_permission(self.dropped(*pair) for pair in acknowledged)
-            or first_permission(self._overtaken(finding, one, other) for one in own for other in late)
+            or first_permission(self._overtaken(finding, batch, other) for batch in own for other in late)
             or first_permission(self.dropped(*pair) for pair in held)
         )
 
@@ -238,7 +240,8 @@ class ProducerCauses:
             failed = facts.SendFailed(when, late.event.client, send.error)
         if senders != [send]:
             return (contract.SENT_AGAIN if send in senders else contract.SENT_LATE).because(failed, appended)
-        first = next((self.attempted("the first attempt", one) for one in late.attempts[:1] if one is not late), None)
+        is_retry = bool(late.attempts) and late.attempts[0] is not late
+        first = self.attempted("the first attempt", late.attempts[0]) if is_retry else None
         if _is_in_new_epoch(overtaker, late):
             return contract.RETRY_IN_NEW_EPOCH.because(first, appended)
         if late.event.producer_id >= 0:
@@ -283,6 +286,6 @@ def _has_same_sequence(original: LedgerBatch, copy: LedgerBatch) -> bool:
 
 def _is_in_new_epoch(earlier: Attempt, later: LedgerBatch) -> bool:
     """Whether a producer raised its own epoch between two attempts. A restarted one gets a new ID instead."""
-    one, other = earlier.event, later.event
-    is_same_producer = one.producer_id == other.producer_id >= 0 and not other.transactional_id
-    return is_same_producer and one.producer_epoch < other.producer_epoch
+    first, second = earlier.event, later.event
+    is_same_producer = first.producer_id == second.producer_id >= 0 and not second.transactional_id
+    return is_same_producer and first.producer_epoch < second.producer_epoch

@@ -34,16 +34,20 @@ class RecordedCauses(ConsumerCauses):
         if finding.anomaly == "group-repeat":
             pairs = (pair for pair in pairwise(cursor.work[record]) if pair[1].report.time_us == finding.time_us)
             return self._repeated(finding, cursor, *next(pairs))
-        holders = [one.consumer for one in cursor.polls.get(finding.offset, ()) if one.origin is finding.origin]
+        holders = [
+            polled.consumer for polled in cursor.polls.get(finding.offset, ()) if polled.origin is finding.origin
+        ]
 
         def is_held(seek: Move) -> bool:
             """A seek does not take away a record that the application already has."""
-            return any(finding.offset not in cursor.abandoned or not one.has_ended(seek.time_us) for one in holders)
+            return any(
+                finding.offset not in cursor.abandoned or not holder.has_ended(seek.time_us) for holder in holders
+            )
 
         moves = [
-            one
-            for one in _without_replaced_seeks(cursor)
-            if not (one.cause == "seek" and one.offset > finding.offset and is_held(one))
+            move
+            for move in _without_replaced_seeks(cursor)
+            if not (move.cause == "seek" and move.offset > finding.offset and is_held(move))
         ]
         found = self._skipped(finding, cursor, moves)
         if record in cursor.undone and found is not None and found.code == "committed-offset":
@@ -79,10 +83,10 @@ class RecordedCauses(ConsumerCauses):
         consumer, client = work.delivery.consumer, work.delivery.client
         # Once a consumer has received the record again, its commits are for the repeat.
         end = again.poll.number if again.consumer is consumer else END_OF_LOG
-        calls = (one for one in self._steps.by_instance[consumer.name] if isinstance(one.event, CommitEnded))
-        if call := next((one for one in calls if work.report.number < one.number < end), None):
+        calls = (step for step in self._steps.by_instance[consumer.name] if isinstance(step.event, CommitEnded))
+        if call := next((step for step in calls if work.report.number < step.number < end), None):
             return facts.CommitFailed(self._refer(call), client, call.event.error) if call.event.error else None
-        commits_us = (one.time_us for one in cursor.commits if one.time_us > work.report.time_us)
+        commits_us = (commit.time_us for commit in cursor.commits if commit.time_us > work.report.time_us)
         period = range(work.report.time_us, next(commits_us, self._evidence.time_us))
         for step in self._steps.errors["OffsetCommit"]:
             is_own = consumer.may_own(step.connection) and not consumer.has_ended(step.time_us)
@@ -96,7 +100,9 @@ class RecordedCauses(ConsumerCauses):
             when = self._losses.at(move.cause_us, SeekCalled, **cursor.key._asdict())
             return contract.SEEK.because(facts.Sought(when, move.client, cursor.key, move.offset))
         if move.cause == "lookup-failed":
-            step = next(one for one in self._steps.errors["OffsetFetch"] if one.time_us == move.cause_us)
+            step = next(
+                error_step for error_step in self._steps.errors["OffsetFetch"] if error_step.time_us == move.cause_us
+            )
             error = facts.ErrorSent(self._refer(step), move.client, step.event.api, step.event.error)
             return replace(self._reset(cursor, move), code="no-offset").because(error, positioned)
         return contract.UNEXPLAINED_MOVE.because(positioned)
@@ -111,8 +117,8 @@ class RecordedCauses(ConsumerCauses):
         if finding.offset in cursor.polls:
             return contract.UNPROCESSED_COMMIT.because(commit)
         # On real brokers, a seek may be traced after the commit that followed it.
-        seeks = (one for one in cursor.moves if one.cause == "seek" and one.time_us >= event.time_us)
-        if seek := next((one for one in seeks if 0 <= one.previous <= finding.offset < one.offset), None):
+        seeks = (move for move in cursor.moves if move.cause == "seek" and move.time_us >= event.time_us)
+        if seek := next((move for move in seeks if 0 <= move.previous <= finding.offset < move.offset), None):
             return self._sought(finding, cursor, seek)
         if self._names_offset(cursor.key, event.offset):
             return contract.UNPROCESSED_COMMIT.because(commit)
@@ -120,9 +126,9 @@ class RecordedCauses(ConsumerCauses):
 
     def _names_offset(self, key: TopicPartition, offset: int) -> bool:
         """Whether an application asked to commit a certain offset, rather than its consumer's position."""
-        calls = (one.event for steps in self._steps.by_instance.values() for one in steps)
-        commits = (one for one in calls if isinstance(one, CommitEnded | OffsetsSent))
-        return any((str(key), offset) in zip(one.partitions, one.offsets, strict=True) for one in commits)
+        calls = (step.event for steps in self._steps.by_instance.values() for step in steps)
+        commits = (call for call in calls if isinstance(call, CommitEnded | OffsetsSent))
+        return any((str(key), offset) in zip(call.partitions, call.offsets, strict=True) for call in commits)
 
     def _refer(self, step: Step) -> facts.Reference:
         return self._losses.at(step.time_us, type(step.event), node=step.node)
@@ -139,8 +145,8 @@ class RecordedCauses(ConsumerCauses):
 def _other_causes(cursor: RecordedCursor, first: Work, second: Work) -> set[str]:
     """Return the causes that a repeat has if one of its reports was for another poll of the record."""
     pairs = [
-        *((one, second) for one in _other_polls(cursor, first) if one.delivery is not second.delivery),
-        *((first, one) for one in _other_polls(cursor, second) if one.delivery is not first.delivery),
+        *((other, second) for other in _other_polls(cursor, first) if other.delivery is not second.delivery),
+        *((first, other) for other in _other_polls(cursor, second) if other.delivery is not first.delivery),
     ]
     return {move.cause for pair in pairs if (move := repeating_move(*pair))}
 
@@ -148,12 +154,14 @@ def _other_causes(cursor: RecordedCursor, first: Work, second: Work) -> set[str]
 def _other_polls(cursor: RecordedCursor, work: Work) -> Iterator[Work]:
     """Yield a report with each other poll that it can be for. A report names its host, but not its consumer or poll."""
     own, report = work.delivery, work.report
-    reported_later = {one.delivery for one in cursor.work[own.origin, own.offset] if one.report.number > report.number}
-    for one in cursor.polls[own.offset]:
-        is_waiting = not one.is_reported or (one in reported_later and one.consumer is not own.consumer)
-        is_nearby = one.consumer.host == own.consumer.host and not one.consumer.has_ended(report.time_us)
-        if one.origin is own.origin and one.poll.number < report.number and is_waiting and is_nearby:
-            yield work._replace(delivery=one)
+    reported_later = {
+        later.delivery for later in cursor.work[own.origin, own.offset] if later.report.number > report.number
+    }
+    for polled in cursor.polls[own.offset]:
+        is_waiting = not polled.is_reported or (polled in reported_later and polled.consumer is not own.consumer)
+        is_nearby = polled.consumer.host == own.consumer.host and not polled.consumer.has_ended(report.time_us)
+        if polled.origin is own.origin and polled.poll.number < report.number and is_waiting and is_nearby:
+            yield work._replace(delivery=polled)
 
 
 def _without_replaced_seeks(cursor: ReadCursor) -> list[Move]:
@@ -163,7 +171,7 @@ def _without_replaced_seeks(cursor: ReadCursor) -> list[Move]:
     def is_replaced(move: Move, following: Move) -> bool:
         if not move.cause == following.cause == "seek" or move.client != following.client or move in followed:
             return False
-        first = bisect_left(cursor.commits, move.time_us, key=lambda one: one.time_us)
-        return all(one.time_us > following.time_us for one in cursor.commits[first : first + 1])
+        first = bisect_left(cursor.commits, move.time_us, key=lambda commit: commit.time_us)
+        return all(commit.time_us > following.time_us for commit in cursor.commits[first : first + 1])
 
     return [*(pair[0] for pair in pairwise(cursor.moves) if not is_replaced(*pair)), *cursor.moves[-1:]]

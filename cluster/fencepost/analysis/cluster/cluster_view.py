@@ -184,7 +184,7 @@ class ClusterView:
             return ()
         own = {name: node.voter.voter_set for name, node in self.nodes.items()}
         return tuple(
-            sorted(name for name, one in own.items() if one and one.directory not in self.voter_set.directories)
+            sorted(name for name, known in own.items() if known and known.directory not in self.voter_set.directories)
         )
 
     def controller_epoch(self) -> int | None:
@@ -286,7 +286,7 @@ class ClusterView:
 
     def compacting(self, partition: TopicPartition) -> tuple[str, ...]:
         """The running nodes that are currently compacting their replica."""
-        compacting = [one.node for one in self._replicas_of(partition) if one.is_compacting]
+        compacting = [replica.node for replica in self._replicas_of(partition) if replica.is_compacting]
         return tuple(name for name, node in self.nodes.items() if name in compacting and node.is_running)
 
     def moving(self, partition: TopicPartition) -> tuple[str, ...]:
@@ -314,7 +314,11 @@ class ClusterView:
         if known is None:
             return None
         replicas = self._replicas_of(partition)
-        zombies = [one.node for one in replicas if one.role == "leader" and one.leader_epoch < known.leader_epoch]
+        zombies = [
+            replica.node
+            for replica in replicas
+            if replica.role == "leader" and replica.leader_epoch < known.leader_epoch
+        ]
         if not zombies:
             return None
         return next((name for name, node in self.nodes.items() if name in zombies and node.is_running), None)
@@ -326,7 +330,7 @@ class ClusterView:
         if own is None:
             return None
         others = [self.replica(name, partition) for name in self.replicas(partition)]
-        return own.log.end - min(one.log.end if one else 0 for one in others)
+        return own.log.end - min(replica.log.end if replica else 0 for replica in others)
 
     def set_open(self, partition: ObservedPartition, replica: ObservedReplica, *, is_open: bool) -> None:
         """Record whether a replica's broker is running and has loaded the log."""

@@ -82,15 +82,19 @@ def sentence(node: str, phrases: Sequence[Phrase]) -> tuple[str, int, str]:
         return f"{only.subject or node} {only}", only.weight, only.tone
     main = max(phrases, key=_weight_of)
     kept: list[Phrase] = []
-    for one in phrases:
-        if main.weight and not one.weight:
+    for phrase in phrases:
+        if main.weight and not phrase.weight:
             continue
         last = kept[-1] if kept else None
-        if last and one.first >= 0 and (last.verb, last.partition, last.end) == (one.verb, one.partition, one.first):
-            kept[-1] = replace(last, end=one.end)
-        elif one != last:
-            kept.append(one)
-    texts = [f"{one.subject or node} {one}" for one in kept]
+        if (
+            last
+            and phrase.first >= 0
+            and (last.verb, last.partition, last.end) == (phrase.verb, phrase.partition, phrase.first)
+        ):
+            kept[-1] = replace(last, end=phrase.end)
+        elif phrase != last:
+            kept.append(phrase)
+    texts = [f"{phrase.subject or node} {phrase}" for phrase in kept]
     if (more := len(texts) - _PHRASES_MAX) > 1:
         texts[_PHRASES_MAX:] = [f"{more} more"]
     return "; ".join(texts), main.weight, main.tone
@@ -232,7 +236,7 @@ _TEXTS: Mapping[type[TraceEvent], Callable[[Any, Name], Phrase | None]] = {
     events.RaftRoleChanged: lambda event, _: Phrase(f"becomes {event.role} in term {event.term}", NOTABLE, "control"),
     events.RaftVoted: lambda event, name: Phrase(f"votes for {name(event.candidate)} in term {event.term}", NOTABLE),
     events.RaftVotersChanged: lambda event, name: Phrase(
-        f"has the voters {listed([name(one) for one in event.voters])}" if event.voters else "has no voter set yet",
+        f"has the voters {listed([name(voter) for voter in event.voters])}" if event.voters else "has no voter set yet",
         NOTABLE,
     ),
     events.RaftSynced: lambda event, _: Phrase(f"syncs the metadata log up to entry {event.index}"),

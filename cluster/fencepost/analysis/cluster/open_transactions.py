@@ -40,26 +40,30 @@ class OpenTransactions:
 
     def committed(self, high_watermark: int) -> None:
         """Remove the transactions whose markers are below the high watermark."""
-        stable = [one for one in self.unstable if one.marker_offset is not None and one.marker_offset < high_watermark]
+        stable = [
+            transaction
+            for transaction in self.unstable
+            if transaction.marker_offset is not None and transaction.marker_offset < high_watermark
+        ]
         if stable:
-            self.unstable = [one for one in self.unstable if one not in stable]
-            self._stable += sorted(stable, key=lambda one: one.marker_offset or 0)
+            self.unstable = [transaction for transaction in self.unstable if transaction not in stable]
+            self._stable += sorted(stable, key=lambda transaction: transaction.marker_offset or 0)
 
     def truncated(self, log_end_offset: int) -> None:
         """Roll back the transactions and markers that the new leader's log lacks."""
         while self._stable and (self._stable[-1].marker_offset or 0) >= log_end_offset:
             self._add(self._stable.pop())
-        self.unstable = [one for one in self.unstable if one.first_offset < log_end_offset]
+        self.unstable = [transaction for transaction in self.unstable if transaction.first_offset < log_end_offset]
         for transaction in self.unstable:
             if transaction.marker_offset is not None and transaction.marker_offset >= log_end_offset:
                 transaction.marker_offset = None
 
     def of(self, producer_id: int) -> OpenTransaction | None:
         """Return a producer's transaction that has no marker yet."""
-        for one in self.unstable:
-            if one.producer_id == producer_id and one.marker_offset is None:
-                return one
+        for transaction in self.unstable:
+            if transaction.producer_id == producer_id and transaction.marker_offset is None:
+                return transaction
         return None
 
     def _add(self, transaction: OpenTransaction) -> None:
-        insort(self.unstable, transaction, key=lambda one: one.first_offset)
+        insort(self.unstable, transaction, key=lambda other: other.first_offset)

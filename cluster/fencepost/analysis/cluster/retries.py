@@ -28,21 +28,20 @@ class Match(IntEnum):
     """They are identical."""
 
 
-def compare(one: BatchSummary, other: BatchSummary) -> Match:
+def compare(batch: BatchSummary, other: BatchSummary) -> Match:
     """Return how closely two batches match."""
-    if 0 != one.checksum == other.checksum:
+    if 0 != batch.checksum == other.checksum:
         return Match.CHECKSUM
-    if not 0 <= one.first_timestamp == other.first_timestamp:
+    if not 0 <= batch.first_timestamp == other.first_timestamp:
         return Match.NONE
-    if one.first_record < 0 or other.first_record < 0:
+    if batch.first_record < 0 or other.first_record < 0:
         return Match.TIMESTAMP
-    return Match.FIRST_RECORD if one.first_record == other.first_record else Match.NONE
+    return Match.FIRST_RECORD if batch.first_record == other.first_record else Match.NONE
 
 
-def includes_all(one: BatchSummary, retry: BatchSummary) -> bool:
+def includes_all(batch: BatchSummary, retry: BatchSummary) -> bool:
     """Whether a retry has every record of a batch. A wrong match would hide a loss, so a first record is not enough."""
-    has_new_header = (one.producer_id, one.producer_epoch) != (retry.producer_id, retry.producer_epoch)
-    may_be_rebuilt = retry.count > one.count or has_new_header  # or else it keeps its checksum
-    return retry.count >= one.count and compare(one, retry) >= (
-        Match.FIRST_RECORD if may_be_rebuilt else Match.CHECKSUM
-    )
+    has_new_header = (batch.producer_id, batch.producer_epoch) != (retry.producer_id, retry.producer_epoch)
+    may_be_rebuilt = retry.count > batch.count or has_new_header  # or else it keeps its checksum
+    needed = Match.FIRST_RECORD if may_be_rebuilt else Match.CHECKSUM
+    return retry.count >= batch.count and compare(batch, retry) >= needed

@@ -199,9 +199,9 @@ def setting_to_json(setting: Setting) -> dict[str, Any]:
     }
 
 
-def _named(one: ClientSetting | TopicSetting, names: Mapping[str, str]) -> dict[str, Any]:
-    found = {name: getattr(one, attribute) for name, attribute in names.items()}
-    if isinstance(one, ClientSetting) and not one.group:
+def _named(setting: ClientSetting | TopicSetting, names: Mapping[str, str]) -> dict[str, Any]:
+    found = {name: getattr(setting, attribute) for name, attribute in names.items()}
+    if isinstance(setting, ClientSetting) and not setting.group:
         del found["group.id"], found["commit"]
     return {name: value for name, value in found.items() if value is not None}
 

@@ -24,7 +24,9 @@ _RETRIED_LOOKUPS = 3
 
 def consumption_in_scope(evidence: Evidence) -> list[Consumption]:
     """Return the groups' outcomes in the partitions that a check covers."""
-    return [one for one in evidence.consumption if evidence.scope.includes(one.topic, one.clients, one.records.group)]
+    return [
+        part for part in evidence.consumption if evidence.scope.includes(part.topic, part.clients, part.records.group)
+    ]
 
 
 def unacknowledged_producers(evidence: Evidence) -> Iterator[str]:
@@ -44,7 +46,7 @@ def unacknowledged_producers(evidence: Evidence) -> Iterator[str]:
 
 def producers_without_records(evidence: Evidence) -> Iterator[str]:
     """Describe each user client that tried to write, and has no record in a log."""
-    return _producers_without(evidence, "stored", lambda one: bool(evidence.ledger.transactions.is_visible(one)))
+    return _producers_without(evidence, "stored", lambda batch: bool(evidence.ledger.transactions.is_visible(batch)))
 
 
 def idle_groups(evidence: Evidence) -> Iterator[str]:
@@ -52,32 +54,34 @@ def idle_groups(evidence: Evidence) -> Iterator[str]:
     done: Counter[str] = Counter()
     pending: Counter[str] = Counter()
     parts = consumption_in_scope(evidence)
-    for one in parts:
-        done[one.records.group] += one.done
-        pending[one.records.group] += one.records.missed - one.records.before_subscription
+    for part in parts:
+        done[part.records.group] += part.done
+        pending[part.records.group] += part.records.missed - part.records.before_subscription
     scope, reads = evidence.scope, evidence.ledger.reads
-    active = {one.group for cursors in reads.cursors.values() for one in cursors.values() if one.is_active}
-    for one in parts:
-        group = one.records.group
-        if not done[group] and (pending[group] or (group in active and not one.is_built_in)):
-            yield f"group {shown(group)} has {one.records.verb} no record"
+    active = {cursor.group for cursors in reads.cursors.values() for cursor in cursors.values() if cursor.is_active}
+    for part in parts:
+        group = part.records.group
+        if not done[group] and (pending[group] or (group in active and not part.is_built_in)):
+            yield f"group {shown(group)} has {part.records.verb} no record"
     if scope.topic:
         return
-    known = {one.records.group for one in evidence.consumption}
+    known = {part.records.group for part in evidence.consumption}
     for traced in select(evidence.trace, JoinRequested):
         event = traced.event
         is_user = traced.time_us >= evidence.since_us and _is_user(evidence, event.client)
         if is_user and event.group not in known and scope.includes(clients=(event.client,), group=event.group):
             yield f"group {shown(event.group)} was assigned no partition"
     if not scope.group:
-        consumers = {client for one in evidence.consumption for client in one.clients}
+        consumers = {client for part in evidence.consumption for client in part.clients}
         yield from _locked_out(evidence, consumers, lambda error: error.error in _GROUP_ERRORS)
 
 
 def unreported(evidence: Evidence) -> str:
     """Return a caveat that only delivery was checked, if a group in scope does not report processing."""
     groups = (
-        one.records.group for one in consumption_in_scope(evidence) if not (one.records.is_reported or one.is_built_in)
+        part.records.group
+        for part in consumption_in_scope(evidence)
+        if not (part.records.is_reported or part.is_built_in)
     )
     group = next(groups, None)
     return "" if group is None else f"Only delivery was checked. To check processing, {how_to_report(group)}"
@@ -88,15 +92,15 @@ def without_order(evidence: Evidence) -> Iterator[str]:
     yield from producers_without_records(evidence)
     group = evidence.scope.group
     parts = consumption_in_scope(evidence)
-    if group and not any(one.records.is_reported and one.done for one in parts):
+    if group and not any(part.records.is_reported and part.done for part in parts):
         yield f"no consumer group {shown(group)} has reported its processing: {how_to_report(group)}"
 
 
 def unreported_order(evidence: Evidence) -> str:
     """Return a caveat that only the log's order was checked, if the order of a group in scope is not known."""
-    for one in consumption_in_scope(evidence):
-        group = one.records.group
-        if not (one.records.is_reported or one.is_built_in):
+    for part in consumption_in_scope(evidence):
+        group = part.records.group
+        if not (part.records.is_reported or part.is_built_in):
             return f"Only the order in the log was checked. To check processing, {how_to_report(group)}"
     return _unmatched_failure(evidence)
 
@@ -137,11 +141,15 @@ def _producers_without(evidence: Evidence, what: str, counts: Callable[[LedgerBa
         if counts(batch):
             covered.add(key)
             proven.add(batch.connection)
-    for one in ledger.writes.rejections:
-        if one.arrived_us >= evidence.since_us and ledger.writes.is_observed(one.event.client, one.event.topic):
-            attempts[one.event.client, one.connection.host, one.event.topic].add(one.connection)
+    for rejection in ledger.writes.rejections:
+        if rejection.arrived_us >= evidence.since_us and ledger.writes.is_observed(
+            rejection.event.client, rejection.event.topic
+        ):
+            attempts[rejection.event.client, rejection.connection.host, rejection.event.topic].add(rejection.connection)
     for (client, host, topic), connections in attempts.items():
-        in_scope = any(evidence.scope.includes(topic, ledger.connections.names(one)) for one in connections)
+        in_scope = any(
+            evidence.scope.includes(topic, ledger.connections.names(connection)) for connection in connections
+        )
         if in_scope and (client, host, topic) not in covered and proven.isdisjoint(connections):
             yield f"no record that {shown(client)} sent to {shown(topic)} was {what}"
         elif in_scope and _has_other_instance(connections - proven, connections & proven):
@@ -158,7 +166,7 @@ def _producers_without(evidence: Evidence, what: str, counts: Callable[[LedgerBa
 
 
 def _has_other_instance(candidates: set[ObservedConnection], known: set[ObservedConnection]) -> bool:
-    return bool(known) and any(all(one.is_other_instance(other) for other in known) for one in candidates)
+    return bool(known) and any(all(candidate.is_other_instance(other) for other in known) for candidate in candidates)
 
 
 def _is_topic_missing(error: RequestFailed) -> bool:

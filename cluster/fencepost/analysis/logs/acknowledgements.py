@@ -84,7 +84,7 @@ class Acknowledgements:
         keys = (log.key for log in self._accounts if log.removal is None)
         if not self._accounts or any(self._timeline.model.acting_leader(key) is None for key in keys):
             return None
-        return sum(one.end - one.first for log in self._accounts for one in self._lost(log))
+        return sum(lost.end - lost.first for log in self._accounts for lost in self._lost(log))
 
     def lost(self, key: TopicPartition, elected: EpochRuns | None = None) -> list[LostRange]:
         """Return a partition's lost records. `elected` is the log of a replica that is about to lead."""
@@ -152,13 +152,15 @@ class Acknowledgements:
         for log, account in self._accounts.items():
             for leader, offsets in account.aborted_offsets.items():
                 account.acknowledged[leader] -= offsets
-            recent = (one for one in account.transactional[-_TRANSACTIONAL_BATCHES_KEPT:] if one not in account.aborted)
+            recent = (
+                batch for batch in account.transactional[-_TRANSACTIONAL_BATCHES_KEPT:] if batch not in account.aborted
+            )
             account.transactional = list(dict.fromkeys([*account.unsettled_batches(), *recent]))
             account.aborted.clear()
             account.aborted_offsets.clear()
             for leader, offsets in account.acknowledged.items():
                 if newest_dropped := next(islice(reversed(offsets), _RANGES_KEPT, None), None):
-                    needed = Ranges(*(one.offsets for one in account.transactional if one.leader is leader))
+                    needed = Ranges(*(batch.offsets for batch in account.transactional if batch.leader is leader))
                     account.acknowledged[leader] -= log.surviving(leader).below(newest_dropped.stop) - needed
         self._writes.compact([batch for account in self._accounts.values() for batch in account.transactional])
         self._timeline.compact()
@@ -219,7 +221,7 @@ class Acknowledgements:
         account.acknowledged[batch.leader].remove(batch.offsets.start, batch.offsets.stop)
         self._timeline.model.observed[batch.event.client].resent += batch.event.count
         if batch.event.transactional_id:
-            account.transactional = [one for one in account.transactional if one is not batch]
+            account.transactional = [other for other in account.transactional if other is not batch]
             self._settle_again(account)
         self.changed[batch.log.key] = None
 
@@ -229,9 +231,9 @@ class Acknowledgements:
             return
         account, leader = self._accounts[log], appenders[-1]
         if len(appenders) > 1:
-            unclaimed = [one for one in appenders if offset not in account.acknowledged[one]]
-            batches = filter(None, (self._writes.appended_by(one, offset) for one in reversed(unclaimed)))
-            leader = next((one.leader for one in batches if one.acknowledged_us is not None), leader)
+            unclaimed = [appender for appender in appenders if offset not in account.acknowledged[appender]]
+            batches = filter(None, (self._writes.appended_by(appender, offset) for appender in reversed(unclaimed)))
+            leader = next((batch.leader for batch in batches if batch.acknowledged_us is not None), leader)
         account.has_workload = True
         account.acknowledged[leader].add(offset, offset + 1)
         if leader is not log.leaders[-1]:

@@ -87,7 +87,7 @@ class Attempts:
             match = compare(earlier.event, event)
             if match is Match.NONE or earlier in attempt.attempts:
                 continue
-            if not all(may_be_retry(one, attempt) for one in earlier.attempts or [earlier]):
+            if not all(may_be_retry(other, attempt) for other in earlier.attempts or [earlier]):
                 if match is not Match.TIMESTAMP and _is_awaited(earlier, attempt):
                     earlier.has_twin = attempt.has_twin = True
             elif match is Match.TIMESTAMP:
@@ -95,13 +95,14 @@ class Attempts:
                 first.possible_retries = (*first.possible_retries, second)
             elif not attempt.attempts:
                 joined = [*(earlier.attempts or [earlier]), attempt]
-                for one in joined:
-                    one.attempts = joined
+                for member in joined:
+                    member.attempts = joined
 
     def repeats_acknowledged(self, event: ProduceCompleted) -> bool:
         """Whether a rejected batch is identical to a recent one that was acknowledged."""
         equals = self._by_stream[event.client, event.topic, event.partition].get(event.checksum)
-        return any(isinstance(one, LedgerBatch) and one.acknowledged_us is not None for one in equals[-1:])
+        latest = equals[-1] if equals else None
+        return isinstance(latest, LedgerBatch) and latest.acknowledged_us is not None
 
     def link_resend(self, batch: LedgerBatch) -> None:
         """Link a batch to the earlier ones of its topic that begin with the same key and value."""
@@ -133,11 +134,11 @@ def _is_awaited(earlier: Attempt, later: Attempt) -> bool:
     return earlier.connection is later.connection if isinstance(later, Rejection) else earlier.route == later.route
 
 
-def _is_later(one: Attempt, other: Attempt) -> bool:
+def _is_later(attempt: Attempt, other: Attempt) -> bool:
     """Whether a client made one attempt after another. A leader that was paused handles a request after its retry."""
-    if isinstance(one, Rejection) or isinstance(other, Rejection):
-        return isinstance(one, Rejection) or one.arrived_us >= other.arrived_us
-    return (one.event.leader_epoch, one.event.base_offset) > (other.event.leader_epoch, other.event.base_offset)
+    if isinstance(attempt, Rejection) or isinstance(other, Rejection):
+        return isinstance(attempt, Rejection) or attempt.arrived_us >= other.arrived_us
+    return (attempt.event.leader_epoch, attempt.event.base_offset) > (other.event.leader_epoch, other.event.base_offset)
 
 
 def is_final_error(rejection: Rejection) -> bool:
@@ -147,29 +148,37 @@ def is_final_error(rejection: Rejection) -> bool:
 
 def is_retried(batch: LedgerBatch) -> bool:
     """Whether a later attempt has, or may have, a batch's records."""
-    return bool(batch.possible_retries) or any(_is_later(one, batch) for one in batch.attempts if one is not batch)
+    return bool(batch.possible_retries) or any(
+        _is_later(attempt, batch) for attempt in batch.attempts if attempt is not batch
+    )
 
 
 def is_superseded(batch: LedgerBatch) -> bool:
     """Whether a later leader has appended all of a batch, so that its client no longer awaits a response."""
     if not batch.attempts:
         return False
-    later = (one for one in appended_attempts(batch) if one.event.leader_epoch > batch.event.leader_epoch)
-    return any(includes_all(batch.event, one.event) for one in later)
+    later = (retry for retry in appended_attempts(batch) if retry.event.leader_epoch > batch.event.leader_epoch)
+    return any(includes_all(batch.event, retry.event) for retry in later)
 
 
 def unanswered(retry: Attempt) -> list[LedgerBatch]:
     """Return the earlier attempts whose responses cannot have arrived, because the client retried all their records."""
 
-    def is_earlier(one: LedgerBatch) -> bool:
+    def is_earlier(batch: LedgerBatch) -> bool:
         if isinstance(retry, Rejection):
-            if retry.led_epoch is not None and retry.led_epoch < one.event.leader_epoch:
+            if retry.led_epoch is not None and retry.led_epoch < batch.event.leader_epoch:
                 return False  # a request to a former leader can arrive after its own retry
-            return one.connection is not retry.connection and one.appended_us <= retry.arrived_us
-        return one.route != retry.route and one.event.leader_epoch <= retry.event.leader_epoch
+            return batch.connection is not retry.connection and batch.appended_us <= retry.arrived_us
+        return batch.route != retry.route and batch.event.leader_epoch <= retry.event.leader_epoch
 
-    earlier = (one for one in appended_attempts(retry) if is_earlier(one) and one.deduplicated_us < retry.arrived_us)
-    return [one for one in earlier if not (one.has_twin or one.is_confirmed) and includes_all(one.event, retry.event)]
+    earlier = (
+        batch for batch in appended_attempts(retry) if is_earlier(batch) and batch.deduplicated_us < retry.arrived_us
+    )
+    return [
+        batch
+        for batch in earlier
+        if not (batch.has_twin or batch.is_confirmed) and includes_all(batch.event, retry.event)
+    ]
 
 
 def counted_elsewhere(batch: LedgerBatch, survives: Callable[[LedgerBatch], bool]) -> int:
@@ -179,22 +188,26 @@ def counted_elsewhere(batch: LedgerBatch, survives: Callable[[LedgerBatch], bool
     """
     if batch.event.transactional_id:  # its retry is appended only if the log has already lost it
         return 0
-    if any(_is_later(one, batch) and batch in unanswered(one) for one in batch.attempts):
+    if any(_is_later(attempt, batch) and batch in unanswered(attempt) for attempt in batch.attempts):
         return batch.event.count
-    others = (one for one in appended_attempts(batch) if one is not batch)
-    stored = (one for one in others if survives(one) and not one.has_twin and includes_all(one.event, batch.event))
-    return max((one.event.count for one in stored), default=0)
+    others = (attempt for attempt in appended_attempts(batch) if attempt is not batch)
+    stored = (
+        attempt
+        for attempt in others
+        if survives(attempt) and not attempt.has_twin and includes_all(attempt.event, batch.event)
+    )
+    return max((attempt.event.count for attempt in stored), default=0)
 
 
 def appended_attempts(attempt: Attempt) -> list[LedgerBatch]:
     """Return the attempts to write the same records that a leader appended."""
-    return [one for one in attempt.attempts if isinstance(one, LedgerBatch)]
+    return [other for other in attempt.attempts if isinstance(other, LedgerBatch)]
 
 
 def original_of(batch: LedgerBatch, is_visible: Callable[[LedgerBatch], bool]) -> tuple[LedgerBatch, int] | None:
     """Return the first visible batch that this one repeats, and how many of its first records are surely copies."""
     for others in (appended_attempts(batch), batch.equals):
-        original = next((one for one in others if one is batch or is_visible(one)), batch)
+        original = next((other for other in others if other is batch or is_visible(other)), batch)
         if original is not batch:
             is_identical = compare(original.event, batch.event) is Match.CHECKSUM
             return original, min(original.event.count, batch.event.count) if is_identical else 1

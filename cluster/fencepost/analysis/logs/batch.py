@@ -98,7 +98,7 @@ class LedgerBatch(_Linked):
     @property
     def deleted_below(self) -> int:
         """The offset below which retention or an operator has deleted its log since it was appended."""
-        later = [one for one in self.log.deletions if one.time_us >= self.appended_us]
+        later = [deletion for deletion in self.log.deletions if deletion.time_us >= self.appended_us]
         return max(map(self.log.still_deleted_below, filter(None, [*later, self.log.removal])), default=0)
 
     def compaction_without_key(self, offset: int) -> Deletion | None:

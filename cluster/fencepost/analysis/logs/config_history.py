@@ -66,7 +66,7 @@ class ConfigHistory:
 
     def _versions_during(self, node: str, since_us: int, until_us: int) -> range:
         learned = self._learned.get(node, [])
-        count = bisect_right(learned, since_us, key=lambda one: one[0])
+        count = bisect_right(learned, since_us, key=lambda entry: entry[0])
         last = bisect_right(self._times_us, until_us) - 1
         return range(min(last, bisect_right(self._offsets, learned[count - 1][1] if count else -1) - 1), last + 1)
 

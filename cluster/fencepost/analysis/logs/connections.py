@@ -40,7 +40,7 @@ class ObservedConnection(Struct, eq=False):
         """Whether two connections cannot belong to one client, which has one host and one connection per broker."""
         if self.is_on_other_host(other):
             return True
-        first, second = sorted((self, other), key=lambda one: one.opened_us)
+        first, second = sorted((self, other), key=lambda connection: connection.opened_us)
         overlap = first.closed_us is None or second.opened_us < first.closed_us
         return self is not other and self.node == other.node and overlap
 
@@ -70,7 +70,7 @@ class Connections:
 
     def compact(self) -> None:
         """Release the closed connections."""
-        self._latest = {key: one for key, one in self._latest.items() if one.closed_us is None}
+        self._latest = {key: connection for key, connection in self._latest.items() if connection.closed_us is None}
 
     def _on_connected(self, traced: Traced, event: ClientConnected) -> None:
         key = traced.node, event.connection, event.client

@@ -130,7 +130,7 @@ class PartitionLog(Struct, eq=False):
 
     def appenders(self, offset: int) -> list[Leadership]:
         """Return the leaders that appended a record at an offset."""
-        return [one for one in self.leaders if one.inherited.end <= offset < one.end]
+        return [leader for leader in self.leaders if leader.inherited.end <= offset < leader.end]
 
     @property
     def start_offset(self) -> int:
@@ -160,7 +160,7 @@ class PartitionLog(Struct, eq=False):
     def holdings(self, origin: Leadership, offsets: Ranges) -> Iterator[tuple[Leadership, Ranges]]:
         """Yield the leader that appended some records and every later one, each with those that it has."""
         leaders = self.leaders[self.leaders.index(origin) :]
-        return zip(leaders, holdings(origin.epoch, offsets, (one.inherited for one in leaders[1:])), strict=True)
+        return zip(leaders, holdings(origin.epoch, offsets, (leader.inherited for leader in leaders[1:])), strict=True)
 
     def surviving(self, origin: Leadership, elected: EpochRuns | None = None) -> Ranges:
         """Return the offsets at which every election has kept a leader's record, or the last one brought it back.
@@ -170,7 +170,7 @@ class PartitionLog(Struct, eq=False):
         key = origin, len(self.leaders)
         if key in self._surviving and elected is None:
             return self._surviving[key]
-        logs = [one.inherited for one in self.leaders[self.leaders.index(origin) + 1 :]]
+        logs = [leader.inherited for leader in self.leaders[self.leaders.index(origin) + 1 :]]
         *_, held = holdings(origin.epoch, Ranges(range(END_OF_LOG)), logs if elected is None else [*logs, elected])
         if elected is None:
             self._surviving[key] = held
@@ -192,18 +192,18 @@ class PartitionLog(Struct, eq=False):
 
     def was_truncated(self, offset: int) -> bool:
         """Whether the log has lost a record at an offset."""
-        return any(not self.survives(one, offset) for one in self.appenders(offset))
+        return any(not self.survives(leader, offset) for leader in self.appenders(offset))
 
     def was_committed(self, origin: Leadership, offset: int) -> bool:
         """Whether the high watermark of a leader that had a record passed it."""
         if origin.high_watermark > offset:
             return True
-        return any(has and one.high_watermark > offset for one, has in self.possession(origin, offset))
+        return any(has and leader.high_watermark > offset for leader, has in self.possession(origin, offset))
 
     def dropped_commits(self) -> Iterator[tuple[Leadership, int]]:
         """Yield the appender and the offset of the last record in each committed range that an election dropped."""
         for origin in self.leaders:
-            for offset in dict.fromkeys(min(origin.end, one.high_watermark) - 1 for one in self.leaders):
+            for offset in dict.fromkeys(min(origin.end, leader.high_watermark) - 1 for leader in self.leaders):
                 if offset >= origin.inherited.end and self._is_dropped_after_commit(origin, offset):
                     yield origin, offset
 
@@ -225,7 +225,9 @@ class PartitionLog(Struct, eq=False):
 
     def versions_during(self, since_us: int, until_us: int) -> list[MetadataVersion]:
         """Return the versions of the metadata that were current in a period."""
-        first, end = (bisect_right(self.versions, at, key=lambda one: one.time_us) for at in (since_us, until_us))
+        first, end = (
+            bisect_right(self.versions, at, key=lambda version: version.time_us) for at in (since_us, until_us)
+        )
         return self.versions[max(first - 1, 0) : end]
 
 
@@ -282,10 +284,10 @@ class Timeline:
 
     def compact(self) -> None:
         """Release the times of appends and the keyless records, which only reads, outcomes and causes need."""
-        for leader in (one for logs in self.logs.values() for log in logs for one in log.leaders):
-            del leader.batch_ends[:-1], leader.batch_times_us[:-1]
-        for log in (one for logs in self.logs.values() for one in logs):
+        for log in (log for logs in self.logs.values() for log in logs):
             log.keyless.clear()
+            for leader in log.leaders:
+                del leader.batch_ends[:-1], leader.batch_times_us[:-1]
 
     def has_elr(self, since_us: int, until_us: int) -> bool:
         """Whether eligible leader replicas (KIP-966) were enabled throughout a period."""
@@ -301,7 +303,7 @@ class Timeline:
         for fault in self.disk_events:
             since_us, until_us = fault.time_us, time_us if fault.is_latent else fault.time_us
             versions = log.versions_during(since_us, until_us)
-            is_replica = any(fault.node in self.model.named(one.state.replicas) for one in versions)
+            is_replica = any(fault.node in self.model.named(version.state.replicas) for version in versions)
             is_hit = self.model.directories.may_have_held(fault.node, log.key, fault.directory, since_us, until_us)
             if is_replica and is_hit and fault.time_us <= time_us and not self._is_repaired(log, fault, time_us):
                 found.append(fault)
@@ -313,13 +315,13 @@ class Timeline:
         A dynamic quorum stays safe when disks are wiped, unless all are: then it starts again from an empty log.
         """
         found = [
-            one
-            for one in self.disk_events
-            if one.is_damage and one.time_us <= time_us and one.node in self.setting.voters
-            if self.model.directories.may_hold_metadata(one.directory)
+            fault
+            for fault in self.disk_events
+            if fault.is_damage and fault.time_us <= time_us and fault.node in self.setting.voters
+            if self.model.directories.may_hold_metadata(fault.directory)
         ]
-        if self.setting.has_dynamic_quorum and {one.node for one in found} != set(self.setting.voters):
-            return [one for one in found if one.action != "wipe"]
+        if self.setting.has_dynamic_quorum and {fault.node for fault in found} != set(self.setting.voters):
+            return [fault for fault in found if fault.action != "wipe"]
         return found
 
     def count(self, faults: list[DiskEvent], time_us: int) -> DiskFault:
@@ -332,10 +334,14 @@ class Timeline:
         started_us = next((at for at in self._starts_us.get(fault.node, ()) if at >= fault.time_us), None)
         if fault.is_latent or started_us is None:
             return False
-        if any(one.node == fault.node and started_us <= one.began_us < time_us for one in log.leaders):
+        if any(leader.node == fault.node and started_us <= leader.began_us < time_us for leader in log.leaders):
             return True  # its log became the reference, so this fault can cause no further loss
         for before, after in pairwise(log.versions_during(started_us, time_us)):
-            joined = [one for one in after.state.isr if one not in before.state.isr and one != after.state.leader]
+            joined = [
+                replica
+                for replica in after.state.isr
+                if replica not in before.state.isr and replica != after.state.leader
+            ]
             if fault.node in self.model.named(joined):
                 return True
         return False
@@ -367,10 +373,10 @@ class Timeline:
         deletion = self._deleted_by_follower.pop((log, traced.node), None)
         if deletion is not None and deletion.below > log.start_offset:
             log.deletions.append(deletion)
-        insort(log.leaders, leadership, key=lambda one: one.epoch)
+        insort(log.leaders, leadership, key=lambda leader: leader.epoch)
         if isinstance(event, PartitionRoleChanged) and leadership is log.leaders[-1]:
             start = event.log_start_offset
-            log.restored_from = {one: start for one in log.deletions if one.below > start}
+            log.restored_from = {deleted: start for deleted in log.deletions if deleted.below > start}
         self._leading[traced.node, event.topic, event.partition] = log, leadership
         return leadership
 
@@ -398,7 +404,9 @@ class Timeline:
                 log.deletions.append(deletion)
 
     def _on_compaction(self, traced: Traced, event: CompactionBegan) -> None:
-        if any(one.is_compacted for one in self.configs.during(event.topic, traced.node, *[traced.time_us] * 2)):
+        if any(
+            setting.is_compacted for setting in self.configs.during(event.topic, traced.node, *[traced.time_us] * 2)
+        ):
             log = self._log(event.topic, event.partition, traced.node)
             log.compacted_below = max(log.compacted_below, event.end_offset)
 

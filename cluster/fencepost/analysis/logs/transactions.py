@@ -136,8 +136,8 @@ class LedgerTransactions:
 
     def marker_offsets(self, leader: Leadership) -> Ranges:
         """Return the offsets at which a leader wrote markers."""
-        markers = (one for own in self._markers.values() for one in own if one.leader is leader)
-        return Ranges.of(sorted(one.event.offset for one in markers))
+        markers = (marker for own in self._markers.values() for marker in own if marker.leader is leader)
+        return Ranges.of(sorted(marker.event.offset for marker in markers))
 
     def is_visible(self, batch: LedgerBatch) -> bool | None:
         """Whether a read_committed consumer gets a batch, unless it was deleted; None while its transaction is open."""
@@ -159,7 +159,7 @@ class LedgerTransactions:
 
     def compact(self, batches: Sequence[LedgerBatch]) -> None:
         """Release the decisions and markers that none of these batches needs."""
-        transactions = {(one.event.producer_id, one.transaction) for one in batches}
+        transactions = {(batch.event.producer_id, batch.transaction) for batch in batches}
         self._prepared = {key: value for key, value in self._prepared.items() if key in transactions}
         self._commit_epochs = {key: value for key, value in self._commit_epochs.items() if key in transactions}
         self._confirmed &= transactions

@@ -72,9 +72,9 @@ class Writes:
         """Return the batches that only the brokers report."""
         is_observed = cache(self.is_observed)
         return [
-            one
-            for one in self.batches
-            if one.appended_us >= since_us and is_observed(one.event.client, one.event.topic)
+            batch
+            for batch in self.batches
+            if batch.appended_us >= since_us and is_observed(batch.event.client, batch.event.topic)
         ]
 
     def at(self, partition: TopicPartition, offset: int) -> list[LedgerBatch]:
@@ -91,12 +91,12 @@ class Writes:
     def consumable(self, log: PartitionLog, leader: Leadership, offsets: range) -> Ranges:
         """Return the records of a leader that every consumer should get, including those that were deleted since."""
         batches = self._transactional[leader]
-        first = bisect_right(batches, offsets.start, key=lambda one: one.offsets.stop)
-        end = bisect_left(batches, offsets.stop, key=lambda one: one.offsets.start)
+        first = bisect_right(batches, offsets.start, key=lambda batch: batch.offsets.stop)
+        end = bisect_left(batches, offsets.stop, key=lambda batch: batch.offsets.start)
         committed = Ranges(*(batch.offsets for batch in batches[first:end] if self._transactions.is_visible(batch)))
         plain = self._plain[leader].within(offsets.start, offsets.stop) & log.surviving(leader)
         if log.removal is not None:  # the rest can no longer be committed
-            plain = plain.below(max(one.high_watermark for one in log.leaders))
+            plain = plain.below(max(holder.high_watermark for holder in log.leaders))
         return plain | committed.within(offsets.start, offsets.stop)
 
     def transactional(self, leader: Leadership) -> list[LedgerBatch]:
@@ -106,8 +106,8 @@ class Writes:
     def is_cleaned(self, record: RecordAcknowledged, time_us: int) -> bool:
         """Whether deletion or compaction may have removed a record that a workload saw acknowledged at a time."""
         batches = self.at(TopicPartition(record.topic, record.partition), record.offset)
-        latest = [one for one in batches if one.appended_us <= time_us][-1:]
-        return any(one.is_cleaned(record.offset) for one in latest)
+        earlier = [batch for batch in batches if batch.appended_us <= time_us]
+        return bool(earlier) and earlier[-1].is_cleaned(record.offset)
 
     def confirm(self, batch: LedgerBatch, time_us: int) -> None:
         """Record that a batch's acknowledgement reached its producer."""
@@ -125,15 +125,18 @@ class Writes:
         """Return each leader's latest batches of a topic that count as acknowledged on a broker's word alone."""
         logs = (logs[-1] for key, logs in self._timeline.logs.items() if key.topic == topic)
         latest = (
-            one for log in logs for leader in log.leaders for one in self._by_leader[leader][-RETRYABLE_BATCHES_MAX:]
+            batch
+            for log in logs
+            for leader in log.leaders
+            for batch in self._by_leader[leader][-RETRYABLE_BATCHES_MAX:]
         )
-        return (one for one in latest if one.acknowledged_us is not None and not one.is_confirmed)
+        return (batch for batch in latest if batch.acknowledged_us is not None and not batch.is_confirmed)
 
     def compact(self, kept: Iterable[LedgerBatch]) -> None:
         """Release what is known only about other batches than `kept` and the recent ones. Reads need all of them."""
         recent = {leader for logs in self._timeline.logs.values() for leader in logs[-1].leaders[-2:]}
         for leader in self._by_leader.keys() - recent:
-            self._by_leader[leader] = [one for one in self._by_leader[leader] if one.is_pending]
+            self._by_leader[leader] = [batch for batch in self._by_leader[leader] if batch.is_pending]
         batches = [*kept, *(batch for batches in self._by_leader.values() for batch in batches)]
         self._transactions.compact(batches)
         for log, retried in self.retried.items():
@@ -171,16 +174,16 @@ class Writes:
     def _trim(self, batches: list[LedgerBatch]) -> None:
         """Keep a leader's first batches, which may be retries, and those that may still get a response or a retry."""
         middle = slice(RETRYABLE_BATCHES_MAX, -RETRYABLE_BATCHES_MAX)
-        batches[middle] = [one for one in batches[middle] if one.is_pending]
+        batches[middle] = [batch for batch in batches[middle] if batch.is_pending]
 
     def _link_retry(self, attempt: Attempt) -> None:
         """A client that retries a former leader's batch did not get that leader's response."""
         self._attempts.link_retry(attempt)
         if not attempt.attempts:
             return
-        for one in attempt.attempts:
-            if isinstance(one, LedgerBatch):
-                self.retried[one.log][one] = None
+        for linked in attempt.attempts:
+            if isinstance(linked, LedgerBatch):
+                self.retried[linked.log][linked] = None
         for earlier in unanswered(attempt):
             if earlier.acknowledged_us is not None and not earlier.survives:
                 self.withdraw(earlier)
@@ -224,7 +227,9 @@ class Writes:
         if self._keeps_history or self._attempts.repeats_acknowledged(event):
             connection = self._connections.get(traced.node, event.connection, event.client)
             log = self._timeline.current(partition_key(event.topic, event.partition))
-            led = (one.epoch for one in reversed(() if log is None else log.leaders) if one.node == traced.node)
+            led = (
+                leader.epoch for leader in reversed(() if log is None else log.leaders) if leader.node == traced.node
+            )
             rejection = Rejection(event, traced.time_us - event.latency_us, connection, next(led, None))
             self.rejections += [rejection] if self._keeps_history else []
             self._link_retry(rejection)
@@ -240,7 +245,7 @@ class Writes:
         return event.checksum != original.event.checksum and self._transactions.has_restarted_since(original)
 
     def _discard(self, traced: Traced, event: ProduceCompleted, original: LedgerBatch) -> None:
-        if any(one.event.checksum == event.checksum and one.log is original.log for one in self.discarded):
+        if any(batch.event.checksum == event.checksum and batch.log is original.log for batch in self.discarded):
             return  # its own retry
         sent = replace(original.event, client=event.client, checksum=event.checksum, key="", value="", first_record=-1)
         connection = self._connections.get(traced.node, event.connection, event.client)

@@ -93,7 +93,7 @@ class ClusterOutages:
         known = self._unwritable[key].periods(now_us)
         waits = [*self._commit_waits.get(key, ()), *self._commit_wait(key, now_us, is_open=True)]
         unexplained = [
-            one for one in waits if all(one.overlap_us(each) < one.length_us - OUTAGE_US / 2 for each in known)
+            wait for wait in waits if all(wait.overlap_us(outage) < wait.length_us - OUTAGE_US / 2 for outage in known)
         ]
         return union(known + unexplained)
 
@@ -102,7 +102,7 @@ class ClusterOutages:
         state = self._state
         steps = state.active_steps.values()
         self._away = {
-            name: "isolated" for one in steps if one.action in ("isolate", "disconnect") for name in one.targets
+            name: "isolated" for step in steps if step.action in ("isolate", "disconnect") for name in step.targets
         }
         self._away |= {name: "paused" for name, node in state.nodes.items() if node.state == "paused"}
         self._away |= {name: "down" for name, node in state.nodes.items() if not node.is_running}
@@ -127,7 +127,7 @@ class ClusterOutages:
     ) -> None:
         key = partition_key(event.topic, event.partition)
         if event.topic in self._state.deleted_at:  # the new topic may have fewer partitions
-            self._update_partitions([key, *(one for one in self.unreadable if one.topic == event.topic)])
+            self._update_partitions([key, *(other for other in self.unreadable if other.topic == event.topic)])
         elif not isinstance(event, events.PartitionMetadataApplied) or self._state.metadata(key) is event:
             self._update_partitions([key])
 
@@ -217,7 +217,9 @@ class ClusterOutages:
     def _unreachable(self, source: str, names: Iterable[str]) -> tuple[str, ...]:
         if not self._away and not self._splits:
             return ()
-        return tuple(one for one in names if one in self._away or any(_separates(s, source, one) for s in self._splits))
+        return tuple(
+            name for name in names if name in self._away or any(_separates(s, source, name) for s in self._splits)
+        )
 
     def _update_nodes(self) -> None:
         state, now_us = self._state, self._state.now_us
@@ -250,6 +252,6 @@ class ClusterOutages:
         return None
 
 
-def _separates(sides: list[list[str]], one: str, other: str) -> bool:
-    first, second = ({index for index, side in enumerate(sides) if name in side} for name in (one, other))
+def _separates(sides: list[list[str]], node: str, other: str) -> bool:
+    first, second = ({index for index, side in enumerate(sides) if name in side} for name in (node, other))
     return bool(first and second) and first.isdisjoint(second)

@@ -73,16 +73,16 @@ class Period(Struct, frozen=True):
 def union(periods: Iterable[Period]) -> list[Period]:
     """Join the periods that overlap. Two that only touch stay apart, because there was service between them."""
     joined: list[Period] = []
-    for one in sorted(periods, key=lambda one: one.began_us):
-        if joined and one.began_us < joined[-1].ended_us:
+    for period in sorted(periods, key=lambda period: period.began_us):
+        if joined and period.began_us < joined[-1].ended_us:
             first = joined[-1]
-            last = max(first, one, key=lambda each: each.ended_us)
-            reasons, recovery = tuple(sorted(first.reasons + one.reasons)), last.recovery or first.recovery
+            last = max(first, period, key=lambda candidate: candidate.ended_us)
+            reasons, recovery = tuple(sorted(first.reasons + period.reasons)), last.recovery or first.recovery
             joined[-1] = replace(
                 last, began_us=first.began_us, reasons=reasons, recovery=recovery, isr=last.isr or first.isr
             )
         else:
-            joined.append(one)
+            joined.append(period)
     return joined
 
 
@@ -93,12 +93,14 @@ def simultaneous(periods: Iterable[Period]) -> list[list[Period]]:
     """
     groups: list[list[Period]] = []
     starts: list[int] = []
-    for one in sorted(periods, key=lambda one: -one.length_us):
-        index = bisect_right(starts, one.began_us)
+    for period in sorted(periods, key=lambda period: -period.length_us):
+        index = bisect_right(starts, period.began_us)
         neighbors = groups[max(0, index - 1) : index + 1]
-        if group := next((each for each in neighbors if 2 * each[0].overlap_us(one) >= one.length_us), None):
-            group.append(one)
+        if group := next(
+            (neighbor for neighbor in neighbors if 2 * neighbor[0].overlap_us(period) >= period.length_us), None
+        ):
+            group.append(period)
         else:
-            groups.insert(index, [one])
-            starts.insert(index, one.began_us)
+            groups.insert(index, [period])
+            starts.insert(index, period.began_us)
     return groups

@@ -150,7 +150,7 @@ class RecordedCursors:
             owners = {member.name for member in running if member.may_own(step.connection)}
             if owners <= monitors:
                 monitors -= owners
-        return {name: one for name, one in members.items() if name not in monitors}
+        return {name: member for name, member in members.items() if name not in monitors}
 
     def _only_peeks(self, consumer: Client, observed: ReadCursor, steps: Sequence[Step]) -> bool:
         """Whether a consumer read ahead of its group without joining it, and without committing or reporting that."""

@@ -80,24 +80,26 @@ def _of_topic_partition(name: str, unit: str, description: str, read: Reader) ->
 
 _ALL: tuple[Metric, ...] = (
     _partitions(
-        "UnderReplicatedPartitions", "Led partitions with a replica out of sync.", lambda one: one.is_under_replicated
+        "UnderReplicatedPartitions",
+        "Led partitions with a replica out of sync.",
+        lambda hosted: hosted.is_under_replicated,
     ),
     _partitions(
         "UnderMinIsrPartitionCount",
         "Led partitions that reject acks=all: the ISR is below min.insync.replicas.",
-        lambda one: one.leads and one.spare_replicas < 0,
+        lambda hosted: hosted.leads and hosted.spare_replicas < 0,
     ),
     _partitions(
         "AtMinIsrPartitionCount",
         "Led partitions whose ISR has exactly min.insync.replicas members.",
-        lambda one: one.leads and one.spare_replicas == 0,
+        lambda hosted: hosted.leads and hosted.spare_replicas == 0,
     ),
-    _partitions("LeaderCount", "Partitions that the broker leads.", lambda one: one.leads),
+    _partitions("LeaderCount", "Partitions that the broker leads.", lambda hosted: hosted.leads),
     _partitions("PartitionCount", "Replicas on the broker.", lambda _: True),
     _partitions(
         "ReassigningPartitions",
         "Led partitions that are being reassigned.",
-        lambda one: one.leads and one.metadata.is_reassigning,
+        lambda hosted: hosted.leads and hosted.metadata.is_reassigning,
     ),
     Gauge(
         "PartitionsWithLateTransactionsCount",
@@ -128,31 +130,31 @@ _ALL: tuple[Metric, ...] = (
         "UnderReplicated",
         "partitions",
         "1 on the leader if a replica is out of sync.",
-        lambda one: one.is_under_replicated,
+        lambda hosted: hosted.is_under_replicated,
     ),
     _of_partition(
         "UnderMinIsr",
         "partitions",
         "1 on the leader if the ISR is below min.insync.replicas.",
-        lambda one: one.leads and one.spare_replicas < 0,
+        lambda hosted: hosted.leads and hosted.spare_replicas < 0,
     ),
     _of_partition(
         "AtMinIsr",
         "partitions",
         "1 on the leader if the ISR is at min.insync.replicas.",
-        lambda one: one.leads and one.spare_replicas == 0,
+        lambda hosted: hosted.leads and hosted.spare_replicas == 0,
     ),
     _of_partition(
         "InSyncReplicasCount",
         "replicas",
         "The size of the ISR on the leader, 0 on followers.",
-        lambda one: len(one.replica.isr) if one.leads else 0,
+        lambda hosted: len(hosted.replica.isr) if hosted.leads else 0,
     ),
     _of_partition(
         "ReplicasCount",
         "replicas",
         "The replication factor on the leader, 0 on followers.",
-        lambda one: len(one.metadata.replicas) - len(one.metadata.adding_replicas) if one.leads else 0,
+        lambda hosted: len(hosted.metadata.replicas) - len(hosted.metadata.adding_replicas) if hosted.leads else 0,
     ),
     Gauge(
         "LastStableOffsetLag",
@@ -164,8 +166,8 @@ _ALL: tuple[Metric, ...] = (
         per_replica(Hosted.stable_offset_lag),
         max,
     ),
-    _of_log("LogStartOffset", "The first offset of a replica.", lambda one: one.replica.log_start_offset),
-    _of_log("LogEndOffset", "The next offset of a replica.", lambda one: one.replica.log.end),
+    _of_log("LogStartOffset", "The first offset of a replica.", lambda hosted: hosted.replica.log_start_offset),
+    _of_log("LogEndOffset", "The next offset of a replica.", lambda hosted: hosted.replica.log.end),
     Gauge(
         "Size",
         _LOG,
@@ -173,7 +175,7 @@ _ALL: tuple[Metric, ...] = (
         "The size of a replica's log.",
         _REPLICA,
         (*changes.STATE_CHANGES, events.LogSizesChanged.kind),
-        per_replica(lambda one: one.replica.size_bytes),
+        per_replica(lambda hosted: hosted.replica.size_bytes),
     ),
     Gauge(
         "OfflineLogDirectoryCount",
@@ -206,13 +208,13 @@ _ALL: tuple[Metric, ...] = (
         "OfflinePartitionsCount",
         "partitions",
         "Partitions without a leader.",
-        lambda node: sum(one.leader == NO_NODE for one in node.beliefs.values()),
+        lambda node: sum(metadata.leader == NO_NODE for metadata in node.beliefs.values()),
     ),
     _of_cluster(
         "PreferredReplicaImbalanceCount",
         "partitions",
         "Partitions that their preferred replica does not lead.",
-        lambda node: sum(one.leader != one.replicas[0] for one in node.beliefs.values()),
+        lambda node: sum(metadata.leader != metadata.replicas[0] for metadata in node.beliefs.values()),
     ),
     _of_cluster(
         "ActiveBrokerCount",
@@ -341,26 +343,30 @@ _ALL: tuple[Metric, ...] = (
         gauges.partition_counts,
         is_charted=False,
     ),
-    _of_topic_partition("leader", "node ID", "The leader, or -1.", per_partition(lambda one: one.leader)),
+    _of_topic_partition("leader", "node ID", "The leader, or -1.", per_partition(lambda metadata: metadata.leader)),
     _of_topic_partition(
         "leader-is-preferred",
         "partitions",
         "1 if the preferred replica leads.",
-        per_partition(lambda one: one.leader == one.replicas[0]),
+        per_partition(lambda metadata: metadata.leader == metadata.replicas[0]),
     ),
-    _of_topic_partition("replicas", "replicas", "Assigned replicas.", per_partition(lambda one: len(one.replicas))),
-    _of_topic_partition("in-sync-replica", "replicas", "The size of the ISR.", per_partition(lambda one: len(one.isr))),
+    _of_topic_partition(
+        "replicas", "replicas", "Assigned replicas.", per_partition(lambda metadata: len(metadata.replicas))
+    ),
+    _of_topic_partition(
+        "in-sync-replica", "replicas", "The size of the ISR.", per_partition(lambda metadata: len(metadata.isr))
+    ),
     _of_topic_partition(
         "under-replicated-partition",
         "partitions",
         "1 if a replica is out of sync, even without a leader.",
-        per_partition(lambda one: len(one.isr) < len(one.replicas)),
+        per_partition(lambda metadata: len(metadata.isr) < len(metadata.replicas)),
     ),
     _of_topic_partition(
-        "current-offset", "offset", "The leader's high watermark.", per_leader(lambda one: one.high_watermark)
+        "current-offset", "offset", "The leader's high watermark.", per_leader(lambda leader: leader.high_watermark)
     ),
     _of_topic_partition(
-        "oldest-offset", "offset", "The leader's first offset.", per_leader(lambda one: one.log_start_offset)
+        "oldest-offset", "offset", "The leader's first offset.", per_leader(lambda leader: leader.log_start_offset)
     ),
     Gauge(
         "broker-info",

@@ -95,7 +95,7 @@ def _find_hosted(state: ClusterState, node: ObservedNode) -> Iterator[Hosted]:
 def internal_replicas(state: ClusterState) -> dict[str, list[Hosted]]:
     """Return each broker's replicas of internal topics. As `state.hosted`, it limits gauges to those."""
     return {
-        node.name: [one for one in _hosted(state, node) if one.metadata.topic.startswith("__")]
+        node.name: [hosted for hosted in _hosted(state, node) if hosted.metadata.topic.startswith("__")]
         for node in reporting(state, "broker")
     }
 
@@ -117,8 +117,8 @@ def per_replica(read: Callable[[Hosted], int]) -> Reader:
 def late_transactions(state: ClusterState, now_us: int) -> Series:
     """One series for each broker."""
     for node in reporting(state, "broker"):
-        unstable = (one for one in _hosted(state, node) if one.partition.transactions.unstable)
-        yield (node.name,), sum(one.has_late_transaction(now_us) for one in unstable)
+        unstable = (hosted for hosted in _hosted(state, node) if hosted.partition.transactions.unstable)
+        yield (node.name,), sum(hosted.has_late_transaction(now_us) for hosted in unstable)
 
 
 def offline_directories(state: ClusterState, _: int) -> Series:
@@ -165,7 +165,9 @@ def per_leader(read: Callable[[ObservedReplica], int]) -> Reader:
 
 def partition_counts(state: ClusterState, _: int) -> Series:
     """Partitions by topic."""
-    return Counter((key.topic,) for key, one in state.partitions.items() if one.metadata is not None).items()
+    return Counter(
+        (key.topic,) for key, partition in state.partitions.items() if partition.metadata is not None
+    ).items()
 
 
 def connections(state: ClusterState, _: int) -> Series:

@@ -91,7 +91,9 @@ class MetricSampler:
         self.internal = {name: CHARTED[name].value(state, now_us, {}) for name in _REPLICA_COUNTS}
         if (active := state.active_controller()) is not None:
             known = state.node(active).beliefs.values()
-            self.internal[_OFFLINE] = sum(one.leader == NO_NODE and one.topic.startswith("__") for one in known)
+            self.internal[_OFFLINE] = sum(
+                metadata.leader == NO_NODE and metadata.topic.startswith("__") for metadata in known
+            )
 
 
 def metrics_csv(rows: Iterable[tuple[float, Sample]]) -> str:

@@ -27,8 +27,8 @@ Counts = defaultdict[str, Counter[str]]
 
 def stored_records(evidence: Evidence) -> dict[LedgerBatch, Sequence[Record]]:
     """Return the records of each observed batch that is intact on a replica's disk."""
-    current = (one for one in evidence.observed if one.log.removal is None and not one.is_discarded)
-    wanted = {(one.log.key, one.event.base_offset, one.event.leader_epoch): one for one in current}
+    current = (batch for batch in evidence.observed if batch.log.removal is None and not batch.is_discarded)
+    wanted = {(batch.log.key, batch.event.base_offset, batch.event.leader_epoch): batch for batch in current}
     found: dict[LedgerBatch, Sequence[Record]] = {}
     if wanted:
         for partition, replicas in evidence.replicas.items():
@@ -47,7 +47,7 @@ def compacted(evidence: Evidence, key: TopicPartition, candidates: Ranges) -> Ra
         return None
     kept = candidates
     for replica in replicas:
-        batches = (one for one in replica.batches if one.base_offset < candidates.end and one.is_intact)
+        batches = (batch for batch in replica.batches if batch.base_offset < candidates.end and batch.is_intact)
         kept &= Ranges.of(record.offset for batch in batches for record in batch.records)
     return candidates - kept
 
@@ -123,7 +123,7 @@ class LogAccounts:
     def _doubt_unplaced_sends(self) -> None:
         """Add a doubt for a send that succeeded according to its history, at an offset that no broker acknowledged."""
         evidence = self._evidence
-        without_acks = {one.event.topic for one in evidence.observed if one.event.acks == 0}
+        without_acks = {batch.event.topic for batch in evidence.observed if batch.event.acks == 0}
         for send in evidence.ledger.histories.sends.values():
             has_succeeded = send.is_acknowledged and send.reported_partition >= 0
             if has_succeeded and send.batch is None and send.partition.topic not in without_acks:
@@ -140,7 +140,9 @@ class LogAccounts:
         transactions, offsets = self._transactions, batch.offsets
         gone: LogOutcome = "dropped" if batch.acknowledged_us is None else "lost"
         if absence := transactions.absence(batch, is_final=self._evidence.read_back):
-            if own := offsets[counted_elsewhere(batch, lambda one: one.log is batch.log and one.survives) :]:
+            if own := offsets[
+                counted_elsewhere(batch, lambda attempt: attempt.log is batch.log and attempt.survives) :
+            ]:
                 yield gone if absence == "gone" else "unknown" if absence == "undecided" else "aborted", own
             return
         if self.has_lost_marker(batch):
@@ -154,14 +156,14 @@ class LogAccounts:
                 yield "removed" if self.is_removed(batch, deleted[-1]) else gone, deleted
             rest = rest.within(batch.deleted_below)
             compacted = self._compacted(batch, rest)
-            keyless = Ranges.of(one for run in compacted for one in run if batch.compaction_without_key(one))
-            yield from ((gone, one) for one in keyless)  # no later record replaces them
-            yield from (("removed", one) for one in compacted - keyless)
+            keyless = Ranges.of(offset for run in compacted for offset in run if batch.compaction_without_key(offset))
+            yield from ((gone, run) for run in keyless)  # no later record replaces them
+            yield from (("removed", run) for run in compacted - keyless)
             rest -= compacted
         if rest and is_visible and (missing := self._not_read_back(batch)):
-            yield from ((gone, one) for one in missing)
+            yield from ((gone, run) for run in missing)
             rest -= missing
-        yield from ((self._state(batch, is_visible), one) for one in rest)
+        yield from ((self._state(batch, is_visible), run) for run in rest)
 
     def is_removed(self, batch: LedgerBatch, offset: int) -> bool:
         """Whether a record was deleted on purpose: by a request, with its topic, or by retention that was due."""
@@ -230,7 +232,7 @@ class LogAccounts:
         start = max(log.compacted_below, batch.deleted_below) if log.deletions else log.compacted_below
         versions = self._versions.get(str(log.key))
         returned = {} if versions is None else versions.final_at
-        return Ranges.of(one for one in batch.offsets if start <= one < end and one not in returned)
+        return Ranges.of(offset for offset in batch.offsets if start <= offset < end and offset not in returned)
 
     def _was_fetched(self, batch: LedgerBatch, offsets: range) -> bool:
         reads, unread = self._evidence.ledger.reads, Ranges(offsets)
@@ -243,8 +245,10 @@ class LogAccounts:
         evidence, key, offsets = self._evidence, batch.log.key, batch.offsets
         if self._transactions.absence(batch, is_final=evidence.read_back) != "gone":
             return
-        others = [one for one in self._writes.at(key, offsets.start) if one is not batch and one.log is batch.log]
-        if any(one.acknowledged_us is not None and one.event.client != PROBE for one in others):
+        others = [
+            other for other in self._writes.at(key, offsets.start) if other is not batch and other.log is batch.log
+        ]
+        if any(other.acknowledged_us is not None and other.event.client != PROBE for other in others):
             client = shown(batch.event.client)
             message = f"{key}@{offsets.start} was acknowledged to {client}, and for another record too"
             evidence.findings.add(batch_finding(evidence, "inconsistent-offsets", message, batch, offsets[:1]))

@@ -126,7 +126,7 @@ class Findings:
     def doubt(self, anomaly: str, doubt: Doubt) -> None:
         """Record why an anomaly cannot be ruled out. The first reason for each topic, client and group is enough."""
         doubts = self.doubts.setdefault(anomaly, [])
-        if all(replace(one, reason=doubt.reason) != doubt for one in doubts):
+        if all(replace(known, reason=doubt.reason) != doubt for known in doubts):
             doubts.append(doubt)
 
     def all(self) -> list[Finding]:
