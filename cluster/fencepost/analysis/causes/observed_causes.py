@@ -33,14 +33,14 @@ class ObservedCauses(ConsumerCauses):
     def skipped(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that a group did not process. The next one that it did is at `again_at`, if there is one."""
         cursor = self._cursor(finding)
-        if cursor.is_shared:
+        if cursor.ambiguity.is_shared:
             return contract.SHARED_CLIENT_ID
         return self._skipped(finding, cursor, self._reads.moves(cursor))
 
     def repeated(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that a group processed again."""
         cursor = self._cursor(finding)
-        if cursor.is_shared:
+        if cursor.ambiguity.is_shared:
             return contract.SHARED_CLIENT_ID
         move = repeating_move(cursor, finding.offset, finding.time_us)
         if move is None:

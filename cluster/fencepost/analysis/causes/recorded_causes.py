@@ -86,7 +86,7 @@ class RecordedCauses(ConsumerCauses):
         calls = (step for step in self._steps.by_instance[consumer.name] if isinstance(step.event, CommitEnded))
         if call := next((step for step in calls if work.report.number < step.number < end), None):
             return facts.CommitFailed(self._refer(call), client, call.event.error) if call.event.error else None
-        commits_us = (commit.time_us for commit in cursor.commits if commit.time_us > work.report.time_us)
+        commits_us = (commit.time_us for commit in cursor.commits.since_mark if commit.time_us > work.report.time_us)
         period = range(work.report.time_us, next(commits_us, self._evidence.time_us))
         for step in self._steps.errors["OffsetCommit"]:
             is_own = consumer.may_own(step.connection) and not consumer.has_ended(step.time_us)
@@ -171,7 +171,7 @@ def _without_replaced_seeks(cursor: ReadCursor) -> list[Move]:
     def is_replaced(move: Move, following: Move) -> bool:
         if not move.cause == following.cause == "seek" or move.client != following.client or move in followed:
             return False
-        first = bisect_left(cursor.commits, move.time_us, key=lambda commit: commit.time_us)
-        return all(commit.time_us > following.time_us for commit in cursor.commits[first : first + 1])
+        first = bisect_left(cursor.commits.since_mark, move.time_us, key=lambda commit: commit.time_us)
+        return all(commit.time_us > following.time_us for commit in cursor.commits.since_mark[first : first + 1])
 
     return [*(pair[0] for pair in pairwise(cursor.moves) if not is_replaced(*pair)), *cursor.moves[-1:]]

@@ -69,20 +69,20 @@ class GroupCursors:
 
     def _on_operator_reset(self, traced: Traced, event: OffsetsReset) -> None:
         cursor = self.cursor(event.group, event.topic, event.partition)
-        if cursor.commit is None or cursor.commit.offset != event.offset:
+        if cursor.commits.latest is None or cursor.commits.latest.offset != event.offset:
             self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
-        assert cursor.commit is not None
-        cursor.commit.is_by_operator = True
+        assert cursor.commits.latest is not None
+        cursor.commits.latest.is_by_operator = True
 
     def _commit(self, cursor: ReadCursor, commit: LedgerCommit) -> None:
-        cursor.commit, cursor.removal, cursor.loaded = commit, None, None
+        cursor.commits.latest, cursor.commits.removal, cursor.commits.loaded = commit, None, None
         self._committing[cursor.group][cursor] = None
         if self._keeps_history:
-            cursor.commits.append(commit)
+            cursor.commits.since_mark.append(commit)
         log = self._log(cursor.key)
         if log is None:
             return
-        cursor.committed[log] = TimedOffset(commit.offset, commit.time_us)
+        cursor.commits.by_log[log] = TimedOffset(commit.offset, commit.time_us)
         if commit.is_by_operator:
             previous = cursor.position
             cursor.move(Move("operator-reset", commit.time_us, "", previous, commit.offset, None, commit.time_us), log)
@@ -93,7 +93,7 @@ class GroupCursors:
     def _on_offset_resolved(self, traced: Traced, event: TxnOffsetResolved) -> None:
         if event.is_commit:
             cursor = self.cursor(event.group, event.topic, event.partition)
-            cursor.has_transactional_commit = cursor.is_active = True
+            cursor.commits.has_transactional = cursor.is_active = True
             self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
@@ -101,9 +101,9 @@ class GroupCursors:
             return
         for cursors in self.cursors.values():
             for cursor in cursors.values():
-                offset = (cursor.start or 0) if cursor.commit is None else cursor.commit.offset
+                offset = (cursor.start or 0) if cursor.commits.latest is None else cursor.commits.latest.offset
                 if cursor.latest_delivery(offset) is not None:
-                    cursor.aborts.append(Abort(event.producer_id, offset, traced.time_us))
+                    cursor.commits.aborts.append(Abort(event.producer_id, offset, traced.time_us))
 
     def commits_with(self, producer_id: int, cursor: ReadCursor) -> bool:
         """Whether a producer has sent a cursor's offsets with its transactions."""
@@ -111,13 +111,13 @@ class GroupCursors:
 
     def _on_removed(self, traced: Traced, event: OffsetRemoved) -> None:
         cursor = self.cursor(event.group, event.topic, event.partition)
-        cursor.commit, cursor.removal = None, (event.reason, traced.time_us)
+        cursor.commits.latest, cursor.commits.removal = None, (event.reason, traced.time_us)
 
     def _offer(self, cursor: ReadCursor, offset: int, time_us: int) -> tuple[MoveCause, int]:
         """Record and return why a coordinator responded with an offset."""
         reason = explain_offset(cursor, offset, time_us)
         if self._keeps_history:
-            cursor.offers[time_us, offset] = reason
+            cursor.commits.explanations[time_us, offset] = reason
         return reason
 
     def _on_coordinator_loaded(self, traced: Traced, event: CoordinatorLoaded) -> None:
@@ -128,8 +128,8 @@ class GroupCursors:
         for group, cursors in self._committing.items():
             if partitions and key_hash(group) % partitions == event.partition:
                 for cursor in cursors:
-                    cursor.loaded = -1
+                    cursor.commits.loaded = -1
 
     def _on_offset_loaded(self, traced: Traced, event: OffsetLoaded) -> None:
         if cursor := self.cursors[partition_key(event.topic, event.partition)].get(event.group):
-            cursor.loaded = event.offset
+            cursor.commits.loaded = event.offset

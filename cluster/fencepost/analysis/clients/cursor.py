@@ -126,15 +126,9 @@ def _by_origin() -> defaultdict[Leadership, Ranges]:
     return defaultdict(Ranges)
 
 
-class ReadCursor(Struct, eq=False):
-    """A cursor without a `group` collects the fetches of a client ID that belong to no group.
+class Ownership(Struct):
+    """Which member of a group has a partition, and when the instance that read it last changed."""
 
-    The fields from `delivered` on cover only the time since the last mark.
-    """
-
-    group: str
-    key: TopicPartition
-    clients: dict[str, None] = field(default_factory=dict)
     owner: Owner | None = None
     hosts: set[str] = field(default_factory=set)
     """The machines from which its owners have connected. An empty name is a machine that is not known."""
@@ -142,43 +136,45 @@ class ReadCursor(Struct, eq=False):
     has_new_owner: bool = False
     is_resuming: bool = False
     """The partition was assigned, and nothing has been fetched since."""
-    connection: ObservedConnection | None = None
-    """The connection of the latest fetch."""
-    last_fetch: range = range(0)
-    fetched_us: int = 0
-    position: int = -1
-    last_processed: int = -1
-    client_fetches: dict[str, range] = field(default_factory=dict)
-    """Each client ID's latest fetch."""
-    positions: dict[PartitionLog, TimedOffset] = field(default_factory=dict)
-    first_move: Move | None = None
-    start: int | None = None
-    """The position at the last mark, or else the first one. Older records below it are out of scope."""
-    commit: LedgerCommit | None = None
-    committed: dict[PartitionLog, TimedOffset] = field(default_factory=dict)
+    replaced_us: int | None = None
+    """When an instance that had received records was last killed, stopped or replaced."""
+    vanished_us: int | None = None
+    """When the partition's owner disconnected without leaving the group, unless it has reconnected since."""
+
+    def mark(self) -> None:
+        """Forget the instances that ended in earlier tests."""
+        self.replaced_us = self.vanished_us = None
+
+
+class Commits(Struct):
+    """A group's committed offset in a partition. The fields from `loaded` on cover the time since the last mark."""
+
+    latest: LedgerCommit | None = None
+    by_log: dict[PartitionLog, TimedOffset] = field(default_factory=dict)
+    """The latest offset in each incarnation of the topic."""
     removal: tuple[str, int] | None = None
     """Why and when the committed offset was removed, if no commit followed."""
     loaded: int | None = None
     """The offset that a new coordinator found in its log, or -1 for none, if no commit followed."""
-    marked_position: int | None = None
-    is_recorded: bool = False
-    """Whether it was built from the histories of the group's members, and not inferred from fetches."""
+    since_mark: list[LedgerCommit] = field(default_factory=list)
+    explanations: dict[tuple[int, int], tuple[MoveCause, int]] = field(default_factory=dict)
+    """By the time and offset of an OffsetFetch response: the `cause` and `cause_us` of a position that follows it."""
+    first_request_us: int | None = None
+    """When the group first requested a commit after it had received records."""
+    has_plain: bool = False
+    has_transactional: bool = False
+    aborts: list[Abort] = field(default_factory=list)
 
-    delivered: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
-    fetched_compacted: Ranges = field(default_factory=Ranges)
-    """The offsets that it fetched after a compaction had covered them, so that they may have had no record."""
-    processed: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
-    deliveries: list[RecordRange] = field(default_factory=list)
-    redeliveries: list[RecordRange] = field(default_factory=list)
-    repeats: list[RecordRange] = field(default_factory=list)
-    first_reports: list[Report] = field(default_factory=list)
-    """The first report of each record, in the order of processing. Built-in workloads process in the log's order."""
-    rolled_back: Ranges = field(default_factory=Ranges)
-    """The offsets that were processed only in aborted transactions."""
-    uncertain: Ranges = field(default_factory=Ranges)
+    def after_mark(self) -> Commits:
+        """Return what a new test begins with."""
+        return Commits(self.latest, self.by_log, self.removal)
+
+
+class Ambiguity(Struct):
+    """What the evidence since the last mark cannot decide. A check that depends on it is inconclusive."""
+
+    maybe_aborted: Ranges = field(default_factory=Ranges)
     """The offsets whose outcome depends on whether some work was part of an aborted transaction."""
-    abandoned: Ranges = field(default_factory=Ranges)
-    """The offsets whose consumers have ended, and that a successor has sought past."""
     unwritten_report: int | None = None
     """An offset that was reported as processed when no record had it. Such a report is ignored."""
     possible_repeats: Ranges = field(default_factory=Ranges)
@@ -186,21 +182,56 @@ class ReadCursor(Struct, eq=False):
     possible_skips: dict[int, int] = field(default_factory=dict)
     """The reused offsets whose only report may be for the lost record, with the time of that report."""
     is_shared: bool = False
-    """Whether it has the fetches of two readers that cannot be told apart, of which only one is the group's."""
-    moves: list[Move] = field(default_factory=list)
-    commits: list[LedgerCommit] = field(default_factory=list)
-    offers: dict[tuple[int, int], tuple[MoveCause, int]] = field(default_factory=dict)
-    """By time and offset: the `cause` and `cause_us` of a move that follows an OffsetFetch response."""
+    """Whether a cursor has the fetches of two readers that cannot be told apart, of which only one is the group's."""
+
+
+class ReadCursor(Struct, eq=False):
+    """One group in one partition. A cursor without a `group` collects the fetches of a client ID that have none.
+
+    Coordinators provide `ownership` and `commits`. The rest comes from fetches, or from the members' histories.
+    """
+
+    group: str
+    key: TopicPartition
+    clients: dict[str, None] = field(default_factory=dict)
+    ownership: Ownership = field(default_factory=Ownership)
+    commits: Commits = field(default_factory=Commits)
+    ambiguity: Ambiguity = field(default_factory=Ambiguity)
+    is_recorded: bool = False
+    """Whether it was built from the histories of the group's members, and not inferred from fetches."""
+
+    # The latest fetch
+    connection: ObservedConnection | None = None
+    last_fetch: range = range(0)
+    fetched_us: int = 0
+    client_fetches: dict[str, range] = field(default_factory=dict)
+    """Each client ID's latest fetch."""
+
+    # The position
+    position: int = -1
+    positions: dict[PartitionLog, TimedOffset] = field(default_factory=dict)
+    last_processed: int = -1
+    first_move: Move | None = None
+    start: int | None = None
+    """The position at the last mark, or else the first one. Older records below it are out of scope."""
+    marked_position: int | None = None
+
+    # What has happened since the last mark
     is_active: bool = False
-    first_commit_us: int | None = None
-    """When the group first requested a commit after it had received records."""
-    has_plain_commit: bool = False
-    has_transactional_commit: bool = False
-    replaced_us: int | None = None
-    """When an instance that had received records was last killed, stopped or replaced."""
-    vanished_us: int | None = None
-    """When the partition's owner disconnected without leaving the group, unless it has reconnected since."""
-    aborts: list[Abort] = field(default_factory=list)
+    moves: list[Move] = field(default_factory=list)
+    delivered: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
+    deliveries: list[RecordRange] = field(default_factory=list)
+    redeliveries: list[RecordRange] = field(default_factory=list)
+    fetched_compacted: Ranges = field(default_factory=Ranges)
+    """The offsets that it fetched after a compaction had covered them, so that they may have had no record."""
+    processed: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
+    repeats: list[RecordRange] = field(default_factory=list)
+    first_reports: list[Report] = field(default_factory=list)
+    """The first report of each record, in the order of processing. Built-in workloads process in the log's order."""
+    rolled_back: Ranges = field(default_factory=Ranges)
+    """The offsets that were processed only in aborted transactions."""
+    abandoned: Ranges = field(default_factory=Ranges)
+    """The offsets whose consumers have ended, and that a successor has sought past."""
 
     @property
     def fetched(self) -> Mapping[Leadership, Ranges]:
@@ -210,16 +241,18 @@ class ReadCursor(Struct, eq=False):
     @property
     def has_used_last_fetch(self) -> bool:
         """Whether a report or a commit shows that the latest fetch was not discarded."""
-        is_committed = self.commit is not None and self.commit.time_us > self.fetched_us
+        is_committed = self.commits.latest is not None and self.commits.latest.time_us > self.fetched_us
         return is_committed or self.last_processed in self.last_fetch
 
     def may_be_member(self, connection: ObservedConnection) -> bool:
         """Whether a connection can belong to one of the partition's owners, as far as its host shows."""
-        return not (self.hosts and connection.machine) or not self.hosts.isdisjoint(("", connection.machine))
+        return not (self.ownership.hosts and connection.machine) or not self.ownership.hosts.isdisjoint(
+            ("", connection.machine)
+        )
 
     def is_owned_elsewhere(self, connection: ObservedConnection) -> bool:
         """Whether the partition's owner is known to be on another machine than a connection."""
-        machine = "" if self.owner is None else self.owner.connection.machine
+        machine = "" if self.ownership.owner is None else self.ownership.owner.connection.machine
         return bool(machine and connection.machine) and machine != connection.machine
 
     def is_read_by_other(self, connection: ObservedConnection) -> bool:
@@ -228,15 +261,13 @@ class ReadCursor(Struct, eq=False):
 
     def mark(self) -> None:
         """Begin a new test at the current position."""
-        if self.position >= 0 or self.commit is not None:
-            self.start = max(self.position, 0 if self.commit is None else self.commit.offset)
-        self.marked_position, self.loaded, self.offers = self.start, None, {}
-        self.delivered, self.processed, self.aborts = _by_origin(), _by_origin(), []
-        self.deliveries, self.redeliveries, self.repeats, self.moves, self.commits = [], [], [], [], []
-        self.is_active = self.has_plain_commit = self.has_transactional_commit = False
-        self.first_commit_us = self.replaced_us = self.vanished_us = None
-        self.unwritten_report, self.possible_repeats, self.possible_skips = None, Ranges(), {}
-        self.first_reports, self.is_shared, self.fetched_compacted = [], False, Ranges()
+        if self.position >= 0 or self.commits.latest is not None:
+            self.start = max(self.position, 0 if self.commits.latest is None else self.commits.latest.offset)
+        self.marked_position, self.is_active = self.start, False
+        self.ownership.mark()
+        self.commits, self.ambiguity = self.commits.after_mark(), Ambiguity()
+        self.delivered, self.processed, self.fetched_compacted = _by_origin(), _by_origin(), Ranges()
+        self.deliveries, self.redeliveries, self.repeats, self.moves, self.first_reports = [], [], [], [], []
 
     def move(self, move: Move, log: PartitionLog) -> None:
         """Set the position."""
@@ -278,7 +309,7 @@ class ReadCursor(Struct, eq=False):
         if not others:
             return None
         is_fetched_again = any(again.origin is run.origin and offset in again.offsets for again in self.redeliveries)
-        if is_fetched_again and offset not in self.possible_skips:
+        if is_fetched_again and offset not in self.ambiguity.possible_skips:
             return None
         fetches = (fetch for fetch in reversed(self.deliveries) if fetch.origin in others and offset in fetch.offsets)
         return next((fetch for fetch in fetches if offset not in self.processed[fetch.origin]), None)
@@ -296,8 +327,8 @@ class ReadCursor(Struct, eq=False):
         self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
         self.positions, self.first_move, self.start = other.positions, other.first_move, other.start
         self.delivered, self.deliveries, self.redeliveries = other.delivered, other.deliveries, other.redeliveries
-        self.moves, self.fetched_us, self.is_resuming = other.moves, other.fetched_us, False
-        self.fetched_compacted, self.is_shared = other.fetched_compacted, other.is_shared
+        self.moves, self.fetched_us, self.ownership.is_resuming = other.moves, other.fetched_us, False
+        self.fetched_compacted, self.ambiguity.is_shared = other.fetched_compacted, other.ambiguity.is_shared
         self.clients |= other.clients
 
     def continue_with(self, other: ReadCursor) -> None:
@@ -306,13 +337,13 @@ class ReadCursor(Struct, eq=False):
         for run in other.deliveries:
             self.deliver(run.origin, run.first, run.end, run.time_us, run.client, committed_only=run.committed_only)
         self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
-        self.fetched_us, self.is_resuming = other.fetched_us, False
+        self.fetched_us, self.ownership.is_resuming = other.fetched_us, False
         self.positions |= other.positions
         self.fetched_compacted |= other.fetched_compacted
         self.client_fetches |= other.client_fetches
         self.clients |= other.clients
-        self.hosts.clear()
-        self.replaced_us = max(self.replaced_us or 0, other.deliveries[0].time_us)
+        self.ownership.hosts.clear()
+        self.ownership.replaced_us = max(self.ownership.replaced_us or 0, other.deliveries[0].time_us)
 
 
 def offsets_of(runs: Iterable[RecordRange], origin: Leadership, offsets: range) -> Ranges:

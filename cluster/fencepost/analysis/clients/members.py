@@ -54,7 +54,7 @@ class Members:
 
     def was_interrupted(self, cursor: ReadCursor, since_us: int) -> bool:
         """Whether an instance that had received records was killed, stopped or replaced after a time."""
-        if max(cursor.replaced_us or -1, cursor.vanished_us or -1) >= since_us:
+        if max(cursor.ownership.replaced_us or -1, cursor.ownership.vanished_us or -1) >= since_us:
             return True
         if cursor.connection is None:
             return False
@@ -71,7 +71,7 @@ class Members:
 
     def has_owner(self, cursor: ReadCursor) -> bool:
         """Whether the member that the partition was last assigned to is still in the group."""
-        group, owner = self._timeline.model.groups.get(cursor.group), cursor.owner
+        group, owner = self._timeline.model.groups.get(cursor.group), cursor.ownership.owner
         if group is None or owner is None:
             return False
         return bool(group.members) if owner.is_static else owner.member in group.members
@@ -90,34 +90,37 @@ class Members:
             self.assigned_us.setdefault((event.group, key.topic), traced.time_us)
             self.joined_us.setdefault((event.group, key.topic), waiting_us)
             cursor = self._cursor(event.group, *key)
-            previous = cursor.owner
+            previous = cursor.ownership.owner
             if previous is None:
-                cursor.first_assigned_us = traced.time_us
+                cursor.ownership.first_assigned_us = traced.time_us
             else:
                 has_closed = cursor.connection is not None and cursor.connection.is_closed_by_client
                 is_restarted = previous.connection is not connection and has_closed
                 if previous.member != event.member or is_restarted:
-                    cursor.replaced_us, cursor.has_new_owner = traced.time_us, True
-            cursor.owner, cursor.is_resuming, cursor.is_active = owner, True, True
-            cursor.hosts.add(connection.machine)
+                    cursor.ownership.replaced_us, cursor.ownership.has_new_owner = traced.time_us, True
+            cursor.ownership.owner, cursor.ownership.is_resuming, cursor.is_active = owner, True, True
+            cursor.ownership.hosts.add(connection.machine)
             cursor.clients[event.client] = self._assigned[event.group][cursor] = None
 
     def _on_members(self, traced: Traced, event: GroupStateChanged | ConsumerGone) -> None:
         for cursor in self._assigned[event.group]:
-            is_recent = cursor.vanished_us is not None and traced.time_us - cursor.vanished_us < _LEAVE_DELAY_US
+            is_recent = (
+                cursor.ownership.vanished_us is not None
+                and traced.time_us - cursor.ownership.vanished_us < _LEAVE_DELAY_US
+            )
             if is_recent and not self.has_owner(cursor):
-                cursor.vanished_us = None
+                cursor.ownership.vanished_us = None
 
     def _on_disconnected(self, traced: Traced, event: ClientDisconnected) -> None:
         closed = self._connections.get(traced.node, event.connection, event.client)
         if self.end_us is not None:
             return
         for cursor in (cursor for cursors in self._assigned.values() for cursor in cursors):
-            assert cursor.owner is not None
-            connections = cursor.owner.connection, cursor.connection
+            assert cursor.ownership.owner is not None
+            connections = cursor.ownership.owner.connection, cursor.connection
             are_both_closed = all(connection and connection.is_closed_by_client for connection in connections)
             if closed in connections and are_both_closed and self.has_owner(cursor):
-                cursor.vanished_us = traced.time_us
+                cursor.ownership.vanished_us = traced.time_us
 
     def _on_faulted(self, traced: Traced, event: ClientFaulted) -> None:
         if event.state in ("killed", "stopped"):

@@ -10,9 +10,9 @@ from fencepost.analysis.logs.timeline import PartitionLog
 
 def explain_offset(cursor: ReadCursor, offset: int, time_us: int) -> tuple[MoveCause, int]:
     """Return why a coordinator responded with an offset, and the time of the commit or removal behind that."""
-    commit = cursor.commit
-    if offset < 0 and cursor.removal is not None:
-        reason, removed_us = cursor.removal
+    commit = cursor.commits.latest
+    if offset < 0 and cursor.commits.removal is not None:
+        reason, removed_us = cursor.commits.removal
         return "offset-expired" if reason == "expired" else "offset-deleted", removed_us
     if commit is None:
         return "no-offset" if offset < 0 else "committed-offset", time_us
@@ -40,14 +40,16 @@ def passing_event(
         jumps = (
             move for move in moves if move.offset > offset and move.time_us >= since_us and move.cause != "refetch"
         )
-        commits = (commit for commit in cursor.commits if commit.offset > offset and commit.time_us >= since_us)
+        commits = (
+            commit for commit in cursor.commits.since_mark if commit.offset > offset and commit.time_us >= since_us
+        )
         events: list[Move | LedgerCommit] = [
             event for event in (next(jumps, None), next(commits, None)) if event is not None
         ]
         if events:
             return min(events, key=lambda event: event.time_us)
-    is_ahead = cursor.commit is not None and cursor.commit.offset > offset
-    return cursor.commit if is_ahead else None  # it was committed before the record existed
+    is_ahead = cursor.commits.latest is not None and cursor.commits.latest.offset > offset
+    return cursor.commits.latest if is_ahead else None  # it was committed before the record existed
 
 
 def diverges_at(log: PartitionLog, offset: int, committed: int) -> bool:

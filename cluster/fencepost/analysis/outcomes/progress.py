@@ -129,11 +129,11 @@ class GroupProgress:
         overtaken = (rest - skipped).below(done_end)
         if self.is_built_in:  # a workload processes its records in order
             skipped, overtaken = skipped | overtaken, Ranges()
-        elif not self.is_running and cursor.commit is not None:  # the next member fetches them again
+        elif not self.is_running and cursor.commits.latest is not None:  # the next member fetches them again
             overtaken = Ranges()
 
         # Another reader with the same client ID may have made the fetches.
-        if cursor.is_shared:  # only reports, commits and deletions are sure to concern the group
+        if cursor.ambiguity.is_shared:  # only reports, commits and deletions are sure to concern the group
             known_from_fetches = (rest & delivered) | moved_past
             certainly_skipped = committed_past | removed
             done_by_fetch = Ranges() if self.is_reported else done
@@ -197,7 +197,9 @@ class GroupProgress:
             is_newer_partition = bool(log.versions) and log.versions[0].time_us > members.joined_us[key]
             if is_newer_partition:
                 return members.joined_us[key]
-            was_assigned_late = (cursor.first_assigned_us or 0) > members.assigned_us[key] + _ASSIGNMENT_SPREAD_US
+            was_assigned_late = (cursor.ownership.first_assigned_us or 0) > members.assigned_us[
+                key
+            ] + _ASSIGNMENT_SPREAD_US
             if was_assigned_late:
                 return members.assigned_us[key]
         return members.assigned_us.get(key, 0) if self._first_move is None else self._first_move.time_us
@@ -226,8 +228,8 @@ class GroupProgress:
 
     def _committed(self, log: PartitionLog, origin: Leadership) -> int:
         """Return the offset below which the committed offset has passed a leader's records."""
-        commit = self._cursor.committed.get(log)
-        if commit is None or self._cursor.commit is None or self.is_running:
+        commit = self._cursor.commits.by_log.get(log)
+        if commit is None or self._cursor.commits.latest is None or self.is_running:
             return passed(origin, commit)
         # An offset that was committed beyond the log end is valid once the log has grown, and the next member uses it.
         is_valid = origin is log.leaders[-1] and origin.began_us <= commit.time_us and commit.offset <= origin.end
@@ -239,13 +241,13 @@ class GroupProgress:
         If it is from before a truncation, the next member skips the records below it, unless it detects that (KIP-320).
         If it is below the log's start, all records depend on that member's auto.offset.reset.
         """
-        commit = self._cursor.committed.get(log)
-        if commit is None or self._cursor.commit is None or log.removal is not None:
+        commit = self._cursor.commits.by_log.get(log)
+        if commit is None or self._cursor.commits.latest is None or log.removal is not None:
             return 0
         is_truncated = log.was_truncated(commit.offset - 1)
         if self.is_running:
             return commit.offset if is_truncated and self._is_unaware_of_leader(log) else 0
-        stored = commit.offset if self._cursor.loaded is None else self._cursor.loaded
+        stored = commit.offset if self._cursor.commits.loaded is None else self._cursor.commits.loaded
         if any(0 <= stored < self._removed_below(log, leader) for leader in log.leaders):
             return END_OF_LOG
         return commit.offset if is_truncated and commit.time_us < log.leaders[-1].began_us else 0
@@ -256,7 +258,7 @@ class GroupProgress:
 
     def _unsettled_offsets(self, log: PartitionLog, origin: Leadership) -> Ranges:
         """Return the offsets that the group may or may not get again, because its last commit no longer holds."""
-        cursor, commit = self._cursor, self._cursor.committed.get(log)
+        cursor, commit = self._cursor, self._cursor.commits.by_log.get(log)
         if commit is None or log.removal is not None:
             return Ranges()
         leader, committed = log.leaders[-1], self._committed(log, origin)
@@ -267,21 +269,23 @@ class GroupProgress:
             return Ranges(range(min(move.offset for move in since_commit), committed))
 
         is_beyond_end = log.was_truncated(commit.offset - 1) and commit.offset > leader.end
-        is_lost = cursor.loaded is not None and cursor.loaded != commit.offset  # a new coordinator loaded another
+        is_lost = (
+            cursor.commits.loaded is not None and cursor.commits.loaded != commit.offset
+        )  # a new coordinator loaded another
         if self.is_running and is_beyond_end and not since_commit:  # its member has yet to reset it
             return Ranges(range(committed))
         if self.is_running and not (is_lost and cursor.is_recorded):  # its member continues from its own position
             return Ranges()
 
         # From here on, the outcome depends on where the next member starts.
-        if cursor.removal is not None:
-            reason, _ = cursor.removal
+        if cursor.commits.removal is not None:
+            reason, _ = cursor.commits.removal
             return Ranges(range(committed if reason == "expired" else 0))
         if is_beyond_end:  # the next member resets it
             return Ranges(range(committed))
-        if cursor.loaded is None or not is_lost:
+        if cursor.commits.loaded is None or not is_lost:
             return Ranges()
-        low, high = sorted((cursor.loaded, commit.offset))
+        low, high = sorted((cursor.commits.loaded, commit.offset))
         return Ranges(range(max(0, low), high))
 
     def _abandoned_seek(self) -> int:
@@ -332,7 +336,9 @@ class GroupProgress:
             before_mark = min(other.start or 0, origin.end_before(self._since_us))
             found |= (skipped & fetched_by_other) | skipped.below(before_mark)
             is_concurrent = (
-                (cursor.first_assigned_us or 0) <= first_fetch.time_us <= (cursor.first_commit_us or END_OF_LOG)
+                (cursor.ownership.first_assigned_us or 0)
+                <= first_fetch.time_us
+                <= (cursor.commits.first_request_us or END_OF_LOG)
             )
             if is_concurrent and any(move.offset == first_fetch.first for move in self.moves):
                 found |= committed - fetched_by_other

@@ -99,8 +99,8 @@ class LiveActivity(Activity):
         match event := traced.event:
             case OffsetCommitted() | OffsetFetched() | TxnOffsetResolved() if event.group in self.groups:
                 cursor = self.ledger.reads.cursor(event.group, event.topic, event.partition)
-                if cursor.commit is not None:
-                    self._add_commit(cursor.key, Commit(cursor.commit.offset, cursor.commit.time_us))
+                if cursor.commits.latest is not None:
+                    self._add_commit(cursor.key, Commit(cursor.commits.latest.offset, cursor.commits.latest.time_us))
             case ProduceAppended():
                 self.batches += [
                     self._write(batch) for batch in self.ledger.writes.batches[-1:] if batch.event is event
@@ -130,12 +130,12 @@ class LiveActivity(Activity):
         return Cursor(
             cursor.position,
             [Delivery(run.first, run.end, run.time_us) for run in cursor.deliveries],
-            [Commit(commit.offset, commit.time_us) for commit in cursor.commits],
+            [Commit(commit.offset, commit.time_us) for commit in cursor.commits.since_mark],
             [Commit(move.offset, move.time_us) for move in resets],
-            cursor.first_assigned_us,
-            cursor.owner.since_us if cursor.owner else None,
+            cursor.ownership.first_assigned_us,
+            cursor.ownership.owner.since_us if cursor.ownership.owner else None,
             has_redeliveries=bool(cursor.redeliveries),
-            was_replaced=bool(cursor.replaced_us),
+            was_replaced=bool(cursor.ownership.replaced_us),
         )
 
     # --- writes ------------------------------------------------------------------------------------

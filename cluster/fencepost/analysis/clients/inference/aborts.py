@@ -24,7 +24,7 @@ def reported_before_abort(logs: FinalLogs, cursor: ReadCursor) -> BeforeAbort:
 
 
 def _unrecorded_aborts(logs: FinalLogs, cursor: ReadCursor) -> list[Abort]:
-    aborts = [abort for abort in cursor.aborts if logs.ledger.reads.commits_with(abort.producer_id, cursor)]
+    aborts = [abort for abort in cursor.commits.aborts if logs.ledger.reads.commits_with(abort.producer_id, cursor)]
     if not aborts:
         return []
     writers = {batch.event.producer_id for batch in logs.observed}
@@ -35,7 +35,9 @@ def _unrecorded_aborts(logs: FinalLogs, cursor: ReadCursor) -> list[Abort]:
 
 def _is_written_again(logs: FinalLogs, cursor: ReadCursor, abort: Abort) -> bool:
     """Whether the group's next commit came with the aborted output. Other input can have equal output."""
-    commit_us = next((commit.time_us for commit in cursor.commits if commit.time_us > abort.time_us), abort.time_us)
+    commit_us = next(
+        (commit.time_us for commit in cursor.commits.since_mark if commit.time_us > abort.time_us), abort.time_us
+    )
     own = [batch for batch in logs.observed if batch.event.producer_id == abort.producer_id]
     last = max((batch.transaction for batch in own if batch.appended_us <= abort.time_us), default=-1)
     aborted: Counter[object] = Counter()

@@ -137,19 +137,28 @@ class LedgerReads(GroupCursors):
         offers = [
             (offer, client) for client in cursor.clients if (offer := self._offers[client, cursor.key].get(cursor))
         ]
-        if not offers or not (cursor.is_resuming or cursor.connection is None):
+        if not offers or not (cursor.ownership.is_resuming or cursor.connection is None):
             return None
         offer, client = max(offers, key=lambda pair: pair[0].time_us)
         time_us, offset, lookup = offer.time_us, offer.offset, None
         if offer.resets:
             reset = offer.lowest_reset
             time_us, offset, lookup = reset.time_us, reset.offset, reset.timestamp
-        abandons_fetches = lookup is not None and cursor.has_new_owner  # even if it resumes where they ended
+        abandons_fetches = lookup is not None and cursor.ownership.has_new_owner  # even if it resumes where they ended
         if offset == -1 or (offset == cursor.position and not abandons_fetches):
             return None
         if cursor.moves and cursor.moves[-1].time_us >= time_us:
             return None
-        return Move(offer.cause, time_us, client, cursor.position, offset, lookup, offer.cause_us, cursor.has_new_owner)
+        return Move(
+            offer.cause,
+            time_us,
+            client,
+            cursor.position,
+            offset,
+            lookup,
+            offer.cause_us,
+            cursor.ownership.has_new_owner,
+        )
 
     def possible_reset(self, cursor: ReadCursor) -> TimedOffset | None:
         """Return where a consumer may have reset its position, if it may only have measured the group's lag.
@@ -162,7 +171,7 @@ class LedgerReads(GroupCursors):
             return TimedOffset(bypassed.lowest_reset.offset, bypassed.lowest_reset.time_us)
         offers = (self._offers[client, cursor.key].get(cursor) for client in cursor.clients)
         for offer in filter(None, offers):
-            if cursor.owner is None and offer.resets and offer.time_us == cursor.replaced_us:
+            if cursor.ownership.owner is None and offer.resets and offer.time_us == cursor.ownership.replaced_us:
                 return TimedOffset(offer.lowest_reset.offset, offer.lowest_reset.time_us)
         return None
 
@@ -198,7 +207,7 @@ class LedgerReads(GroupCursors):
             cursor.deliver(origin, offsets.start, offsets.stop, time_us, client, committed_only=event.committed_only)
         cursor.connection, cursor.last_fetch, cursor.position = connection, range(first, end), end
         cursor.positions[log], cursor.client_fetches[client] = TimedOffset(end, time_us), cursor.last_fetch
-        cursor.is_active, cursor.fetched_us, cursor.vanished_us = True, time_us, None
+        cursor.is_active, cursor.fetched_us, cursor.ownership.vanished_us = True, time_us, None
 
     def _on_turn(self, stream: _Stream, connection: ObservedConnection) -> None:
         """Note that a stream continues after another's fetch. Once is a late request, but not on both connections."""
@@ -215,9 +224,9 @@ class LedgerReads(GroupCursors):
         if other is None or rival is None:
             return
         is_alike = (other.client, other.machine) == (connection.client, connection.machine)
-        has_former_owner = (cursor.replaced_us or -1) >= min(stream.began_us, rival.began_us)
+        has_former_owner = (cursor.ownership.replaced_us or -1) >= min(stream.began_us, rival.began_us)
         if is_alike and other.is_other_instance(connection) and not has_former_owner:
-            cursor.is_shared = not self.is_built_in(cursor)
+            cursor.ambiguity.is_shared = not self.is_built_in(cursor)
 
     def _may_have_moved(self, stream: _Stream, client: str) -> bool:
         """Whether a fetch that continues its stream may also be the first after an assignment."""
@@ -226,7 +235,7 @@ class LedgerReads(GroupCursors):
             return any(client in grouped.clients for grouped in self.cursors[cursor.key].values())
         offer = self._offers[client, cursor.key].get(cursor)
         is_former_owner = offer is not None and not offer.leads_to(stream.position)
-        return cursor.is_resuming and not is_former_owner
+        return cursor.ownership.is_resuming and not is_former_owner
 
     def _restore_offer(self, stream: _Stream, client: str, offset: int) -> None:
         """If a consumer follows a lookup one fetch late, it discarded that fetch and did not seek."""
@@ -264,20 +273,20 @@ class LedgerReads(GroupCursors):
         cursor = self._attribute(connection, log, offset, is_seek=listing is not None and not was_rejected)
         offer = self._offers[client, key].get(cursor)
         is_resumed = offer is not None and offer.leads_to(offset)
-        if is_resumed and cursor.owner is None and cursor.connection not in (None, connection):
-            cursor.replaced_us = time_us
+        if is_resumed and cursor.ownership.owner is None and cursor.connection not in (None, connection):
+            cursor.ownership.replaced_us = time_us
         is_continued = offset == (stream.position if stream and stream.cursor is cursor else cursor.position)
-        is_former_owner = cursor.owner is not None and cursor.owner.connection.client != client
+        is_former_owner = cursor.ownership.owner is not None and cursor.ownership.owner.connection.client != client
         own = cursor.client_fetches.get(client)
         # A member that was cut off continues its latest fetch, or repeats it if the response did not arrive.
         expected = (() if own is None else (own.start, own.stop)) if is_former_owner else (cursor.position,)
         is_known = offset in expected and not is_resumed
-        is_new_start = is_resumed and (cursor.is_resuming or cursor.connection is not connection)
+        is_new_start = is_resumed and (cursor.ownership.is_resuming or cursor.connection is not connection)
         if is_new_start or not (is_continued or is_known):
             cursor.clients[client] = None
             if not is_resumed:  # it may have resumed, and moved on before its first record
                 self._settle(cursor, log)
-            move = Move("seek", time_us, client, cursor.position, offset, is_new_owner=cursor.has_new_owner)
+            move = Move("seek", time_us, client, cursor.position, offset, is_new_owner=cursor.ownership.has_new_owner)
             move = replace(move, is_by_other=cursor.is_read_by_other(connection))
             lookup = offer or self._followed_by_other(cursor, connection, offset)
             move = explain_move(move, cursor, log, lookup, listing, was_rejected=was_rejected)
@@ -285,20 +294,20 @@ class LedgerReads(GroupCursors):
                 move = replace(move, cause="refetch")
             cursor.move(_without_false_reset(cursor, move), log)
         cursor.clients[client] = None
-        if cursor.hosts:
-            cursor.hosts.add(connection.machine)
+        if cursor.ownership.hosts:
+            cursor.ownership.hosts.add(connection.machine)
         if not is_resumed and cursor.is_owned_elsewhere(connection):
             return cursor, None  # the owner has yet to follow its lookup
         if offer is not None:
             self._followed[client, cursor] = offer
         self._offers[client, key].pop(cursor, None)
-        cursor.is_resuming = cursor.has_new_owner = False
+        cursor.ownership.is_resuming = cursor.ownership.has_new_owner = False
         return cursor, offer
 
     def _followed_by_other(self, cursor: ReadCursor, connection: ObservedConnection, offset: int) -> Offer | None:
         """Return a new owner's lookup, if a former owner with the same client ID happened to fetch first."""
         offer = self._followed.get((connection.client, cursor))
-        if offer is None or cursor.owner is None or offer.time_us < cursor.owner.since_us:
+        if offer is None or cursor.ownership.owner is None or offer.time_us < cursor.ownership.owner.since_us:
             return None
         return offer if offer.leads_to(offset) and cursor.is_read_by_other(connection) else None
 
@@ -315,7 +324,7 @@ class LedgerReads(GroupCursors):
         for cursor, offer in offers.items():
             if self._is_outsider(cursor, connection):
                 continue
-            is_expected = client in cursor.clients or cursor.owner is None
+            is_expected = client in cursor.clients or cursor.ownership.owner is None
             if any(reset.connection is connection for reset in offer.resets) or (
                 is_expected and offer.offset == offset
             ):
@@ -337,17 +346,24 @@ class LedgerReads(GroupCursors):
         cursor = self.cursor(event.group, event.topic, event.partition)
         reason = self._offer(cursor, event.offset, traced.time_us)
         log, earlier = self._log(cursor.key), self._offers[event.client, cursor.key].get(cursor)
-        if earlier and cursor.owner and earlier.offset == event.offset and earlier.time_us >= cursor.owner.since_us:
+        if (
+            earlier
+            and cursor.ownership.owner
+            and earlier.offset == event.offset
+            and earlier.time_us >= cursor.ownership.owner.since_us
+        ):
             return  # the member only inspects its offset
         if log is not None:
             self._settle(cursor, log)
         self._offers[event.client, cursor.key][cursor] = Offer(traced.time_us, event.offset, *reason)
-        is_unseen_commit = event.offset >= 0 and (cursor.commit is None or event.offset > cursor.commit.offset)
+        is_unseen_commit = event.offset >= 0 and (
+            cursor.commits.latest is None or event.offset > cursor.commits.latest.offset
+        )
         if is_unseen_commit and log is not None:  # its response was lost, or is not traced
             self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
         has_ended = cursor.connection is not None and cursor.connection.is_closed_by_client
-        if cursor.owner is None and has_ended and event.client in cursor.clients:
-            cursor.replaced_us = traced.time_us
+        if cursor.ownership.owner is None and has_ended and event.client in cursor.clients:
+            cursor.ownership.replaced_us = traced.time_us
 
     def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
         key = partition_key(event.topic, event.partition)
@@ -404,7 +420,7 @@ class LedgerReads(GroupCursors):
             is_candidate = client in cursor.clients and cursor.may_be_member(listing.connection)
             if not is_candidate or cursor.fetched_us > rejected_us:
                 continue
-            offer = self._offers[client, key].get(cursor) if cursor.is_resuming else None
+            offer = self._offers[client, key].get(cursor) if cursor.ownership.is_resuming else None
             position = cursor.position if offer is None else offer.offset
             # The log may have grown since the rejection, which concerns only a position that is older than it.
             last_move_us = cursor.moves[-1].time_us if cursor.moves else 0
@@ -451,7 +467,7 @@ class LedgerReads(GroupCursors):
 
     def _adopt_only_reader(self, cursor: ReadCursor, offset: int) -> None:
         """Identify a consumer that neither joins nor commits as the only one that fetched a reported record."""
-        if cursor.connection is not None or cursor.owner is not None:
+        if cursor.connection is not None or cursor.ownership.owner is not None:
             return
         readers = (*self.cursors[cursor.key].values(), *self.ungrouped[cursor.key].values())
         fetchers = [reader for reader in readers if reader.latest_delivery(offset) is not None]
@@ -463,7 +479,7 @@ class LedgerReads(GroupCursors):
         cursor.is_active = True
         run = cursor.latest_delivery(offset, client)
         if run is None and not client and not self._was_written(cursor.key, offset):
-            cursor.unwritten_report = offset
+            cursor.ambiguity.unwritten_report = offset
             return
         if run is not None and offset in cursor.processed[run.origin]:
             run = self._attribute_second_report(cursor, run, offset)
@@ -486,20 +502,20 @@ class LedgerReads(GroupCursors):
     def _attribute_second_report(self, cursor: ReadCursor, run: RecordRange, offset: int) -> RecordRange:
         """Return the fetch that a report is for, if the latest one at its offset has been reported already."""
         if other := self._replacement(cursor, run, offset) or cursor.unprocessed_predecessor(run, offset):
-            cursor.possible_repeats.add(offset, offset + 1)
-        cursor.possible_skips.pop(offset, None)
+            cursor.ambiguity.possible_repeats.add(offset, offset + 1)
+        cursor.ambiguity.possible_skips.pop(offset, None)
         return other or run
 
     def _update_possible_skips(self, cursor: ReadCursor, run: RecordRange, offset: int, time_us: int) -> None:
         """A report names only an offset, so it may be for a lost record that the same instance still had in a queue."""
         lost = cursor.unprocessed_predecessor(run, offset)
         if lost is not None and not self.members.was_interrupted(cursor, lost.time_us):
-            cursor.possible_skips[offset] = time_us
-        elif cursor.possible_skips and (log := self._log(cursor.key)) is not None:
-            first, reported_us = next(iter(cursor.possible_skips.items()))
+            cursor.ambiguity.possible_skips[offset] = time_us
+        elif cursor.ambiguity.possible_skips and (log := self._log(cursor.key)) is not None:
+            first, reported_us = next(iter(cursor.ambiguity.possible_skips.items()))
             has_moved_on = offset > first and run.origin in log.leaders and log.survives(run.origin, offset)
             if has_moved_on and not self.members.was_interrupted(cursor, reported_us):
-                cursor.possible_skips.clear()
+                cursor.ambiguity.possible_skips.clear()
 
     def _replacement(self, cursor: ReadCursor, run: RecordRange, offset: int) -> RecordRange | None:
         """Return another same-ID reader's fetch of a record that has reused an offset.
@@ -521,10 +537,10 @@ class LedgerReads(GroupCursors):
             self._adopt(cursor, client)  # it chose its partitions and offsets itself
         elif client not in cursor.clients and not self.members.has_owner(cursor):
             self._add_consumer(cursor, client, event.offset)
-        if cursor.is_resuming and (log := self._log(key)) is not None:
+        if cursor.ownership.is_resuming and (log := self._log(key)) is not None:
             self._settle(cursor, log)
-        if cursor.first_commit_us is None and cursor.deliveries:
-            cursor.first_commit_us = traced.time_us
+        if cursor.commits.first_request_us is None and cursor.deliveries:
+            cursor.commits.first_request_us = traced.time_us
 
     def _adopt(self, cursor: ReadCursor, client: str) -> None:
         """Attribute the fetches of a client ID that had no group to one."""
@@ -558,8 +574,8 @@ class LedgerReads(GroupCursors):
         )
         if is_consumer:
             cursor.clients[event.client] = None
-            cursor.has_plain_commit = cursor.is_active = True
-            cursor.vanished_us = None
+            cursor.commits.has_plain = cursor.is_active = True
+            cursor.ownership.vanished_us = None
         self._commit(cursor, LedgerCommit(event.offset, traced.time_us, event.client, is_by_operator=not is_consumer))
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
@@ -596,16 +612,16 @@ def _without_false_reset(cursor: ReadCursor, move: Move) -> Move:
 
 def _continues(cursor: ReadCursor, log: PartitionLog, offer: Offer | None, offset: int, *, is_seek: bool) -> bool:
     """Whether the first fetch on a connection is from a group's consumer, although no lookup preceded it."""
-    if cursor.is_resuming and (offer is None or (offer.offset < 0 and not offer.resets)):
+    if cursor.ownership.is_resuming and (offer is None or (offer.offset < 0 and not offer.resets)):
         return True  # it chose its own offset when the partition was assigned
-    if offer is not None and cursor.is_resuming and offer.leads_to(offset):
+    if offer is not None and cursor.ownership.is_resuming and offer.leads_to(offset):
         return True  # the leader changed after the reset
     if is_seek:
         return False
-    if offer is not None and cursor.is_resuming and diverges_at(log, offset, offer.offset):
+    if offer is not None and cursor.ownership.is_resuming and diverges_at(log, offset, offer.offset):
         return True  # it found that its committed offset is older than a truncation
-    committed = 0 if cursor.commit is None else cursor.commit.offset
+    committed = 0 if cursor.commits.latest is None else cursor.commits.latest.offset
     is_retry = offset in cursor.last_fetch and offset >= committed
-    is_rewind = cursor.commit is not None and offset == committed  # as after an aborted transaction
+    is_rewind = cursor.commits.latest is not None and offset == committed  # as after an aborted transaction
     is_out_of_range = max(cursor.position, committed) < log.start_offset <= offset
     return offset == cursor.position or is_retry or is_rewind or is_out_of_range or is_truncated(cursor, log)

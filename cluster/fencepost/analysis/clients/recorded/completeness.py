@@ -35,7 +35,7 @@ def _first_unpolled(ledger: Ledger, recorded: ReadCursor, observed: ReadCursor) 
     known = Ranges(*(range(max(0, move.previous), move.offset) for move in jumps)) | observed.fetched_compacted
     for polled in recorded.delivered.values():
         known |= polled
-    committed = max((commit.offset for commit in observed.commits), default=0)
+    committed = max((commit.offset for commit in observed.commits.since_mark), default=0)
     for log in ledger.timeline.logs[observed.key]:
         for origin in log.leaders:
             fetched = observed.delivered.get(origin, Ranges()).below(committed) - known - _once_aborted(ledger, origin)

@@ -34,13 +34,6 @@ from fencepost.base.trace.clients import RecordProcessed
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned
 from fencepost.base.trace.histories import RecordsPolled, SeekCalled
 
-_FROM_BROKERS = (
-    "group", "key", "owner", "hosts", "first_assigned_us", "connection", "fetched_us", "commit", "commits", "committed",
-    "loaded", "removal", "is_active", "first_commit_us", "has_plain_commit", "has_transactional_commit", "replaced_us",
-    "vanished_us", "aborts",
-)  # fmt: skip
-"""The fields of a cursor that describe the group's membership and commits."""
-
 RecordId = tuple[Leadership, int]
 
 
@@ -162,7 +155,7 @@ class RecordedCursors:
         polls = (step.event for step in steps if step.node == consumer.name and isinstance(step.event, RecordsPolled))
         first = min((offset for poll in polls for offset in poll.offsets), default=None)
         reported = [step.event.offset + 1 for step in steps if _is_report_of(observed, step)]
-        committed = [commit.offset for commit in observed.commits]
+        committed = [commit.offset for commit in observed.commits.since_mark]
         return first is not None and bool(committed) and max(reported + committed) <= first
 
     def _are_all_recorded(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> bool:
@@ -171,8 +164,12 @@ class RecordedCursors:
         return is_known and all(any(member.may_own(owner) for member in members.values()) for owner in owners)
 
     def _new_cursor(self, observed: ReadCursor) -> RecordedCursor:
-        shared = {name: getattr(observed, name) for name in _FROM_BROKERS}
-        cursor = RecordedCursor(**shared, clients=dict(observed.clients), is_recorded=True)
+        """Return a cursor with what coordinators saw of the group, and none of the inferred deliveries."""
+        cursor = RecordedCursor(
+            observed.group, observed.key, dict(observed.clients), observed.ownership, observed.commits
+        )
+        cursor.connection, cursor.fetched_us = observed.connection, observed.fetched_us
+        cursor.is_active, cursor.is_recorded = observed.is_active, True
         if (start := observed.marked_position) is not None:
             cursor.start, cursor.first_move = start, observed.first_move
         return cursor
@@ -181,7 +178,7 @@ class RecordedCursors:
         self, cursor: RecordedCursor, moves: Sequence[tuple[int, Move]], polled: Sequence[PolledOffset]
     ) -> None:
         moved: list[tuple[tuple[int, ...], Move | PolledOffset]] = []
-        for commit in cursor.commits:
+        for commit in cursor.commits.since_mark:
             if commit.is_by_operator:
                 reset = Move("operator-reset", commit.time_us, "", -1, commit.offset, None, commit.time_us)
                 moved.append(((commit.time_us,), reset))
@@ -229,10 +226,10 @@ class RecordedCursors:
             cursor.undone[record] = work, last.transaction
             cursor.rolled_back.add(work.delivery.offset, work.delivery.offset + 1)
             return []
-        if cursor.commit is not None and cursor.commit.offset > work.delivery.offset:
+        if cursor.commits.latest is not None and cursor.commits.latest.offset > work.delivery.offset:
             self._doubt(cursor, "group-skip", work, last)
         elif not kept:
-            cursor.uncertain.add(work.delivery.offset, work.delivery.offset + 1)
+            cursor.ambiguity.maybe_aborted.add(work.delivery.offset, work.delivery.offset + 1)
         return kept or [work]
 
     def _is_same_work(self, work: Work, aborted: Transaction, rewritten: Sequence[Transaction]) -> bool:
@@ -249,7 +246,7 @@ class RecordedCursors:
             f"group {shown(cursor.group)} reported {cursor.key}@{work.delivery.offset}, but that work may belong to a "
             f"transaction that did not commit. {remedies.REPORT_AFTER_COMMIT}"
         )
-        cursor.uncertain.add(work.delivery.offset, work.delivery.offset + 1)
+        cursor.ambiguity.maybe_aborted.add(work.delivery.offset, work.delivery.offset + 1)
         is_pending = rollback.transaction.outcome == "unknown"
         doubt = Doubt(reason, is_pending, cursor.key.topic, tuple(cursor.clients), cursor.group)
         self._run.add_doubt(anomaly, doubt)
@@ -283,6 +280,6 @@ def _is_report_of(cursor: ReadCursor, step: Step) -> bool:
         return False
     if event.group:
         return event.group == cursor.group
-    return event.offset == cursor.unwritten_report or any(
+    return event.offset == cursor.ambiguity.unwritten_report or any(
         event.offset in offsets for offsets in cursor.processed.values()
     )

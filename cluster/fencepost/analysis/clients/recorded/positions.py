@@ -64,7 +64,7 @@ class Positions:
         self._polled_us: dict[int, int] = {}
         """When each offset was last polled."""
         self._needs: dict[Client, _Need] = {}
-        self._unplaced = set(members.values() if observed.owner is None else ())
+        self._unplaced = set(members.values() if observed.ownership.owner is None else ())
         """The consumers that have been given the partition, and have no position yet."""
         self._listed: dict[int, Step] = {}
         self._owner = ""
@@ -83,7 +83,9 @@ class Positions:
         if move.cause != "seek" or not 0 <= move.previous < move.offset:
             return False
         commits = [
-            commit for commit in self._observed.commits if commit.offset == move.offset and not commit.is_by_operator
+            commit
+            for commit in self._observed.commits.since_mark
+            if commit.offset == move.offset and not commit.is_by_operator
         ]
         if not commits:
             return False
@@ -214,7 +216,9 @@ class Positions:
             self._add(step, move, [consumer], is_expected=False)
 
     def _on_offset_fetched(self, step: Step, event: OffsetFetched) -> None:
-        cause, cause_us = self._observed.offers.get((step.time_us, event.offset), ("committed-offset", step.time_us))
+        cause, cause_us = self._observed.commits.explanations.get(
+            (step.time_us, event.offset), ("committed-offset", step.time_us)
+        )
         senders = self._senders(step)
         unplaced = [sender for sender in senders if sender in self._unplaced]
         if event.offset >= 0:

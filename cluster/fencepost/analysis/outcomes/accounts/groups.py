@@ -54,7 +54,9 @@ def group_cursors(ledger: Ledger) -> list[ReadCursor]:
 def account_for_groups(evidence: Evidence) -> list[Consumption]:
     """Return each group's outcomes by partition, and add findings and doubts about them."""
     reads, model, cursors = evidence.ledger.reads, evidence.ledger.timeline.model, evidence.cursors
-    has_consumed = {cursor.group for cursor in cursors if cursor.owner or (cursor.connection and _has_offsets(cursor))}
+    has_consumed = {
+        cursor.group for cursor in cursors if cursor.ownership.owner or (cursor.connection and _has_offsets(cursor))
+    }
     has_consumed |= reads.reporting & {client.group for client in evidence.setting.clients.values()}
     is_current = {cursor.group for cursor in cursors if cursor.is_active}
     is_current |= {name for name, group in model.groups.items() if group.members}
@@ -130,7 +132,7 @@ def _total(parts: Sequence[GroupRecords]) -> GroupRecords:
 
 def _has_offsets(cursor: ReadCursor) -> bool:
     """A consumer that assigns partitions to itself counts as a group only if it commits or reports."""
-    return bool(cursor.commit or cursor.removal or cursor.processed)
+    return bool(cursor.commits.latest or cursor.commits.removal or cursor.processed)
 
 
 def _doubt_reports(evidence: Evidence, doubt: Doubt) -> None:
@@ -162,8 +164,8 @@ class _Account:
             for offsets in Ranges(run.offsets) - self._before_abort:
                 self._report_repeat(run, offsets)
         self._doubt_reused_offsets()
-        if cursor.unwritten_report is not None:
-            self._doubt_report(cursor.unwritten_report, "no record had that offset")
+        if cursor.ambiguity.unwritten_report is not None:
+            self._doubt_report(cursor.ambiguity.unwritten_report, "no record had that offset")
         is_built_in = self._progress.is_built_in or self._is_copier()
         if not self._progress.is_reported and not is_built_in:
             self._doubt_processing()
@@ -188,8 +190,10 @@ class _Account:
         self._doubt_aborted_work(found)
 
         # A record that is done counts as unknown if its report may be for another record, or for aborted work.
-        at_reused_offsets = (cursor.possible_repeats | self._possible_skips()) - found.repeated
-        uncertain = found.done & (unfetched | cursor.uncertain | self._possibly_undone | at_reused_offsets)
+        at_reused_offsets = (cursor.ambiguity.possible_repeats | self._possible_skips()) - found.repeated
+        uncertain = found.done & (
+            unfetched | cursor.ambiguity.maybe_aborted | self._possibly_undone | at_reused_offsets
+        )
         redone = (found.repeated & self._before_abort) - uncertain
         self._earlier += len((found.done - uncertain).below(origin.end_before(self._evidence.since_us)))
         uncertain |= redone
@@ -209,7 +213,11 @@ class _Account:
         cursor = self._cursor
         if found.overtaken:
             first = found.overtaken.first
-            remedy = remedies.CATCH_UP if cursor.owner or cursor.commit or cursor.is_recorded else _NAME_GROUP
+            remedy = (
+                remedies.CATCH_UP
+                if cursor.ownership.owner or cursor.commits.latest or cursor.is_recorded
+                else _NAME_GROUP
+            )
             self._doubt(
                 f"processed later records than {cursor.key}@{first}, but not that one. {remedy}", is_pending=True
             )
@@ -309,8 +317,10 @@ class _Account:
         for move in self._progress.moves:
             deleted = max((deletion.below for deletion in log.deletions if deletion.time_us <= move.time_us), default=0)
             boundaries.update((move.offset, deleted))
-            if earlier_commits := bisect_left(cursor.commits, move.time_us, key=lambda commit: commit.time_us):
-                boundaries.add(cursor.commits[earlier_commits - 1].offset)
+            if earlier_commits := bisect_left(
+                cursor.commits.since_mark, move.time_us, key=lambda commit: commit.time_us
+            ):
+                boundaries.add(cursor.commits.since_mark[earlier_commits - 1].offset)
         return boundaries
 
     def _report_skip(self, origin: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool) -> None:
@@ -383,7 +393,9 @@ class _Account:
     def _doubt_aborted_work(self, found: Outcomes) -> None:
         """If an abort undid a report, a record that was not done again is skipped, and a second report is no repeat."""
         cursor = self._cursor
-        undone = (found.done & self._possibly_undone).below(0 if cursor.commit is None else cursor.commit.offset)
+        undone = (found.done & self._possibly_undone).below(
+            0 if cursor.commits.latest is None else cursor.commits.latest.offset
+        )
         for anomaly, records in (("group-skip", undone), ("group-repeat", found.repeated)):
             if affected := records & self._before_abort:
                 self._doubt(
@@ -395,10 +407,8 @@ class _Account:
     def _doubt_reused_offsets(self) -> None:
         """Add a doubt if an outcome depends on which of two records at one offset a report was for."""
         cursor = self._cursor
-        if cursor.possible_repeats:
-            reason = (
-                f"processed {cursor.key}@{cursor.possible_repeats.first} twice, or two records that had that offset"
-            )
+        if cursor.ambiguity.possible_repeats:
+            reason = f"processed {cursor.key}@{cursor.ambiguity.possible_repeats.first} twice, or two records that had that offset"
             self._doubt(f"{reason}. {remedies.WATCH_CONSUMER}", anomaly="group-repeat")
         if skips := self._possible_skips():
             reason = f"may have processed only a lost record at {cursor.key}@{skips.first}, and not its successor"
@@ -407,8 +417,8 @@ class _Account:
     def _possible_skips(self) -> Ranges:
         """Return the committed offsets whose only report may be for a lost record, by a member that then ended."""
         cursor, members = self._cursor, self._ledger.reads.members
-        end = 0 if cursor.commit is None else cursor.commit.offset
-        reports = sorted(cursor.possible_skips.items())
+        end = 0 if cursor.commits.latest is None else cursor.commits.latest.offset
+        reports = sorted(cursor.ambiguity.possible_skips.items())
         return Ranges.of(
             offset for offset, time_us in reports if offset < end and members.was_interrupted(cursor, time_us)
         )
@@ -417,17 +427,19 @@ class _Account:
         """Add a doubt for each event after which a delivered record may not have been processed exactly once."""
         cursor, reads = self._cursor, self._ledger.reads
         remedy = f"Brokers cannot see processing: {how_to_report(cursor.group)}"
-        is_atomic = cursor.has_transactional_commit and not cursor.has_plain_commit
-        has_committed = cursor.first_commit_us is not None and cursor.commit is not None and not is_atomic
-        if has_committed and reads.members.was_interrupted(cursor, cursor.first_commit_us or 0):
+        is_atomic = cursor.commits.has_transactional and not cursor.commits.has_plain
+        has_committed = (
+            cursor.commits.first_request_us is not None and cursor.commits.latest is not None and not is_atomic
+        )
+        if has_committed and reads.members.was_interrupted(cursor, cursor.commits.first_request_us or 0):
             self._doubt(f"lost or replaced a member after a commit of {cursor.key}. {remedy}")
         if self._has_reset_past_deliveries():
             self._doubt(f"replaced a member, and the next one went to the end of {cursor.key}. {remedy}")
         if is_atomic and (lost := self._lost_delivery()) and reads.members.was_interrupted(cursor, lost.time_us):
             self._doubt(f"lost or replaced a member after {cursor.key} reused offsets that it had read. {remedy}")
         fetched_again = Ranges(*(run.offsets for run in cursor.redeliveries))
-        for producer_id, offset, _ in cursor.aborts:
-            is_committed = cursor.commit is not None and offset < cursor.commit.offset
+        for producer_id, offset, _ in cursor.commits.aborts:
+            is_committed = cursor.commits.latest is not None and offset < cursor.commits.latest.offset
             if is_committed and offset not in fetched_again and reads.commits_with(producer_id, cursor):
                 self._doubt(f"aborted a transaction and committed {cursor.key}@{offset} without a new fetch. {remedy}")
         if self._counts["before_subscription"]:

@@ -57,7 +57,9 @@ def processing_orders(evidence: Evidence) -> Iterator[ProcessingOrder]:
     for cursor in reporting_cursors(evidence):
         names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
         clients = *cursor.clients, *names
-        yield ProcessingOrder(cursor.group, cursor.key, clients, cursor.first_reports, cursor.fetched, cursor.uncertain)
+        yield ProcessingOrder(
+            cursor.group, cursor.key, clients, cursor.first_reports, cursor.fetched, cursor.ambiguity.maybe_aborted
+        )
     for shared in ledger.shares.cursors.values():
         if shared.first_reports:
             delivered = {origin: records.acquired for origin, records in shared.records.items()}

@@ -114,7 +114,11 @@ class ProgressFold:
         if event.state != "PrepareAbort":
             return
         for cursor, shown in self._shown.items():
-            if cursor.aborts and (abort := cursor.aborts[-1]).time_us == traced.time_us and self._is_reported(cursor):
+            if (
+                cursor.commits.aborts
+                and (abort := cursor.commits.aborts[-1]).time_us == traced.time_us
+                and self._is_reported(cursor)
+            ):
                 self._before_abort[cursor].setdefault(abort.producer_id, Ranges()).add(abort.offset, shown.highest)
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
@@ -131,7 +135,7 @@ class ProgressFold:
 
     def _read(self, cursor: ReadCursor, first: int, end: int, is_reported: bool) -> None:
         logs = self._ledger.timeline.logs.get(cursor.key)
-        basis = logs[-1].leaders[-1] if logs and logs[-1].leaders else None, is_reported, cursor.is_shared
+        basis = logs[-1].leaders[-1] if logs and logs[-1].leaders else None, is_reported, cursor.ambiguity.is_shared
         if cursor not in self._followed_from and self._out.cluster.now_us >= _AFTER_SNAPSHOT_US:
             self._followed_from[cursor] = first
         shown = self._shown.get(cursor)
