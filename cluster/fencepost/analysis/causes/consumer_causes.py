@@ -10,9 +10,9 @@ from fencepost.analysis.causes import contract, facts
 from fencepost.analysis.causes.contract import PermittedAnomaly
 from fencepost.analysis.causes.loss_causes import LossCauses, first_permission
 from fencepost.analysis.causes.read_events import ENDS, ReadEvents
-from fencepost.analysis.clients.cursor import LedgerCommit, Move, ReadCursor
+from fencepost.analysis.clients.cursor import LedgerCommit, PositionChange, ReadCursor
 from fencepost.analysis.clients.ledger import LedgerBatch
-from fencepost.analysis.clients.moves import passing_event
+from fencepost.analysis.clients.position_changes import passing_event
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.explanations import REMOVALS
 from fencepost.analysis.outcomes.history import Finding
@@ -30,7 +30,7 @@ _FOLLOWER_BEHIND = "a follower that was behind rejected the consumer's position"
 
 
 class ConsumerCauses(ABC):
-    """The causes that follow from a known move or commit. A subclass decides which one concerns a finding."""
+    """The causes that follow from a position change or a commit. A subclass decides which concerns a finding."""
 
     def __init__(self, evidence: Evidence, losses: LossCauses) -> None:
         self._evidence = evidence
@@ -40,24 +40,28 @@ class ConsumerCauses(ABC):
         self._losses = losses
         self.events = ReadEvents(evidence, losses)
 
-    def _skipped(self, finding: Finding, cursor: ReadCursor, moves: Sequence[Move]) -> PermittedAnomaly | None:
-        """Explain a skip by the deletion, move or commit that took a group past its record."""
+    def _skipped(
+        self, finding: Finding, cursor: ReadCursor, changes: Sequence[PositionChange]
+    ) -> PermittedAnomaly | None:
+        """Explain a skip by the deletion, position change or commit that took a group past its record."""
         offset = finding.offset
-        event = passing_event(cursor, moves, offset, finding.appended_us)
+        event = passing_event(cursor, changes, offset, finding.appended_us)
         batches = [batch for batch in self._writes.at(cursor.key, offset) if batch.appended_us == finding.appended_us]
         was_fetched = any(offset in cursor.delivered.get(batch.leader, ()) for batch in batches)
         deleted = first_permission(self._losses.deleted(batch, offset, finding.time_us) for batch in batches)
-        is_reset = isinstance(event, Move) and event.lookup is not None
+        is_reset = isinstance(event, PositionChange) and event.lookup is not None
         if deleted and (not was_fetched or event is None or is_reset):
             return self._then(deleted, cursor, event)
-        is_by_operator = event.cause == "operator-reset" if isinstance(event, Move) else event and event.is_by_operator
+        is_by_operator = (
+            event.cause == "operator-reset" if isinstance(event, PositionChange) else event and event.is_by_operator
+        )
         kept_position = not is_reset and not is_by_operator and (not was_fetched or self._is_stale(cursor, event))
         if kept_position and (reused := self._changed_by_loss(finding, batches)):
             if reused.code == contract.TOPIC_DELETED.code:
                 reused = contract.TOPIC_RECREATED.because(*reused.proof)
             code = reused.code if reused.code in REMOVALS else "truncation"
             return self._then(replace(reused, code=code), cursor, event)
-        if isinstance(event, Move) and event.cause != "committed-offset":
+        if isinstance(event, PositionChange) and event.cause != "committed-offset":
             return self._moved(finding, cursor, event)
         if event is None:
             return None if self._reads.is_built_in(cursor) else contract.UNPROCESSED
@@ -77,20 +81,20 @@ class ConsumerCauses(ABC):
                 return self._losses.rewritten(finding.partition, marker.event.offset, self._evidence.time_us)
         return None
 
-    def _returned(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
-        """Explain a repeat by the move that took a group back to its record."""
-        if move.cause == "committed-offset":
-            return self._redelivered(finding, cursor, move)
-        found = self._moved(finding, cursor, move)
-        if found is None and move.cause == "offset-lost":  # at-least-once delivery allows a stale coordinator
-            committed = self.events.last_commit(cursor, move.cause_us)
-            return contract.STALE_OFFSET.because(committed, self.events.positioned(cursor, move))
+    def _returned(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
+        """Explain a repeat by the position change that took a group back to its record."""
+        if change.cause == "committed-offset":
+            return self._redelivered(finding, cursor, change)
+        found = self._moved(finding, cursor, change)
+        if found is None and change.cause == "offset-lost":  # at-least-once delivery allows a stale coordinator
+            committed = self.events.last_commit(cursor, change.cause_us)
+            return contract.STALE_OFFSET.because(committed, self.events.positioned(cursor, change))
         return found
 
-    def _redelivered(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly:
+    def _redelivered(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly:
         """Explain a repeat after a return to the committed offset, by the order of that commit and the processing."""
-        resumed = self.events.positioned(cursor, move)
-        committed = self.events.last_commit(cursor, move.cause_us, move.offset)
+        resumed = self.events.positioned(cursor, change)
+        committed = self.events.last_commit(cursor, change.cause_us, change.offset)
         if committed is None:
             return contract.REDELIVERY.because(resumed)
         commit_us = committed.when.time_us
@@ -106,85 +110,91 @@ class ConsumerCauses(ABC):
         sent = self.events.injected_error(finding.process, error, since_us, until_us)
         return None if sent is None else contract.INJECTED_ERROR.because(sent)
 
-    # --- moves -------------------------------------------------------------------------------------
+    # --- position changes --------------------------------------------------------------------------
 
-    def _moved(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
-        """Return the cause of a move."""
-        resumed = self.events.positioned(cursor, move)
-        match move.cause:
+    def _moved(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
+        """Return the cause of a position change."""
+        resumed = self.events.positioned(cursor, change)
+        match change.cause:
             case "committed-offset":
-                return (contract.REBALANCE if move.is_new_owner else contract.RESUMED).because(resumed)
+                return (contract.REBALANCE if change.is_new_owner else contract.RESUMED).because(resumed)
             case "operator-reset":
-                return contract.OPERATOR_RESET.because(self.events.operator_reset(cursor, move.offset, move.cause_us))
+                return contract.OPERATOR_RESET.because(
+                    self.events.operator_reset(cursor, change.offset, change.cause_us)
+                )
             case "no-offset":
-                return self._reset(cursor, move).because(self.events.no_offset(cursor, move), resumed)
+                return self._reset(cursor, change).because(self.events.no_offset(cursor, change), resumed)
             case "offset-expired" | "offset-deleted":
-                return self._reset(cursor, move).because(self.events.offset_gone(cursor, move), resumed)
+                return self._reset(cursor, change).because(self.events.offset_gone(cursor, change), resumed)
             case "offset-lost":
                 state = self._evidence.ledger.timeline.offsets_partitions(cursor.group)
-                loss = self._losses.state_lost(state, move.cause_us, move.time_us)
+                loss = self._losses.state_lost(state, change.cause_us, change.time_us)
                 if loss is not None:
-                    return self._reset(cursor, move).because(*loss.proof, resumed)
-                return self._stale(cursor, move)
+                    return self._reset(cursor, change).because(*loss.proof, resumed)
+                return self._stale(cursor, change)
             case "out-of-range" | "truncation":
-                return self._left_the_log(finding, cursor, move)
+                return self._left_the_log(finding, cursor, change)
             case _:
-                return self._sought(finding, cursor, move)
+                return self._sought(finding, cursor, change)
 
-    def _stale(self, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
-        """Explain a move by the response of a coordinator that did not have the group's last commit."""
-        response = self.events.stale_offset(cursor, move)
+    def _stale(self, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
+        """Explain a position change by the response of a coordinator that did not have the group's last commit."""
+        response = self.events.stale_offset(cursor, change)
         if response is None:
             return None
         found = contract.STALE_OFFSET
         if response.offset < 0:
-            found = replace(self._reset(cursor, move, _COORDINATOR_BEHIND), code=found.code)
-        committed, resumed = self.events.last_commit(cursor, move.cause_us), self.events.positioned(cursor, move)
+            found = replace(self._reset(cursor, change, _COORDINATOR_BEHIND), code=found.code)
+        committed, resumed = self.events.last_commit(cursor, change.cause_us), self.events.positioned(cursor, change)
         return found.because(committed, response, resumed)
 
-    def _left_the_log(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
-        """Explain a move after the consumer's position was out of range, or was truncated."""
-        resumed = self.events.positioned(cursor, move)
-        found = self._invalidated(replace(finding, time_us=move.time_us), move.previous)
-        if found is None and move.cause == "out-of-range":
-            fetched_us = max((fetch.time_us for fetch in cursor.deliveries if fetch.time_us < move.time_us), default=0)
-            if injected := self.injected(finding, "OFFSET_OUT_OF_RANGE", fetched_us, move.time_us):
+    def _left_the_log(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
+        """Explain a position change after the consumer's position was out of range, or was truncated."""
+        resumed = self.events.positioned(cursor, change)
+        found = self._invalidated(replace(finding, time_us=change.time_us), change.previous)
+        if found is None and change.cause == "out-of-range":
+            fetched_us = max(
+                (fetch.time_us for fetch in cursor.deliveries if fetch.time_us < change.time_us), default=0
+            )
+            if injected := self.injected(finding, "OFFSET_OUT_OF_RANGE", fetched_us, change.time_us):
                 return injected.because(resumed)
-            if rejection := self.events.rejection_by_follower(cursor, move, fetched_us):
-                return self._reset(cursor, move, _FOLLOWER_BEHIND).because(rejection, resumed)
+            if rejection := self.events.rejection_by_follower(cursor, change, fetched_us):
+                return self._reset(cursor, change, _FOLLOWER_BEHIND).because(rejection, resumed)
         if found is None:
-            return None if self._reads.is_built_in(cursor) else self._reset(cursor, move).because(resumed)
-        if move.cause == "out-of-range" and finding.consumer_group:
-            return self._reset(cursor, move).because(*found.proof, resumed)
-        return replace(found, code=move.cause).because(resumed)
+            return None if self._reads.is_built_in(cursor) else self._reset(cursor, change).because(resumed)
+        if change.cause == "out-of-range" and finding.consumer_group:
+            return self._reset(cursor, change).because(*found.proof, resumed)
+        return replace(found, code=change.cause).because(resumed)
 
     @abstractmethod
-    def _sought(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
-        """Explain a move that no broker asked for."""
+    def _sought(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
+        """Explain a position change that no broker asked for."""
 
     @abstractmethod
     def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
         """Whether a reset to one end of the log is known to follow from auto.offset.reset."""
 
-    def _reset(self, cursor: ReadCursor, move: Move, reason: str = "") -> PermittedAnomaly:
+    def _reset(self, cursor: ReadCursor, change: PositionChange, reason: str = "") -> PermittedAnomaly:
         """Return the cause of a reset. It names the policy only if that is known."""
-        reason = reason or _RESET_REASONS.get(move.cause, "the log no longer had the consumer's last record")
-        if policy := ENDS.get(move.lookup or 0):
+        reason = reason or _RESET_REASONS.get(change.cause, "the log no longer had the consumer's last record")
+        if policy := ENDS.get(change.lookup or 0):
             if self._has_policy(cursor, policy):
                 reason += f", so auto.offset.reset={policy} applied"
             else:
                 reason += f", and the consumer went to the {policy} offset"
-        return PermittedAnomaly(move.cause, reason, contract.RESET_TO_LATEST.source)
+        return PermittedAnomaly(change.cause, reason, contract.RESET_TO_LATEST.source)
 
-    def _then(self, found: PermittedAnomaly, cursor: ReadCursor, event: Move | LedgerCommit | None) -> PermittedAnomaly:
+    def _then(
+        self, found: PermittedAnomaly, cursor: ReadCursor, event: PositionChange | LedgerCommit | None
+    ) -> PermittedAnomaly:
         """Return a cause with the consumer's resulting position added to its proof, if the event shows one."""
-        if isinstance(event, Move) and event.client:
+        if isinstance(event, PositionChange) and event.client:
             return found.because(self.events.positioned(cursor, event))
         return found
 
     # --- commits -----------------------------------------------------------------------------------
 
-    def _is_stale(self, cursor: ReadCursor, event: Move | LedgerCommit | None) -> bool:
+    def _is_stale(self, cursor: ReadCursor, event: PositionChange | LedgerCommit | None) -> bool:
         """Whether a committed offset follows a record that a member had fetched before the log lost it."""
         batches = [] if event is None else self._writes.at(cursor.key, event.offset - 1)
         gone = (batch for batch in batches if not batch.survives or batch.log.removal is not None)
@@ -192,7 +202,7 @@ class ConsumerCauses(ABC):
 
     @abstractmethod
     def _committed_ahead(
-        self, finding: Finding, cursor: ReadCursor, event: Move | LedgerCommit, commit: facts.Committed | None
+        self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit, commit: facts.Committed | None
     ) -> PermittedAnomaly | None:
         """Explain a record that the group's own commit has passed."""
 

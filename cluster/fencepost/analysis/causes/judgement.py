@@ -99,8 +99,8 @@ def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> t
         groups[key] = (count + finding.count, first, first_cause)
         if finding.anomaly in _REPETITIONS:
             group = finding.consumer_group if finding.anomaly == "group-repeat" else ""
-            origin = finding.key, group, finding.origin or finding.batch or finding.value
-            records[key].update((*origin, offset) for offset in range(finding.offset, finding.offset + finding.count))
+            appender = finding.key, group, finding.appender or finding.batch or finding.value
+            records[key].update((*appender, offset) for offset in range(finding.offset, finding.offset + finding.count))
     judgements = []
     for key, (count, finding, cause) in groups.items():
         why = cause or PermittedAnomaly("unknown", NOT_PERMITTED, "")

@@ -75,16 +75,16 @@ class LossCauses:
         when = self.at(leader.began_us, PartitionRoleChanged, node=leader.node, **partition._asdict())
         return TookOver(when, partition, offset)
 
-    def dropped(self, log: PartitionLog, origin: Leadership, offset: int, acks: int = -1) -> PermittedAnomaly | None:
-        """Explain why an election dropped the record that `origin` appended at an offset."""
-        for leader in log.droppers(origin, offset):
-            if acks != -1 and not log.was_committed(origin, offset):
+    def dropped(self, log: PartitionLog, appender: Leadership, offset: int, acks: int = -1) -> PermittedAnomaly | None:
+        """Explain why an election dropped the record that `appender` appended at an offset."""
+        for leader in log.droppers(appender, offset):
+            if acks != -1 and not log.was_committed(appender, offset):
                 found: PermittedAnomaly | None = ACKS_1 if acks == 1 else ACKS_0
             else:
                 previous = log.leaders[log.leaders.index(leader) - 1]
                 epochs = range(previous.epoch + 1, leader.epoch + 1)
                 found = self._unsafe(
-                    log, origin.node, origin.appended_us(offset), leader.began_us, epochs, successor=leader.node
+                    log, appender.node, appender.appended_us(offset), leader.began_us, epochs, successor=leader.node
                 )
             if found is not None:
                 return found.because(self.took_over(log.key, leader, offset))
@@ -93,15 +93,15 @@ class LossCauses:
     def rewritten(self, partition: TopicPartition, offset: int, until_us: int) -> PermittedAnomaly | None:
         """Explain why a committed record at an offset was gone by a time, so that the offset could be reused."""
         for log in self._timeline.logs.get(partition, ()):
-            for origin in log.appenders(offset):
+            for appender in log.appenders(offset):
                 if log.removal is not None and log.removal.time_us <= until_us:
                     return self._describe(log, log.removal)
                 # The first leader without it may learn of its election only after its successor has taken over.
                 is_gone = any(
                     leader.began_us <= until_us and not has_record
-                    for leader, has_record in log.possession(origin, offset)
+                    for leader, has_record in log.possession(appender, offset)
                 )
-                if is_gone and log.was_committed(origin, offset) and (found := self.dropped(log, origin, offset)):
+                if is_gone and log.was_committed(appender, offset) and (found := self.dropped(log, appender, offset)):
                     return found
         return None
 
@@ -114,11 +114,11 @@ class LossCauses:
 
     def _committed_losses(self, log: PartitionLog, since_us: int, until_us: float) -> Iterator[PermittedAnomaly | None]:
         """Yield the cause of each loss of committed records that may have happened in a period."""
-        for origin, offset in log.dropped_commits():
-            droppers = log.droppers(origin, offset)
-            latest_us = max(origin.appended_us(offset), droppers[-1].began_us)
+        for appender, offset in log.dropped_commits():
+            droppers = log.droppers(appender, offset)
+            latest_us = max(appender.appended_us(offset), droppers[-1].began_us)
             if latest_us >= since_us and droppers[0].began_us <= until_us:
-                yield self.dropped(log, origin, offset)
+                yield self.dropped(log, appender, offset)
 
     def deleted(self, batch: LedgerBatch, offset: int, until_us: int) -> PermittedAnomaly | None:
         """Explain why a record was deleted by a time. Retention explains it only if it was due."""

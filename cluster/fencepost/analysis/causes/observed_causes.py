@@ -1,7 +1,7 @@
 """Explain what a consumer without a history skipped, repeated or read again, by its fetches and lookups.
 
-A user's consumer may seek freely, so its moves are only described. A built-in consumer never seeks on its own, so an
-unexplained move is a bug in the cluster or in the client library.
+A user's consumer may seek freely, so its position changes are only described. A built-in consumer never seeks on
+its own, so an unexplained one is a bug in the cluster or in the client library.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from fencepost.analysis.causes.consumer_causes import ConsumerCauses
 from fencepost.analysis.causes.contract import Circumstances, PermittedAnomaly, permission
 from fencepost.analysis.causes.loss_causes import LossCauses, first_permission
 from fencepost.analysis.causes.read_events import ENDS
-from fencepost.analysis.clients.cursor import LedgerCommit, Move, ReadCursor
-from fencepost.analysis.clients.inference.jumps import may_have_sought_over, repeating_move, seek_after_commit
+from fencepost.analysis.clients.cursor import LedgerCommit, PositionChange, ReadCursor
+from fencepost.analysis.clients.inference.jumps import may_have_sought_over, repeating_change, seek_after_commit
 from fencepost.analysis.cluster.setting import TopicSetting
 from fencepost.analysis.logs.timeline import DiskFault
 from fencepost.analysis.outcomes.evidence import Evidence
@@ -35,23 +35,23 @@ class ObservedCauses(ConsumerCauses):
         cursor = self._cursor(finding)
         if cursor.ambiguity.is_shared:
             return contract.SHARED_CLIENT_ID
-        return self._skipped(finding, cursor, self._reads.moves(cursor))
+        return self._skipped(finding, cursor, self._reads.changes(cursor))
 
     def repeated(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that a group processed again."""
         cursor = self._cursor(finding)
         if cursor.ambiguity.is_shared:
             return contract.SHARED_CLIENT_ID
-        move = repeating_move(cursor, finding.offset, finding.time_us)
-        if move is None:
+        change = repeating_change(cursor, finding.offset, finding.time_us)
+        if change is None:
             return self._repeated_without_move(finding, cursor)
         if unexplained := self._processed_twice_by_successor(finding, cursor):
             return unexplained
-        is_concurrent = move.cause == "committed-offset" and not self.events.was_processed(
-            cursor, finding.offset, move.time_us
+        is_concurrent = change.cause == "committed-offset" and not self.events.was_processed(
+            cursor, finding.offset, change.time_us
         )
         former_owner = self._by_former_owner(finding, cursor) if is_concurrent else None
-        return former_owner or self._returned(finding, cursor, move)
+        return former_owner or self._returned(finding, cursor, change)
 
     def _processed_twice_by_successor(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
         """Describe a repeat that only resembles a redelivery: the first consumer had closed without processing it."""
@@ -99,14 +99,14 @@ class ObservedCauses(ConsumerCauses):
         if causes and all(causes):
             return causes[0]
         last = max(skipped, default=finding.previous)
-        moves = (move for move in self._own_moves(finding, cursor) if move.offset > last)
-        return first_permission(self._moved(finding, cursor, move) for move in moves) or self._by_legacy(finding)
+        changes = (change for change in self._own_moves(finding, cursor) if change.offset > last)
+        return first_permission(self._moved(finding, cursor, change) for change in changes) or self._by_legacy(finding)
 
     def rewound(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a built-in consumer that went back to `offset` after `previous`."""
         cursor = self._cursor(finding)
-        moves = [move for move in self._own_moves(finding, cursor) if move.previous > move.offset]
-        found = first_permission(self._moved(finding, cursor, move) for move in moves[:1])
+        changes = [change for change in self._own_moves(finding, cursor) if change.previous > change.offset]
+        found = first_permission(self._moved(finding, cursor, change) for change in changes[:1])
         return found or self._invalidated(finding, finding.previous + 1) or self._by_legacy(finding)
 
     def _cursor(self, finding: Finding) -> ReadCursor:
@@ -114,32 +114,34 @@ class ObservedCauses(ConsumerCauses):
             return self._reads.cursor(finding.consumer_group, *finding.partition)
         return self._reads.cursor_of_client(finding.process, finding.partition)
 
-    def _own_moves(self, finding: Finding, cursor: ReadCursor) -> list[Move]:
-        """Return the moves that can have led a finding's consumer to its record, latest first."""
+    def _own_moves(self, finding: Finding, cursor: ReadCursor) -> list[PositionChange]:
+        """Return the position changes that can have led a finding's consumer to its record, latest first."""
         return [
-            move
-            for move in reversed(self._reads.moves(cursor))
-            if move.client == finding.process and move.time_us <= finding.time_us and move.offset <= finding.offset
-            if move.cause != "refetch"
+            change
+            for change in reversed(self._reads.changes(cursor))
+            if change.client == finding.process
+            and change.time_us <= finding.time_us
+            and change.offset <= finding.offset
+            if change.cause != "refetch"
         ]
 
-    def _sought(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly | None:
+    def _sought(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
         # aiokafka treats an OffsetFetch error as a missing offset, so even a built-in consumer may look one up.
-        if not self._reads.is_built_in(cursor) or (cursor.group and move.lookup in ENDS):
+        if not self._reads.is_built_in(cursor) or (cursor.group and change.lookup in ENDS):
             lookups = [
-                lookup for lookup in self.events.lookups(cursor, move) if lookup.end == ENDS.get(move.lookup or 0)
+                lookup for lookup in self.events.lookups(cursor, change) if lookup.end == ENDS.get(change.lookup or 0)
             ]
-            return contract.SEEK.because(*lookups[-1:], self.events.positioned(cursor, move))
-        return self._invalidated(replace(finding, time_us=move.time_us), move.previous)
+            return contract.SEEK.because(*lookups[-1:], self.events.positioned(cursor, change))
+        return self._invalidated(replace(finding, time_us=change.time_us), change.previous)
 
     def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
         return self._reads.is_built_in(cursor)
 
     def _committed_ahead(
-        self, finding: Finding, cursor: ReadCursor, event: Move | LedgerCommit, commit: facts.Committed | None
+        self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit, commit: facts.Committed | None
     ) -> PermittedAnomaly | None:
         if not self._reads.is_built_in(cursor):
-            seek = seek_after_commit(self._reads.moves(cursor), event)
+            seek = seek_after_commit(self._reads.changes(cursor), event)
             if seek is not None and seek.previous <= finding.offset < seek.offset:
                 return self._sought(finding, cursor, seek)
             lookup = None if commit is None else self.events.end_lookup(cursor, commit)
@@ -149,7 +151,9 @@ class ObservedCauses(ConsumerCauses):
             return (contract.PASSED_OVER if may_be_seek else contract.UNPROCESSED_COMMIT).because(commit)
         members = [member for member in self._setting.clients.values() if member.group == cursor.group]
         # A workload abandons records only when it exits, so another member must resume before any record is processed.
-        resumptions = [move for move in self._reads.moves(cursor) if finding.offset < move.offset <= finding.again_at]
+        resumptions = [
+            change for change in self._reads.changes(cursor) if finding.offset < change.offset <= finding.again_at
+        ]
         if any(member.commit == "before" for member in members) and (finding.again_at < 0 or resumptions):
             return self._then(contract.EARLY_COMMIT.because(commit), cursor, next(iter(resumptions), None))
         return None
@@ -166,7 +170,7 @@ class ObservedCauses(ConsumerCauses):
             return self._losses.rewritten(finding.partition, offset, batches[-1].appended_us)
         if len(batches) > 1:  # the offset was reused
             batch = batches[-1]
-            fetches = (fetch for fetch in cursor.deliveries if fetch.origin is batch.leader)
+            fetches = (fetch for fetch in cursor.deliveries if fetch.appender is batch.leader)
             was_fetched = any(offset in fetch.offsets and fetch.time_us <= finding.time_us for fetch in fetches)
             if batch.appended_us <= finding.time_us and was_fetched:
                 deleted = self._losses.deleted(batch, offset, finding.time_us)

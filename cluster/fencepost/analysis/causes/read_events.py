@@ -12,7 +12,7 @@ from msgspec import Struct
 
 from fencepost.analysis.causes import facts
 from fencepost.analysis.causes.loss_causes import LossCauses
-from fencepost.analysis.clients.cursor import Move, ReadCursor
+from fencepost.analysis.clients.cursor import PositionChange, ReadCursor
 from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.ids import TopicPartition
@@ -89,27 +89,27 @@ class ReadEvents:
 
     # --- positions ---------------------------------------------------------------------------------
 
-    def positioned(self, cursor: ReadCursor, move: Move) -> facts.Positioned:
-        """Return a move. A reset happens at its lookup. The trace shows any other by the next fetch, if it has one."""
+    def positioned(self, cursor: ReadCursor, change: PositionChange) -> facts.Positioned:
+        """Return a position change. A reset happens at its lookup, and any other shows in the next fetch, if any."""
         kinds = RecordsFetched, OffsetFetched, OffsetListed, OffsetCommitted, OffsetsReset, RecordsPolled, SeekCalled
-        time_us = move.time_us
-        if move.lookup is not None and move.cause != "seek":
-            for traced, event in self._of_members(OffsetListed, cursor, move.time_us):
-                if (event.client, event.timestamp, event.offset) == (move.client, move.lookup, move.offset):
+        time_us = change.time_us
+        if change.lookup is not None and change.cause != "seek":
+            for traced, event in self._of_members(OffsetListed, cursor, change.time_us):
+                if (event.client, event.timestamp, event.offset) == (change.client, change.lookup, change.offset):
                     time_us = traced.time_us
-        when = self._at(time_us, *kinds, client=move.client, **cursor.key._asdict())
+        when = self._at(time_us, *kinds, client=change.client, **cursor.key._asdict())
         return facts.Positioned(
-            when, move.client, cursor.key, move.offset, move.cause in ("seek", "refetch", "unknown")
+            when, change.client, cursor.key, change.offset, change.cause in ("seek", "refetch", "unknown")
         )
 
-    def lookups(self, cursor: ReadCursor, move: Move) -> list[facts.LookedUp]:
-        """Return a consumer's lookups of the log's ends between its previous fetch and a move."""
-        fetches = self._of_members(RecordsFetched, cursor, move.time_us - 1)
-        since_us = max((traced.time_us for traced, event in fetches if event.client == move.client), default=0)
+    def lookups(self, cursor: ReadCursor, change: PositionChange) -> list[facts.LookedUp]:
+        """Return a consumer's lookups of the log's ends between its previous fetch and a position change."""
+        fetches = self._of_members(RecordsFetched, cursor, change.time_us - 1)
+        since_us = max((traced.time_us for traced, event in fetches if event.client == change.client), default=0)
         return [
             facts.LookedUp(self._refer(traced, client=event.client, **cursor.key._asdict()), event.client, end)
-            for traced, event in self._of_members(OffsetListed, cursor, move.time_us)
-            if event.client == move.client and traced.time_us >= since_us and (end := ENDS.get(event.timestamp))
+            for traced, event in self._of_members(OffsetListed, cursor, change.time_us)
+            if event.client == change.client and traced.time_us >= since_us and (end := ENDS.get(event.timestamp))
         ]
 
     def end_lookup(self, cursor: ReadCursor, commit: facts.Committed) -> facts.LookedUp | None:
@@ -224,16 +224,18 @@ class ReadEvents:
                 return facts.ErrorSent(self._refer(traced, client=client, error=error), client, event.api, error)
         return None
 
-    def rejection_by_follower(self, cursor: ReadCursor, move: Move, since_us: int) -> facts.RejectedByFollower | None:
-        """Return the error before a move with which a follower rejected a position beyond its log end."""
+    def rejection_by_follower(
+        self, cursor: ReadCursor, change: PositionChange, since_us: int
+    ) -> facts.RejectedByFollower | None:
+        """Return the error before a position change with which a follower rejected a position beyond its log end."""
         for traced in select(self._trace, RequestFailed):
             event = traced.event
-            is_rejection = (event.client, event.error, event.injected) == (move.client, "OFFSET_OUT_OF_RANGE", False)
-            if is_rejection and since_us <= traced.time_us <= move.time_us:
+            is_rejection = (event.client, event.error, event.injected) == (change.client, "OFFSET_OUT_OF_RANGE", False)
+            if is_rejection and since_us <= traced.time_us <= change.time_us:
                 end = self._follower_log_end(traced.node, cursor.key, traced.time_us)
-                if end is not None and end < move.previous:
+                if end is not None and end < change.previous:
                     when = self._refer(traced, client=event.client, error=event.error)
-                    return facts.RejectedByFollower(when, event.client, move.previous, end)
+                    return facts.RejectedByFollower(when, event.client, change.previous, end)
         return None
 
     def _follower_log_end(self, node: str, key: TopicPartition, time_us: int) -> int | None:
@@ -296,19 +298,19 @@ class ReadEvents:
         when = self._of_group(cursor, time_us, OffsetCommitted, OffsetsReset, OffsetFetched)
         return facts.ResetByOperator(when, cursor.key, offset)
 
-    def no_offset(self, cursor: ReadCursor, move: Move) -> facts.FoundNoOffset:
+    def no_offset(self, cursor: ReadCursor, change: PositionChange) -> facts.FoundNoOffset:
         """Return the response that made a consumer reset its first position."""
-        return facts.FoundNoOffset(self._of_group(cursor, move.cause_us, OffsetFetched), cursor.group, cursor.key)
+        return facts.FoundNoOffset(self._of_group(cursor, change.cause_us, OffsetFetched), cursor.group, cursor.key)
 
-    def stale_offset(self, cursor: ReadCursor, move: Move) -> facts.StaleOffsetReturned | None:
-        """Return the response that led to a move, if its coordinator was catching up or had been replaced."""
-        commits = self._in(OffsetCommitted, cursor.key, move.cause_us)
+    def stale_offset(self, cursor: ReadCursor, change: PositionChange) -> facts.StaleOffsetReturned | None:
+        """Return the response behind a position change, if its coordinator was catching up or had been replaced."""
+        commits = self._in(OffsetCommitted, cursor.key, change.cause_us)
         latest_epoch = max((event.epoch for _, event in commits if event.group == cursor.group), default=0)
         responses = [
             (traced, event)
-            for traced, event in self._in(OffsetFetched, cursor.key, move.time_us)
-            if (event.group, event.client) == (cursor.group, move.client) and traced.time_us >= move.cause_us
-            if event.offset == (move.offset if move.lookup is None else -1)
+            for traced, event in self._in(OffsetFetched, cursor.key, change.time_us)
+            if (event.group, event.client) == (cursor.group, change.client) and traced.time_us >= change.cause_us
+            if event.offset == (change.offset if change.lookup is None else -1)
         ]
         if not responses:
             return None
@@ -317,10 +319,10 @@ class ReadEvents:
             return None
         return facts.StaleOffsetReturned(self._refer(traced, group=event.group, **cursor.key._asdict()), event.offset)
 
-    def offset_gone(self, cursor: ReadCursor, move: Move) -> facts.OffsetGone:
+    def offset_gone(self, cursor: ReadCursor, change: PositionChange) -> facts.OffsetGone:
         """Return the removal of the offset that a consumer would have resumed at."""
-        when = self._of_group(cursor, move.cause_us, OffsetRemoved)
-        return facts.OffsetGone(when, cursor.group, has_expired=move.cause == "offset-expired")
+        when = self._of_group(cursor, change.cause_us, OffsetRemoved)
+        return facts.OffsetGone(when, cursor.group, has_expired=change.cause == "offset-expired")
 
     def _of_group(self, cursor: ReadCursor, time_us: int, *kinds: type[TraceEvent]) -> facts.Reference:
         return self._at(time_us, *kinds, group=cursor.group, **cursor.key._asdict())

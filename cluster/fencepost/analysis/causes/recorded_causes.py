@@ -11,8 +11,8 @@ from itertools import pairwise
 from fencepost.analysis.causes import contract, facts
 from fencepost.analysis.causes.consumer_causes import ConsumerCauses
 from fencepost.analysis.causes.contract import PermittedAnomaly
-from fencepost.analysis.clients.cursor import LedgerCommit, Move, ReadCursor
-from fencepost.analysis.clients.recorded.cursors import RecordedCursor, repeating_move
+from fencepost.analysis.clients.cursor import LedgerCommit, PositionChange, ReadCursor
+from fencepost.analysis.clients.recorded.cursors import RecordedCursor, repeating_change
 from fencepost.analysis.clients.recorded.polls import PolledOffset, Step, Steps, Work
 from fencepost.analysis.cluster.ranges import END_OF_LOG
 from fencepost.analysis.outcomes.history import Finding
@@ -29,27 +29,27 @@ class RecordedCauses(ConsumerCauses):
 
     def explain(self, finding: Finding, cursor: RecordedCursor) -> PermittedAnomaly | None:
         """Explain a skip or a repeat."""
-        assert finding.origin is not None
-        record = finding.origin, finding.offset
+        assert finding.appender is not None
+        record = finding.appender, finding.offset
         if finding.anomaly == "group-repeat":
             pairs = (pair for pair in pairwise(cursor.work[record]) if pair[1].report.time_us == finding.time_us)
             return self._repeated(finding, cursor, *next(pairs))
         holders = [
-            polled.consumer for polled in cursor.polls.get(finding.offset, ()) if polled.origin is finding.origin
+            polled.consumer for polled in cursor.polls.get(finding.offset, ()) if polled.appender is finding.appender
         ]
 
-        def is_held(seek: Move) -> bool:
+        def is_held(seek: PositionChange) -> bool:
             """A seek does not take away a record that the application already has."""
             return any(
                 finding.offset not in cursor.abandoned or not holder.has_ended(seek.time_us) for holder in holders
             )
 
-        moves = [
-            move
-            for move in _without_replaced_seeks(cursor)
-            if not (move.cause == "seek" and move.offset > finding.offset and is_held(move))
+        changes = [
+            change
+            for change in _without_replaced_seeks(cursor)
+            if not (change.cause == "seek" and change.offset > finding.offset and is_held(change))
         ]
-        found = self._skipped(finding, cursor, moves)
+        found = self._skipped(finding, cursor, changes)
         if record in cursor.undone and found is not None and found.code == "committed-offset":
             work, transaction = cursor.undone[record]
             aborted = facts.BeganAborted(self._refer(transaction.began), transaction.producer.client_id)
@@ -57,26 +57,26 @@ class RecordedCauses(ConsumerCauses):
         return found
 
     def _repeated(self, finding: Finding, cursor: RecordedCursor, first: Work, second: Work) -> PermittedAnomaly | None:
-        move = repeating_move(first, second)
-        if move is None:
+        change = repeating_change(first, second)
+        if change is None:
             return contract.PROCESSED_TWICE.because(self._polled(cursor, first))
-        old, new = (first, second) if second.delivery.move is move else (second, first)
+        old, new = (first, second) if second.delivery.change is change else (second, first)
         polls = self._polled(cursor, old), self._polled(cursor, new)
         if old.delivery.consumer.has_ended(first.report.time_us) and new.delivery.poll.number < first.report.number:
             return contract.FETCHED_TWICE.because(*polls)  # the successor may have made both reports
-        if _other_causes(cursor, first, second) - {move.cause}:
+        if _other_causes(cursor, first, second) - {change.cause}:
             return contract.FETCHED_TWICE.because(*polls)
-        if move.cause not in ("committed-offset", "no-offset"):
-            return self._returned(finding, cursor, move)
+        if change.cause not in ("committed-offset", "no-offset"):
+            return self._returned(finding, cursor, change)
         rejection = self._failed_commit(cursor, old, new.delivery)
-        if old.delivery.consumer is not new.delivery.consumer and old.report.time_us > move.time_us:
+        if old.delivery.consumer is not new.delivery.consumer and old.report.time_us > change.time_us:
             assigned = self.events.reassignment(cursor, cursor.clients, finding.time_us)
             if assigned is not None:
-                return replace(contract.FORMER_OWNER, code=move.cause).because(assigned, *polls, rejection)
+                return replace(contract.FORMER_OWNER, code=change.cause).because(assigned, *polls, rejection)
         if rejection is not None:
-            proof = self._processed(cursor, old), rejection, self.events.positioned(cursor, move)
-            return replace(contract.COMMIT_FAILED, code=move.cause).because(*proof)
-        return self._returned(finding, cursor, move)
+            proof = self._processed(cursor, old), rejection, self.events.positioned(cursor, change)
+            return replace(contract.COMMIT_FAILED, code=change.cause).because(*proof)
+        return self._returned(finding, cursor, change)
 
     def _failed_commit(self, cursor: RecordedCursor, work: Work, again: PolledOffset) -> facts.Fact | None:
         """Return the error of a member's first commit after some work. Only brokers see an automatic commit."""
@@ -94,31 +94,31 @@ class RecordedCauses(ConsumerCauses):
                 return facts.ErrorSent(self._refer(step), client, step.event.api, step.event.error)
         return None
 
-    def _sought(self, finding: Finding, cursor: ReadCursor, move: Move) -> PermittedAnomaly:
-        positioned = self.events.positioned(cursor, move)
-        if move.cause == "seek":
-            when = self._losses.at(move.cause_us, SeekCalled, **cursor.key._asdict())
-            return contract.SEEK.because(facts.Sought(when, move.client, cursor.key, move.offset))
-        if move.cause == "lookup-failed":
+    def _sought(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly:
+        positioned = self.events.positioned(cursor, change)
+        if change.cause == "seek":
+            when = self._losses.at(change.cause_us, SeekCalled, **cursor.key._asdict())
+            return contract.SEEK.because(facts.Sought(when, change.client, cursor.key, change.offset))
+        if change.cause == "lookup-failed":
             step = next(
-                error_step for error_step in self._steps.errors["OffsetFetch"] if error_step.time_us == move.cause_us
+                error_step for error_step in self._steps.errors["OffsetFetch"] if error_step.time_us == change.cause_us
             )
-            error = facts.ErrorSent(self._refer(step), move.client, step.event.api, step.event.error)
-            return replace(self._reset(cursor, move), code="no-offset").because(error, positioned)
+            error = facts.ErrorSent(self._refer(step), change.client, step.event.api, step.event.error)
+            return replace(self._reset(cursor, change), code="no-offset").because(error, positioned)
         return contract.UNEXPLAINED_MOVE.because(positioned)
 
     def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
         return True  # the history has no seek there
 
     def _committed_ahead(
-        self, finding: Finding, cursor: ReadCursor, event: Move | LedgerCommit, commit: facts.Committed | None
+        self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit, commit: facts.Committed | None
     ) -> PermittedAnomaly:
         assert isinstance(cursor, RecordedCursor)
         if finding.offset in cursor.polls:
             return contract.UNPROCESSED_COMMIT.because(commit)
         # On real brokers, a seek may be traced after the commit that followed it.
-        seeks = (move for move in cursor.moves if move.cause == "seek" and move.time_us >= event.time_us)
-        if seek := next((move for move in seeks if 0 <= move.previous <= finding.offset < move.offset), None):
+        seeks = (change for change in cursor.changes if change.cause == "seek" and change.time_us >= event.time_us)
+        if seek := next((change for change in seeks if 0 <= change.previous <= finding.offset < change.offset), None):
             return self._sought(finding, cursor, seek)
         if self._names_offset(cursor.key, event.offset):
             return contract.UNPROCESSED_COMMIT.because(commit)
@@ -148,30 +148,30 @@ def _other_causes(cursor: RecordedCursor, first: Work, second: Work) -> set[str]
         *((other, second) for other in _other_polls(cursor, first) if other.delivery is not second.delivery),
         *((first, other) for other in _other_polls(cursor, second) if other.delivery is not first.delivery),
     ]
-    return {move.cause for pair in pairs if (move := repeating_move(*pair))}
+    return {change.cause for pair in pairs if (change := repeating_change(*pair))}
 
 
 def _other_polls(cursor: RecordedCursor, work: Work) -> Iterator[Work]:
     """Yield a report with each other poll that it can be for. A report names its host, but not its consumer or poll."""
     own, report = work.delivery, work.report
     reported_later = {
-        later.delivery for later in cursor.work[own.origin, own.offset] if later.report.number > report.number
+        later.delivery for later in cursor.work[own.appender, own.offset] if later.report.number > report.number
     }
     for polled in cursor.polls[own.offset]:
         is_waiting = not polled.is_reported or (polled in reported_later and polled.consumer is not own.consumer)
         is_nearby = polled.consumer.host == own.consumer.host and not polled.consumer.has_ended(report.time_us)
-        if polled.origin is own.origin and polled.poll.number < report.number and is_waiting and is_nearby:
+        if polled.appender is own.appender and polled.poll.number < report.number and is_waiting and is_nearby:
             yield work._replace(delivery=polled)
 
 
-def _without_replaced_seeks(cursor: ReadCursor) -> list[Move]:
-    """Return the moves without each seek that the next one replaced before any poll or commit."""
-    followed = {run.move for run in cursor.deliveries}
+def _without_replaced_seeks(cursor: ReadCursor) -> list[PositionChange]:
+    """Return the position changes without each seek that the next one replaced before any poll or commit."""
+    followed = {run.change for run in cursor.deliveries}
 
-    def is_replaced(move: Move, following: Move) -> bool:
-        if not move.cause == following.cause == "seek" or move.client != following.client or move in followed:
+    def is_replaced(change: PositionChange, following: PositionChange) -> bool:
+        if not change.cause == following.cause == "seek" or change.client != following.client or change in followed:
             return False
-        first = bisect_left(cursor.commits.since_mark, move.time_us, key=lambda commit: commit.time_us)
+        first = bisect_left(cursor.commits.since_mark, change.time_us, key=lambda commit: commit.time_us)
         return all(commit.time_us > following.time_us for commit in cursor.commits.since_mark[first : first + 1])
 
-    return [*(pair[0] for pair in pairwise(cursor.moves) if not is_replaced(*pair)), *cursor.moves[-1:]]
+    return [*(pair[0] for pair in pairwise(cursor.changes) if not is_replaced(*pair)), *cursor.changes[-1:]]

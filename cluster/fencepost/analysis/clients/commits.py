@@ -8,14 +8,14 @@ from typing import Any
 
 from fencepost.analysis.clients.cursor import (
     Abort,
+    ChangeCause,
     LedgerCommit,
-    Move,
-    MoveCause,
+    PositionChange,
     ReadCursor,
     TimedOffset,
 )
 from fencepost.analysis.clients.members import Members
-from fencepost.analysis.clients.moves import explain_offset
+from fencepost.analysis.clients.position_changes import explain_offset
 from fencepost.analysis.logs.connections import Connections
 from fencepost.analysis.logs.timeline import PartitionLog, Timeline
 from fencepost.base.ids import TopicPartition, partition_key
@@ -85,7 +85,9 @@ class GroupCursors:
         cursor.commits.by_log[log] = TimedOffset(commit.offset, commit.time_us)
         if commit.is_by_operator:
             previous = cursor.position
-            cursor.move(Move("operator-reset", commit.time_us, "", previous, commit.offset, None, commit.time_us), log)
+            cursor.set_position(
+                PositionChange("operator-reset", commit.time_us, "", previous, commit.offset, None, commit.time_us), log
+            )
 
     def _on_offset_added(self, traced: Traced, event: TxnOffsetCommitted) -> None:
         self._by_producer[event.producer_id][event.group, event.topic, event.partition] = None
@@ -113,7 +115,7 @@ class GroupCursors:
         cursor = self.cursor(event.group, event.topic, event.partition)
         cursor.commits.latest, cursor.commits.removal = None, (event.reason, traced.time_us)
 
-    def _offer(self, cursor: ReadCursor, offset: int, time_us: int) -> tuple[MoveCause, int]:
+    def _explain_response(self, cursor: ReadCursor, offset: int, time_us: int) -> tuple[ChangeCause, int]:
         """Record and return why a coordinator responded with an offset."""
         reason = explain_offset(cursor, offset, time_us)
         if self._keeps_history:

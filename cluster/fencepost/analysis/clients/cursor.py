@@ -1,4 +1,4 @@
-"""One group's progress in one partition: what it received and processed, and every move of its position."""
+"""One group's progress in one partition: what it received and processed, and every change of its position."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.analysis.logs.timeline import Leadership, PartitionLog
 from fencepost.base.ids import TopicPartition
 
-MoveCause = Literal[
+ChangeCause = Literal[
     "committed-offset",
     "operator-reset",
     "no-offset",
@@ -39,7 +39,7 @@ class TimedOffset(NamedTuple):
 class Report(NamedTuple):
     """An application reported that it has processed the record that a leader appended at an offset."""
 
-    origin: Leadership
+    appender: Leadership
     offset: int
     time_us: int
 
@@ -68,7 +68,7 @@ class LedgerCommit(Struct):
     is_by_operator: bool = False
 
 
-class Move(Struct, frozen=True):
+class PositionChange(Struct, frozen=True):
     """A jump of a consumer's position to `offset`, as opposed to advancing by reading.
 
     `previous` is -1 for a group's first position. `lookup` is the timestamp of its ListOffsets request, if it made one.
@@ -76,7 +76,7 @@ class Move(Struct, frozen=True):
     instance.
     """
 
-    cause: MoveCause
+    cause: ChangeCause
     time_us: int
     client: str
     previous: int
@@ -88,14 +88,14 @@ class Move(Struct, frozen=True):
 
 
 class RecordRange(Struct):
-    """Consecutive records of one leader that a client fetched, or processed again, since `move`."""
+    """Consecutive records of one leader that a client fetched, or processed again, since `change`."""
 
-    origin: Leadership
+    appender: Leadership
     first: int
     end: int
     time_us: int
     client: str
-    move: Move | None
+    change: PositionChange | None
     committed_only: bool = False
     """Whether they were fetched with isolation.level=read_committed."""
 
@@ -107,10 +107,10 @@ class RecordRange(Struct):
     @property
     def follows_rewind(self) -> bool:
         """Whether the group went back to these records. Otherwise they may be another reader's, with the same ID."""
-        move = self.move
-        if move is None or not move.offset <= self.first < move.previous:
+        change = self.change
+        if change is None or not change.offset <= self.first < change.previous:
             return False
-        return move.is_new_owner or not move.is_by_other or move.cause not in ("seek", "refetch")
+        return change.is_new_owner or not change.is_by_other or change.cause not in ("seek", "refetch")
 
 
 class Owner(Struct, frozen=True):
@@ -122,7 +122,7 @@ class Owner(Struct, frozen=True):
     since_us: int
 
 
-def _by_origin() -> defaultdict[Leadership, Ranges]:
+def _ranges_by_appender() -> defaultdict[Leadership, Ranges]:
     return defaultdict(Ranges)
 
 
@@ -157,7 +157,7 @@ class Commits(Struct):
     loaded: int | None = None
     """The offset that a new coordinator found in its log, or -1 for none, if no commit followed."""
     since_mark: list[LedgerCommit] = field(default_factory=list)
-    explanations: dict[tuple[int, int], tuple[MoveCause, int]] = field(default_factory=dict)
+    explanations: dict[tuple[int, int], tuple[ChangeCause, int]] = field(default_factory=dict)
     """By the time and offset of an OffsetFetch response: the `cause` and `cause_us` of a position that follows it."""
     first_request_us: int | None = None
     """When the group first requested a commit after it had received records."""
@@ -211,20 +211,20 @@ class ReadCursor(Struct, eq=False):
     position: int = -1
     positions: dict[PartitionLog, TimedOffset] = field(default_factory=dict)
     last_processed: int = -1
-    first_move: Move | None = None
+    first_change: PositionChange | None = None
     start: int | None = None
     """The position at the last mark, or else the first one. Older records below it are out of scope."""
     marked_position: int | None = None
 
     # What has happened since the last mark
     is_active: bool = False
-    moves: list[Move] = field(default_factory=list)
-    delivered: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
+    changes: list[PositionChange] = field(default_factory=list)
+    delivered: defaultdict[Leadership, Ranges] = field(default_factory=_ranges_by_appender)
     deliveries: list[RecordRange] = field(default_factory=list)
     redeliveries: list[RecordRange] = field(default_factory=list)
     fetched_compacted: Ranges = field(default_factory=Ranges)
     """The offsets that it fetched after a compaction had covered them, so that they may have had no record."""
-    processed: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
+    processed: defaultdict[Leadership, Ranges] = field(default_factory=_ranges_by_appender)
     repeats: list[RecordRange] = field(default_factory=list)
     first_reports: list[Report] = field(default_factory=list)
     """The first report of each record, in the order of processing. Built-in workloads process in the log's order."""
@@ -266,30 +266,30 @@ class ReadCursor(Struct, eq=False):
         self.marked_position, self.is_active = self.start, False
         self.ownership.mark()
         self.commits, self.ambiguity = self.commits.after_mark(), Ambiguity()
-        self.delivered, self.processed, self.fetched_compacted = _by_origin(), _by_origin(), Ranges()
-        self.deliveries, self.redeliveries, self.repeats, self.moves, self.first_reports = [], [], [], [], []
+        self.delivered, self.processed, self.fetched_compacted = _ranges_by_appender(), _ranges_by_appender(), Ranges()
+        self.deliveries, self.redeliveries, self.repeats, self.changes, self.first_reports = [], [], [], [], []
 
-    def move(self, move: Move, log: PartitionLog) -> None:
+    def set_position(self, change: PositionChange, log: PartitionLog) -> None:
         """Set the position."""
-        self.moves.append(move)
-        if self.first_move is None:
-            self.first_move = move
+        self.changes.append(change)
+        if self.first_change is None:
+            self.first_change = change
         if self.start is None:
-            self.start = move.offset
-        self.position, self.positions[log] = move.offset, TimedOffset(move.offset, move.time_us)
+            self.start = change.offset
+        self.position, self.positions[log] = change.offset, TimedOffset(change.offset, change.time_us)
         self.is_active = True
 
     def deliver(
-        self, origin: Leadership, first: int, end: int, time_us: int, client: str, *, committed_only: bool
+        self, appender: Leadership, first: int, end: int, time_us: int, client: str, *, committed_only: bool
     ) -> None:
         """Record that a client fetched records that one leader had appended."""
-        delivered = self.delivered[origin]
-        move = self.moves[-1] if self.moves else None
+        delivered = self.delivered[appender]
+        change = self.changes[-1] if self.changes else None
         if first < delivered.end:
             for again in delivered.within(first, end):
-                _extend(self.redeliveries, RecordRange(origin, again.start, again.stop, time_us, client, move))
+                _extend(self.redeliveries, RecordRange(appender, again.start, again.stop, time_us, client, change))
         delivered.add(first, end)
-        _extend(self.deliveries, RecordRange(origin, first, end, time_us, client, move, committed_only))
+        _extend(self.deliveries, RecordRange(appender, first, end, time_us, client, change, committed_only))
 
     def latest_delivery(self, offset: int, client: str = "") -> RecordRange | None:
         """Return the latest fetch of an offset by one client, or by any."""
@@ -304,38 +304,42 @@ class ReadCursor(Struct, eq=False):
         If its successor was fetched twice, that explains two reports, unless the first may have been for the lost one.
         """
         others = [
-            leader for leader, offsets in self.delivered.items() if leader is not run.origin and offset in offsets
+            leader for leader, offsets in self.delivered.items() if leader is not run.appender and offset in offsets
         ]
         if not others:
             return None
-        is_fetched_again = any(again.origin is run.origin and offset in again.offsets for again in self.redeliveries)
+        is_fetched_again = any(
+            again.appender is run.appender and offset in again.offsets for again in self.redeliveries
+        )
         if is_fetched_again and offset not in self.ambiguity.possible_skips:
             return None
-        fetches = (fetch for fetch in reversed(self.deliveries) if fetch.origin in others and offset in fetch.offsets)
-        return next((fetch for fetch in fetches if offset not in self.processed[fetch.origin]), None)
+        fetches = (fetch for fetch in reversed(self.deliveries) if fetch.appender in others and offset in fetch.offsets)
+        return next((fetch for fetch in fetches if offset not in self.processed[fetch.appender]), None)
 
-    def process(self, origin: Leadership, offset: int, time_us: int, client: str, move: Move | None) -> None:
-        """Record that a record was processed. If that is a repeat, `move` led to it."""
-        processed = self.processed[origin]
+    def process(
+        self, appender: Leadership, offset: int, time_us: int, client: str, change: PositionChange | None
+    ) -> None:
+        """Record that a record was processed. If that is a repeat, `change` led to it."""
+        processed = self.processed[appender]
         if offset not in processed:
             processed.add(offset, offset + 1)
             return
-        _extend(self.repeats, RecordRange(origin, offset, offset + 1, time_us, client, move))
+        _extend(self.repeats, RecordRange(appender, offset, offset + 1, time_us, client, change))
 
     def adopt(self, other: ReadCursor) -> None:
         """Take over the fetches of a client that has been identified as this group's consumer."""
         self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
-        self.positions, self.first_move, self.start = other.positions, other.first_move, other.start
+        self.positions, self.first_change, self.start = other.positions, other.first_change, other.start
         self.delivered, self.deliveries, self.redeliveries = other.delivered, other.deliveries, other.redeliveries
-        self.moves, self.fetched_us, self.ownership.is_resuming = other.moves, other.fetched_us, False
+        self.changes, self.fetched_us, self.ownership.is_resuming = other.changes, other.fetched_us, False
         self.fetched_compacted, self.ambiguity.is_shared = other.fetched_compacted, other.ambiguity.is_shared
         self.clients |= other.clients
 
     def continue_with(self, other: ReadCursor) -> None:
         """Add the fetches of a client that has been identified as another consumer of this group."""
-        self.moves = sorted((*self.moves, *other.moves), key=lambda move: move.time_us)
+        self.changes = sorted((*self.changes, *other.changes), key=lambda change: change.time_us)
         for run in other.deliveries:
-            self.deliver(run.origin, run.first, run.end, run.time_us, run.client, committed_only=run.committed_only)
+            self.deliver(run.appender, run.first, run.end, run.time_us, run.client, committed_only=run.committed_only)
         self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
         self.fetched_us, self.ownership.is_resuming = other.fetched_us, False
         self.positions |= other.positions
@@ -346,9 +350,9 @@ class ReadCursor(Struct, eq=False):
         self.ownership.replaced_us = max(self.ownership.replaced_us or 0, other.deliveries[0].time_us)
 
 
-def offsets_of(runs: Iterable[RecordRange], origin: Leadership, offsets: range) -> Ranges:
+def offsets_of(runs: Iterable[RecordRange], appender: Leadership, offsets: range) -> Ranges:
     """Return the offsets within a range at which some runs have a leader's records."""
-    return Ranges(*(run.offsets for run in runs if run.origin is origin)).within(offsets.start, offsets.stop)
+    return Ranges(*(run.offsets for run in runs if run.appender is appender)).within(offsets.start, offsets.stop)
 
 
 def _extend(runs: list[RecordRange], run: RecordRange) -> None:
@@ -356,8 +360,8 @@ def _extend(runs: list[RecordRange], run: RecordRange) -> None:
     if (
         last
         and last.end == run.first
-        and last.move is run.move
-        and (last.origin, last.client, last.committed_only) == (run.origin, run.client, run.committed_only)
+        and last.change is run.change
+        and (last.appender, last.client, last.committed_only) == (run.appender, run.client, run.committed_only)
     ):
         last.end = run.end
     else:

@@ -12,7 +12,7 @@ Sets of records are ranges of offsets per leader. An example, in one partition:
     group billing fetches 0-3 and commits 4         delivered b1: 0-3
     b2 takes over with 0-7, and appends 8-11        written   b2: 8-11
     retention deletes the offsets below 6
-    billing is out of range, and resumes at 6       a move from 4 to 6, whose cause is out-of-range
+    billing is out of range, and resumes at 6       its position changes from 4 to 6: out-of-range
     billing fetches 6-9                             delivered b1: 6-7, b2: 8-9
 
     orders: 6 stored, 6 removed, 2 lost             the lost ones are 8-9 of b1

@@ -38,7 +38,7 @@ from fencepost.base.trace.shares import (
 
 class _Lock(NamedTuple):
     member: str
-    origin: Leadership
+    appender: Leadership
     until_us: int
 
 
@@ -89,11 +89,11 @@ class ShareCursor(Struct, eq=False):
     def lock(self, offsets: range, lock: _Lock) -> None:
         """Record that a member has acquired some records, or renewed their locks."""
         self.locks |= dict.fromkeys(offsets, lock)
-        self.records[lock.origin].unanswered |= dict.fromkeys(offsets, lock.until_us)
+        self.records[lock.appender].unanswered |= dict.fromkeys(offsets, lock.until_us)
 
-    def locked(self, origin: Leadership, time_us: int) -> Ranges:
+    def locked(self, appender: Leadership, time_us: int) -> Ranges:
         """Return the records of a leader that a member holds at a time."""
-        return Ranges.of(at for at, lock in self.locks.items() if lock.origin is origin and lock.until_us > time_us)
+        return Ranges.of(at for at, lock in self.locks.items() if lock.appender is appender and lock.until_us > time_us)
 
     def passed_us(self, offset: int, appended_us: int) -> int | None:
         """Return when the start offset was first beyond a record. It may have passed an earlier one at that offset."""
@@ -157,21 +157,23 @@ class LedgerShares:
                 return
             cursor = self.cursor(group, log)
         appenders = cursor.log.appenders(event.offset)
-        origins = [leader for leader in appenders if event.offset in cursor.records[leader].acquired]
-        if not origins:
+        by_appender = [leader for leader in appenders if event.offset in cursor.records[leader].acquired]
+        if not by_appender:
             if not cursor.has_begun_before_mark:
                 cursor.undelivered_report = event.offset
             return
-        *earlier, origin = origins
+        *earlier, appender = by_appender
         delivered = (leader for leader in earlier if event.offset in cursor.records[leader].delivered)
         unreported = [leader for leader in delivered if event.offset not in cursor.records[leader].processed]
-        if unreported and event.offset in cursor.records[origin].processed:  # a member may have worked on a lost record
-            origin, cursor.possible_repeat = unreported[-1], event.offset
-        records = cursor.records[origin]
+        if (
+            unreported and event.offset in cursor.records[appender].processed
+        ):  # a member may have worked on a lost record
+            appender, cursor.possible_repeat = unreported[-1], event.offset
+        records = cursor.records[appender]
         if event.offset in records.processed:
             records.processed_again.setdefault(event.offset, time_us)
         elif self._keeps_history:
-            cursor.first_reports.append(Report(origin, event.offset, time_us))
+            cursor.first_reports.append(Report(appender, event.offset, time_us))
         records.processed.add(event.offset, event.offset + 1)
 
     def _at(self, traced: Traced, event: ShareEvent | ShareRecordsFetched) -> ShareCursor | None:
@@ -183,7 +185,7 @@ class LedgerShares:
         self.active.add(event.group)
         return self.cursor(event.group, leading[0])
 
-    def _origins(
+    def _by_appender(
         self, traced: Traced, event: ShareRecordsAcquired | ShareRecordsAcknowledged | ShareRecordsFetched
     ) -> Iterator[tuple[ShareCursor, Leadership, range]]:
         """Split an event's offsets by the leaders that appended them."""
@@ -194,8 +196,8 @@ class LedgerShares:
         log, leader = leading
         inherited = leader.inherited.epoch_at(event.last_offset) if event.last_offset < leader.inherited.end else -1
         last_epoch = inherited if inherited >= 0 else leader.epoch
-        for origin, offsets in log.origins(last_epoch, event.first_offset, event.last_offset + 1):
-            yield cursor, origin, offsets
+        for appender, offsets in log.by_appender(last_epoch, event.first_offset, event.last_offset + 1):
+            yield cursor, appender, offsets
 
     def _on_assigned(self, traced: Traced, event: ShareMemberAssigned) -> None:
         self.clients.setdefault(event.group, {})[event.client] = None
@@ -209,7 +211,7 @@ class LedgerShares:
             return
         for offset, lock in cursor.locks.items():  # locks are not stored, and neither is the attempt that they are for
             if lock.until_us > traced.time_us:
-                cursor.records[lock.origin].last_attempt.remove(offset, offset + 1)
+                cursor.records[lock.appender].last_attempt.remove(offset, offset + 1)
         cursor.locks.clear()
         if cursor.first_start is None:
             cursor.first_start = event.start_offset
@@ -227,11 +229,11 @@ class LedgerShares:
         cursor.locks = {offset: lock for offset, lock in cursor.locks.items() if offset >= event.start_offset}
 
     def _on_acquired(self, traced: Traced, event: ShareRecordsAcquired) -> None:
-        for cursor, origin, offsets in self._origins(traced, event):
+        for cursor, appender, offsets in self._by_appender(traced, event):
             self._acquired_at[event.group, event.topic, event.partition] = cursor
             if cursor.first_start is None:
                 cursor.first_start, cursor.has_begun_before_mark = 0, True
-            records = cursor.records[origin]
+            records = cursor.records[appender]
             records.acquired.add(offsets.start, offsets.stop)
             if event.isolation != "read_committed":
                 records.unfiltered.add(offsets.start, offsets.stop)
@@ -239,12 +241,12 @@ class LedgerShares:
                 records.last_attempt.add(offsets.start, offsets.stop)
             else:
                 records.last_attempt.remove(offsets.start, offsets.stop)
-            cursor.lock(offsets, _Lock(event.member, origin, traced.time_us + event.lock_ms * 1000))
+            cursor.lock(offsets, _Lock(event.member, appender, traced.time_us + event.lock_ms * 1000))
 
     def _on_fetched(self, traced: Traced, event: ShareRecordsFetched) -> None:
-        for cursor, origin, offsets in self._origins(traced, event):
+        for cursor, appender, offsets in self._by_appender(traced, event):
             self.clients[event.group][event.client] = None
-            records = cursor.records[origin]
+            records = cursor.records[appender]
             again = records.delivered.within(offsets.start, offsets.stop)
             for span in again:
                 records.redelivered.add(span.start, span.stop)
@@ -255,10 +257,10 @@ class LedgerShares:
     def _on_acknowledged(self, traced: Traced, event: ShareRecordsAcknowledged) -> None:
         if event.is_confirmed:
             return
-        for cursor, origin, offsets in self._origins(traced, event):
-            records = cursor.records[origin]
+        for cursor, appender, offsets in self._by_appender(traced, event):
+            records = cursor.records[appender]
             if event.acknowledgement == "renew":
-                cursor.lock(offsets, _Lock(event.member, origin, traced.time_us + event.lock_ms * 1000))
+                cursor.lock(offsets, _Lock(event.member, appender, traced.time_us + event.lock_ms * 1000))
                 continue
             for offset in offsets:
                 cursor.locks.pop(offset, None)
@@ -274,7 +276,7 @@ class LedgerShares:
     def _on_session_closed(self, traced: Traced, event: ShareSessionClosed) -> None:
         if cursor := self._at(traced, event):
             for offset in [at for at, lock in cursor.locks.items() if lock.member == event.member]:
-                cursor.records[cursor.locks.pop(offset).origin].unanswered.pop(offset, None)
+                cursor.records[cursor.locks.pop(offset).appender].unanswered.pop(offset, None)
 
     def _on_workload_processed(self, traced: Traced, event: ShareRecordProcessed) -> None:
         self.reporting.add(event.group)

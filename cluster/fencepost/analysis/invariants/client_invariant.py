@@ -40,5 +40,5 @@ def _violation(finding: Finding, mark_us: int) -> Violation:
         clients=tuple(filter(None, (finding.process, *finding.owners))),
         group=finding.consumer_group,
         is_pending=finding.is_pending,
-        is_before_mark=finding.origin is not None and end_offset <= finding.origin.end_before(mark_us),
+        is_before_mark=finding.appender is not None and end_offset <= finding.appender.end_before(mark_us),
     )

@@ -141,7 +141,7 @@ class PartitionLog(Struct, eq=False):
         """Return the offset below which a deletion holds. An election can bring deleted records back."""
         return self.restored_from.get(deletion, deletion.below)
 
-    def origins(self, last_epoch: int, first: int, end: int) -> list[tuple[Leadership, range]]:
+    def by_appender(self, last_epoch: int, first: int, end: int) -> list[tuple[Leadership, range]]:
         """Split the offsets of a fetch, whose last batch has an epoch, by the leaders that appended them."""
         found = []
         for leader in reversed(self.leaders):
@@ -157,60 +157,62 @@ class PartitionLog(Struct, eq=False):
             found.append((self.leaders[0], range(first, end)))
         return found[::-1]
 
-    def holdings(self, origin: Leadership, offsets: Ranges) -> Iterator[tuple[Leadership, Ranges]]:
+    def holdings(self, appender: Leadership, offsets: Ranges) -> Iterator[tuple[Leadership, Ranges]]:
         """Yield the leader that appended some records and every later one, each with those that it has."""
-        leaders = self.leaders[self.leaders.index(origin) :]
-        return zip(leaders, holdings(origin.epoch, offsets, (leader.inherited for leader in leaders[1:])), strict=True)
+        leaders = self.leaders[self.leaders.index(appender) :]
+        return zip(
+            leaders, holdings(appender.epoch, offsets, (leader.inherited for leader in leaders[1:])), strict=True
+        )
 
-    def surviving(self, origin: Leadership, elected: EpochRuns | None = None) -> Ranges:
+    def surviving(self, appender: Leadership, elected: EpochRuns | None = None) -> Ranges:
         """Return the offsets at which every election has kept a leader's record, or the last one brought it back.
 
         `elected` is the log of a replica that is about to lead.
         """
-        key = origin, len(self.leaders)
+        key = appender, len(self.leaders)
         if key in self._surviving and elected is None:
             return self._surviving[key]
-        logs = [leader.inherited for leader in self.leaders[self.leaders.index(origin) + 1 :]]
-        *_, held = holdings(origin.epoch, Ranges(range(END_OF_LOG)), logs if elected is None else [*logs, elected])
+        logs = [leader.inherited for leader in self.leaders[self.leaders.index(appender) + 1 :]]
+        *_, held = holdings(appender.epoch, Ranges(range(END_OF_LOG)), logs if elected is None else [*logs, elected])
         if elected is None:
             self._surviving[key] = held
         return held
 
-    def possession(self, origin: Leadership, offset: int) -> Iterator[tuple[Leadership, bool]]:
+    def possession(self, appender: Leadership, offset: int) -> Iterator[tuple[Leadership, bool]]:
         """Yield the leader that appended a record and every later one, each with whether it has the record."""
-        return ((leader, bool(held)) for leader, held in self.holdings(origin, Ranges(range(offset, offset + 1))))
+        return ((leader, bool(held)) for leader, held in self.holdings(appender, Ranges(range(offset, offset + 1))))
 
-    def droppers(self, origin: Leadership, offset: int) -> list[Leadership]:
+    def droppers(self, appender: Leadership, offset: int) -> list[Leadership]:
         """Return the leaders that started without a record that their predecessor had."""
-        return [later for (_, had), (later, has) in pairwise(self.possession(origin, offset)) if had and not has]
+        return [later for (_, had), (later, has) in pairwise(self.possession(appender, offset)) if had and not has]
 
-    def survives(self, origin: Leadership, offset: int) -> bool:
+    def survives(self, appender: Leadership, offset: int) -> bool:
         """Whether every election has kept a record, or the last one brought it back."""
-        if origin is self.leaders[-1]:  # there has been no election since
+        if appender is self.leaders[-1]:  # there has been no election since
             return offset >= 0
-        return offset in self.surviving(origin)
+        return offset in self.surviving(appender)
 
     def was_truncated(self, offset: int) -> bool:
         """Whether the log has lost a record at an offset."""
         return any(not self.survives(leader, offset) for leader in self.appenders(offset))
 
-    def was_committed(self, origin: Leadership, offset: int) -> bool:
+    def was_committed(self, appender: Leadership, offset: int) -> bool:
         """Whether the high watermark of a leader that had a record passed it."""
-        if origin.high_watermark > offset:
+        if appender.high_watermark > offset:
             return True
-        return any(has and leader.high_watermark > offset for leader, has in self.possession(origin, offset))
+        return any(has and leader.high_watermark > offset for leader, has in self.possession(appender, offset))
 
     def dropped_commits(self) -> Iterator[tuple[Leadership, int]]:
         """Yield the appender and the offset of the last record in each committed range that an election dropped."""
-        for origin in self.leaders:
-            for offset in dict.fromkeys(min(origin.end, leader.high_watermark) - 1 for leader in self.leaders):
-                if offset >= origin.inherited.end and self._is_dropped_after_commit(origin, offset):
-                    yield origin, offset
+        for appender in self.leaders:
+            for offset in dict.fromkeys(min(appender.end, leader.high_watermark) - 1 for leader in self.leaders):
+                if offset >= appender.inherited.end and self._is_dropped_after_commit(appender, offset):
+                    yield appender, offset
 
-    def _is_dropped_after_commit(self, origin: Leadership, offset: int) -> bool:
+    def _is_dropped_after_commit(self, appender: Leadership, offset: int) -> bool:
         """Whether a record was dropped after its commit. An earlier drop may be undone by a later leader."""
         is_committed = False
-        for leader, has_it in self.possession(origin, offset):
+        for leader, has_it in self.possession(appender, offset):
             if is_committed and not has_it:
                 return True
             is_committed = is_committed or (has_it and leader.high_watermark > offset)

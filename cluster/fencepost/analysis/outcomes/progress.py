@@ -7,7 +7,7 @@ from itertools import takewhile
 
 from msgspec import Struct
 
-from fencepost.analysis.clients.cursor import Move, ReadCursor, TimedOffset, offsets_of
+from fencepost.analysis.clients.cursor import PositionChange, ReadCursor, TimedOffset, offsets_of
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.cluster.ranges import END_OF_LOG, Ranges
 from fencepost.analysis.logs.timeline import Leadership, PartitionLog
@@ -48,9 +48,9 @@ class Outcomes(Struct, frozen=True):
     behind_move: Ranges
 
 
-def passed(origin: Leadership, position: TimedOffset | None) -> int:
+def passed(appender: Leadership, position: TimedOffset | None) -> int:
     """Return the offset below which a position has passed a leader's records."""
-    return 0 if position is None else min(position.offset, origin.end_before(position.time_us + 1))
+    return 0 if position is None else min(position.offset, appender.end_before(position.time_us + 1))
 
 
 def _unknown_compaction(_log: PartitionLog, candidates: Ranges) -> tuple[Ranges, Ranges]:
@@ -68,8 +68,8 @@ class GroupProgress:
         self.is_built_in = reads.has_reporting_workload(cursor)
         self.is_reported = self.is_built_in or cursor.group in reads.reporting
         self.is_running = reads.members.is_running(cursor)
-        self.moves = cursor.moves if cursor.is_recorded else reads.moves(cursor)
-        self._first_move = cursor.first_move or next(iter(self.moves), None)
+        self.changes = cursor.changes if cursor.is_recorded else reads.changes(cursor)
+        self._first_move = cursor.first_change or next(iter(self.changes), None)
         self._possible_reset = None if cursor.is_recorded else reads.possible_reset(cursor)
         others = () if cursor.is_recorded else reads.readers(cursor.key)
         self.namesakes = [
@@ -77,16 +77,16 @@ class GroupProgress:
         ]
         """The readers with the same client ID, whose fetches may have been mistaken for this group's."""
 
-    def origins(self) -> Iterator[tuple[PartitionLog, Leadership]]:
+    def by_appender(self) -> Iterator[tuple[PartitionLog, Leadership]]:
         """Yield the leaders whose records concern the group."""
         for log in self._ledger.timeline.logs.get(self._cursor.key, ()):
             if log.removal is None or log.removal.time_us >= max(self._since_us, self._subscribed_us(log)):
-                yield from ((log, origin) for origin in log.leaders)
+                yield from ((log, appender) for appender in log.leaders)
 
     def outcomes(
         self,
         log: PartitionLog,
-        origin: Leadership,
+        appender: Leadership,
         offsets: range = WHOLE_LOG,
         compaction: Compaction = _unknown_compaction,
     ) -> Outcomes:
@@ -95,14 +95,14 @@ class GroupProgress:
         `rest` starts as the records that are not done. Each step takes out, or classifies, a part of it.
         """
         cursor = self._cursor
-        delivered = cursor.delivered.get(origin, Ranges())
-        done = cursor.processed.get(origin, Ranges()) if self.is_reported else delivered
-        done_end = self._last_done(log, origin, done) + 1
+        delivered = cursor.delivered.get(appender, Ranges())
+        done = cursor.processed.get(appender, Ranges()) if self.is_reported else delivered
+        done_end = self._last_done(log, appender, done) + 1
         delivered, done = delivered.within(offsets.start, offsets.stop), done.within(offsets.start, offsets.stop)
-        records = self._in_scope(log, origin, offsets, done)
+        records = self._in_scope(log, appender, offsets, done)
         rest = records - done
         done &= records
-        committed = self._committed(log, origin)
+        committed = self._committed(log, appender)
 
         # The group needs neither the records that compaction replaced, nor those from before it subscribed.
         candidates = rest.below(log.compacted_below)
@@ -110,19 +110,19 @@ class GroupProgress:
             candidates -= (delivered - cursor.fetched_compacted).below(committed)
         superseded, unknown = compaction(log, candidates) if candidates and not log.removal else (candidates, Ranges())
         rest = rest - superseded - unknown
-        before_subscription = rest.below(self._subscription_offset(log, origin))
+        before_subscription = rest.below(self._subscription_offset(log, appender))
         if cursor.is_recorded:  # the application went back for the records that it polled
             before_subscription -= delivered
         rest -= before_subscription
 
         # A record is skipped if the committed offset or the position has passed it, or if it was deleted.
-        unfetched = (rest - (delivered - cursor.abandoned)).below(passed(origin, self._position(log)))
+        unfetched = (rest - (delivered - cursor.abandoned)).below(passed(appender, self._position(log)))
         behind_seek = unfetched.within(self._abandoned_seek())
-        moved_past = (unfetched - behind_seek) | rest.below(self._reset_offset(origin))
+        moved_past = (unfetched - behind_seek) | rest.below(self._reset_offset(appender))
         moved_past -= self._restored(log)
         committed_past = rest.below(committed)
-        removed = (rest - delivered if self.is_running else rest).below(self._removed_below(log, origin))
-        behind_lost_commit = (rest - removed) & self._unsettled_offsets(log, origin)
+        removed = (rest - delivered if self.is_running else rest).below(self._removed_below(log, appender))
+        behind_lost_commit = (rest - removed) & self._unsettled_offsets(log, appender)
         skipped = ((committed_past | moved_past) - behind_lost_commit) | removed
 
         # A record that precedes a processed one may still be in the application's queue.
@@ -141,15 +141,15 @@ class GroupProgress:
         elif self.is_reported:
             ambiguous = Ranges()
         else:
-            ambiguous = self._ambiguous(origin, skipped, done.below(committed))
+            ambiguous = self._ambiguous(appender, skipped, done.below(committed))
         skipped, done = skipped - ambiguous, done - ambiguous
 
         behind_commit = behind_lost_commit | (rest - skipped).below(self._outdated_commit(log))
-        behind_move = (behind_seek | rest.below(passed(origin, self._possible_reset))) - skipped
+        behind_move = (behind_seek | rest.below(passed(appender, self._possible_reset))) - skipped
         unknown = unknown | overtaken | ambiguous | behind_commit | behind_move
         return Outcomes(
             done=done,
-            repeated=offsets_of(cursor.repeats, origin, offsets) & done,
+            repeated=offsets_of(cursor.repeats, appender, offsets) & done,
             skipped=skipped,
             pending=rest - skipped - unknown,
             before_subscription=before_subscription,
@@ -162,30 +162,30 @@ class GroupProgress:
 
     # --- which records count -----------------------------------------------------------------------
 
-    def _in_scope(self, log: PartitionLog, origin: Leadership, offsets: range, done: Ranges) -> Ranges:
+    def _in_scope(self, log: PartitionLog, appender: Leadership, offsets: range, done: Ranges) -> Ranges:
         """Return the records that were written since the mark, and the older ones from the group's position on."""
-        writes, end_at_mark = self._ledger.writes, origin.end_before(self._since_us)
-        records = writes.consumable(log, origin, offsets)
-        surviving = log.surviving(origin).within(max(offsets.start, origin.inherited.end), offsets.stop)
+        writes, end_at_mark = self._ledger.writes, appender.end_before(self._since_us)
+        records = writes.consumable(log, appender, offsets)
+        surviving = log.surviving(appender).within(max(offsets.start, appender.inherited.end), offsets.stop)
         start = self._cursor.start
         if start is None:
-            start = self.moves[0].offset if self.moves else end_at_mark
+            start = self.changes[0].offset if self.changes else end_at_mark
         partition = self._ledger.timeline.model.partitions.get(log.key)
         has_no_transactions = partition is not None and not partition.markers and not partition.transactions.unstable
         if has_no_transactions:
             # The batches from before a mark may be forgotten. Without transactions, each offset is a record.
-            records |= surviving.below(end_at_mark if writes.is_traced else origin.end)
+            records |= surviving.below(end_at_mark if writes.is_traced else appender.end)
         elif not writes.is_traced:
             records |= done & surviving
         written_since_mark = records.within(end_at_mark)
         older_and_unread_at_mark = records.within(start, end_at_mark)
-        older_and_done = done.below(end_at_mark) & log.surviving(origin)
+        older_and_done = done.below(end_at_mark) & log.surviving(appender)
         return written_since_mark | older_and_unread_at_mark | older_and_done
 
-    def _last_done(self, log: PartitionLog, origin: Leadership, done: Ranges) -> int:
+    def _last_done(self, log: PartitionLog, appender: Leadership, done: Ranges) -> int:
         """Return the highest offset of `done` that holds a record in scope, or -1."""
         for span in reversed(done):
-            if records := self._in_scope(log, origin, span, Ranges(span)):
+            if records := self._in_scope(log, appender, span, Ranges(span)):
                 return records.end - 1
         return -1
 
@@ -204,36 +204,36 @@ class GroupProgress:
                 return members.assigned_us[key]
         return members.assigned_us.get(key, 0) if self._first_move is None else self._first_move.time_us
 
-    def _subscription_offset(self, log: PartitionLog, origin: Leadership) -> int:
+    def _subscription_offset(self, log: PartitionLog, appender: Leadership) -> int:
         """Return the offset below which records were written before the group subscribed, and were passed over."""
         subscribed_us = self._subscribed_us(log)
         deleted = max((deletion.below for deletion in log.deletions if deletion.time_us <= subscribed_us), default=0)
-        move, processed = self._first_move, self._cursor.processed.values()
-        if move is None and not self._ledger.writes.is_traced and any(processed):  # an old trace has no fetches
+        change, processed = self._first_move, self._cursor.processed.values()
+        if change is None and not self._ledger.writes.is_traced and any(processed):  # an old trace has no fetches
             return min(offsets.first for offsets in processed if offsets)
         # A seek to an offset that was not looked up skips records. Without reports, any late start is a doubt.
-        is_seek = move is not None and move.cause == "seek" and not self._was_listed(move)
+        is_seek = change is not None and change.cause == "seek" and not self._was_listed(change)
         is_skip = is_seek and self.is_reported and not self.is_built_in
-        start = deleted if move is None or is_skip else move.offset
+        start = deleted if change is None or is_skip else change.offset
         rewinds = (
-            reset.offset for reset in self.moves if reset.cause == "operator-reset"
+            reset.offset for reset in self.changes if reset.cause == "operator-reset"
         )  # they ask for older records
-        return passed(origin, TimedOffset(min([start, *rewinds]), subscribed_us))
+        return passed(appender, TimedOffset(min([start, *rewinds]), subscribed_us))
 
-    def _was_listed(self, move: Move) -> bool:
+    def _was_listed(self, change: PositionChange) -> bool:
         """Whether a ListOffsets response had given the client the offset that it moved to."""
-        return move.offset in self._ledger.reads.listed[move.client, self._cursor.key]
+        return change.offset in self._ledger.reads.listed[change.client, self._cursor.key]
 
     # --- how far the group has moved ---------------------------------------------------------------
 
-    def _committed(self, log: PartitionLog, origin: Leadership) -> int:
+    def _committed(self, log: PartitionLog, appender: Leadership) -> int:
         """Return the offset below which the committed offset has passed a leader's records."""
         commit = self._cursor.commits.by_log.get(log)
         if commit is None or self._cursor.commits.latest is None or self.is_running:
-            return passed(origin, commit)
+            return passed(appender, commit)
         # An offset that was committed beyond the log end is valid once the log has grown, and the next member uses it.
-        is_valid = origin is log.leaders[-1] and origin.began_us <= commit.time_us and commit.offset <= origin.end
-        return commit.offset if is_valid else passed(origin, commit)
+        is_valid = appender is log.leaders[-1] and appender.began_us <= commit.time_us and commit.offset <= appender.end
+        return commit.offset if is_valid else passed(appender, commit)
 
     def _outdated_commit(self, log: PartitionLog) -> int:
         """Return the offset below which an invalid commit leaves records undecided.
@@ -253,20 +253,20 @@ class GroupProgress:
         return commit.offset if is_truncated and commit.time_us < log.leaders[-1].began_us else 0
 
     def _is_unaware_of_leader(self, log: PartitionLog) -> bool:
-        """Whether the histories have no move since the last election. A killed member may look like that."""
-        return self._cursor.is_recorded and all(move.time_us < log.leaders[-1].began_us for move in self.moves)
+        """Whether the histories have no position change since the last election. A killed member may look like that."""
+        return self._cursor.is_recorded and all(change.time_us < log.leaders[-1].began_us for change in self.changes)
 
-    def _unsettled_offsets(self, log: PartitionLog, origin: Leadership) -> Ranges:
+    def _unsettled_offsets(self, log: PartitionLog, appender: Leadership) -> Ranges:
         """Return the offsets that the group may or may not get again, because its last commit no longer holds."""
         cursor, commit = self._cursor, self._cursor.commits.by_log.get(log)
         if commit is None or log.removal is not None:
             return Ranges()
-        leader, committed = log.leaders[-1], self._committed(log, origin)
-        since_commit = [move for move in self.moves if move.time_us > commit.time_us]
+        leader, committed = log.leaders[-1], self._committed(log, appender)
+        since_commit = [change for change in self.changes if change.time_us > commit.time_us]
         if since_commit and since_commit[-1].time_us >= leader.began_us and since_commit[-1].offset > leader.end:
             return Ranges(range(since_commit[-1].offset))  # its first fetch from there will be rejected
-        if any(move.cause in ("offset-lost", "offset-expired") for move in since_commit):
-            return Ranges(range(min(move.offset for move in since_commit), committed))
+        if any(change.cause in ("offset-lost", "offset-expired") for change in since_commit):
+            return Ranges(range(min(change.offset for change in since_commit), committed))
 
         is_beyond_end = log.was_truncated(commit.offset - 1) and commit.offset > leader.end
         is_lost = (
@@ -289,57 +289,61 @@ class GroupProgress:
         return Ranges(range(max(0, low), high))
 
     def _abandoned_seek(self) -> int:
-        """Return where the latest moves began, if they were seeks of a member that has been killed or stopped since."""
-        moves = (move for move in reversed(self.moves) if move.cause != "refetch")
-        starts = [move.previous for move in takewhile(lambda move: move.cause == "seek", moves) if move.previous >= 0]
+        """Return where the latest position changes began, if they were seeks of a member that has ended since."""
+        changes = (change for change in reversed(self.changes) if change.cause != "refetch")
+        starts = [
+            change.previous
+            for change in takewhile(lambda change: change.cause == "seek", changes)
+            if change.previous >= 0
+        ]
         if not starts or self.is_built_in:
             return END_OF_LOG
         was_interrupted = self._ledger.reads.members.was_interrupted(self._cursor, self._cursor.fetched_us)
         return min(starts) if was_interrupted else END_OF_LOG
 
     def _position(self, log: PartitionLog) -> TimedOffset | None:
-        """Return the group's position in a log: that of its latest fetch, or of a move that followed it."""
+        """Return the group's position in a log: that of its latest fetch, or of a position change that followed it."""
         position = self._cursor.positions.get(log)
-        if log.removal is None and self.moves:
-            move = self.moves[-1]
-            if position is None or move.time_us > position.time_us:
-                return TimedOffset(move.offset, move.time_us)
+        if log.removal is None and self.changes:
+            change = self.changes[-1]
+            if position is None or change.time_us > position.time_us:
+                return TimedOffset(change.offset, change.time_us)
         return position
 
-    def _reset_offset(self, origin: Leadership) -> int:
-        """Return how far the latest move has jumped, if it abandoned the records that had been fetched."""
-        for move in reversed(self.moves):
-            if move.cause != "refetch":
-                is_reset = move.lookup is not None and move.cause != "seek"
-                return passed(origin, TimedOffset(move.offset, move.time_us)) if is_reset else 0
+    def _reset_offset(self, appender: Leadership) -> int:
+        """Return how far the latest position change has jumped, if it abandoned the records that had been fetched."""
+        for change in reversed(self.changes):
+            if change.cause != "refetch":
+                is_reset = change.lookup is not None and change.cause != "seek"
+                return passed(appender, TimedOffset(change.offset, change.time_us)) if is_reset else 0
         return 0
 
     def _restored(self, log: PartitionLog) -> Ranges:
         """Return the offsets that were deleted when a member reset to the earliest one, but that its successor gets."""
         if not log.restored_from or self.is_running or log.removal is not None:
             return Ranges()
-        starts = (move.offset for move in self.moves if move.lookup == EARLIEST and move.cause != "seek")
+        starts = (change.offset for change in self.changes if change.lookup == EARLIEST and change.cause != "seek")
         return Ranges(range(log.start_offset, max(starts, default=0)))
 
-    def _removed_below(self, log: PartitionLog, origin: Leadership) -> int:
+    def _removed_below(self, log: PartitionLog, appender: Leadership) -> int:
         """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
         end_us = self._ledger.reads.members.end_us or END_OF_LOG
         deletions = [deletion for deletion in filter(None, (*log.deletions, log.removal)) if deletion.time_us <= end_us]
         bounds = (TimedOffset(log.still_deleted_below(deletion), deletion.time_us) for deletion in deletions)
-        return max((passed(origin, bound) for bound in bounds), default=0)
+        return max((passed(appender, bound) for bound in bounds), default=0)
 
-    def _ambiguous(self, origin: Leadership, skipped: Ranges, committed: Ranges) -> Ranges:
+    def _ambiguous(self, appender: Leadership, skipped: Ranges, committed: Ranges) -> Ranges:
         """Return the records whose outcome depends on which of several readers with one client ID is the group's."""
         cursor, found = self._cursor, Ranges()
         for other in self.namesakes:
-            fetched_by_other, first_fetch = other.delivered.get(origin, Ranges()), other.deliveries[0]
-            before_mark = min(other.start or 0, origin.end_before(self._since_us))
+            fetched_by_other, first_fetch = other.delivered.get(appender, Ranges()), other.deliveries[0]
+            before_mark = min(other.start or 0, appender.end_before(self._since_us))
             found |= (skipped & fetched_by_other) | skipped.below(before_mark)
             is_concurrent = (
                 (cursor.ownership.first_assigned_us or 0)
                 <= first_fetch.time_us
                 <= (cursor.commits.first_request_us or END_OF_LOG)
             )
-            if is_concurrent and any(move.offset == first_fetch.first for move in self.moves):
+            if is_concurrent and any(change.offset == first_fetch.first for change in self.changes):
                 found |= committed - fetched_by_other
         return found

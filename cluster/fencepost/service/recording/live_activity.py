@@ -126,12 +126,12 @@ class LiveActivity(Activity):
         return self._cursors[partition]
 
     def _cursor(self, cursor: ReadCursor) -> Cursor:
-        resets = (move for move in self.ledger.reads.moves(cursor) if move.lookup == LATEST)
+        resets = (change for change in self.ledger.reads.changes(cursor) if change.lookup == LATEST)
         return Cursor(
             cursor.position,
             [Delivery(run.first, run.end, run.time_us) for run in cursor.deliveries],
             [Commit(commit.offset, commit.time_us) for commit in cursor.commits.since_mark],
-            [Commit(move.offset, move.time_us) for move in resets],
+            [Commit(change.offset, change.time_us) for change in resets],
             cursor.ownership.first_assigned_us,
             cursor.ownership.owner.since_us if cursor.ownership.owner else None,
             has_redeliveries=bool(cursor.redeliveries),

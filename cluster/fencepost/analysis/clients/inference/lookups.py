@@ -5,8 +5,8 @@ from __future__ import annotations
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from fencepost.analysis.clients.cursor import Move, MoveCause, ReadCursor
-from fencepost.analysis.clients.moves import diverges_at
+from fencepost.analysis.clients.cursor import ChangeCause, PositionChange, ReadCursor
+from fencepost.analysis.clients.position_changes import diverges_at
 from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.analysis.logs.timeline import PartitionLog
 from fencepost.base.trace.histories import EARLIEST, LATEST
@@ -21,7 +21,7 @@ class Listing(Struct):
     offset: int
 
 
-class Offer(Struct):
+class OffsetResponse(Struct):
     """An OffsetFetch response: where a client continues if it is about to resume. -1 makes it reset its position.
 
     `cause` and `cause_us` explain the response. `resets` are the lookups with which the client followed a -1.
@@ -29,7 +29,7 @@ class Offer(Struct):
 
     time_us: int
     offset: int
-    cause: MoveCause
+    cause: ChangeCause
     cause_us: int
     resets: list[Listing] = field(default_factory=list)
 
@@ -43,30 +43,30 @@ class Offer(Struct):
         return offset == self.offset or any(reset.offset == offset for reset in self.resets)
 
 
-def explain_move(
-    move: Move,
+def explain_change(
+    change: PositionChange,
     cursor: ReadCursor,
     log: PartitionLog,
-    offer: Offer | None,
+    response: OffsetResponse | None,
     listing: Listing | None,
     *,
     was_rejected: bool,
-) -> Move:
-    """Return a move with its cause. `was_rejected`: the client got OFFSET_OUT_OF_RANGE since its last fetch."""
-    if offer is not None and offer.leads_to(move.offset):
-        lookup = next((reset.timestamp for reset in offer.resets if reset.offset == move.offset), None)
-        return replace(move, cause=offer.cause, cause_us=offer.cause_us, lookup=lookup)
+) -> PositionChange:
+    """Return a change with its cause. `was_rejected`: the client got OFFSET_OUT_OF_RANGE since its last fetch."""
+    if response is not None and response.leads_to(change.offset):
+        lookup = next((reset.timestamp for reset in response.resets if reset.offset == change.offset), None)
+        return replace(change, cause=response.cause, cause_us=response.cause_us, lookup=lookup)
     if listing is not None and was_rejected and listing.timestamp in (EARLIEST, LATEST):
-        invalid = offer.offset if offer is not None and offer.offset >= 0 else move.previous
-        return replace(move, cause="out-of-range", previous=invalid, lookup=listing.timestamp)
-    if move.offset < move.previous and is_truncated(cursor, log):
-        return replace(move, cause="truncation")
-    if offer is not None and diverges_at(log, move.offset, offer.offset):
-        return replace(move, cause="truncation", previous=offer.offset)
+        invalid = response.offset if response is not None and response.offset >= 0 else change.previous
+        return replace(change, cause="out-of-range", previous=invalid, lookup=listing.timestamp)
+    if change.offset < change.previous and is_truncated(cursor, log):
+        return replace(change, cause="truncation")
+    if response is not None and diverges_at(log, change.offset, response.offset):
+        return replace(change, cause="truncation", previous=response.offset)
     if listing is not None:
-        return replace(move, lookup=listing.timestamp)
-    is_repeated_request = bool(cursor.last_fetch) and move.offset == cursor.last_fetch.start
-    return replace(move, cause="refetch") if is_repeated_request else move
+        return replace(change, lookup=listing.timestamp)
+    is_repeated_request = bool(cursor.last_fetch) and change.offset == cursor.last_fetch.start
+    return replace(change, cause="refetch") if is_repeated_request else change
 
 
 def has_dropped_buffer(cursor: ReadCursor, connection: ObservedConnection, offset: int) -> bool:
@@ -80,4 +80,4 @@ def is_truncated(cursor: ReadCursor, log: PartitionLog) -> bool:
     if not cursor.deliveries:
         return False
     last = cursor.deliveries[-1]
-    return last.origin not in log.leaders or not log.survives(last.origin, last.end - 1)
+    return last.appender not in log.leaders or not log.survives(last.appender, last.end - 1)

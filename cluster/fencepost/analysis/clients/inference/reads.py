@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from fencepost.analysis.clients.commits import GroupCursors
 from fencepost.analysis.clients.cursor import (
     LedgerCommit,
-    Move,
+    PositionChange,
     ReadCursor,
     RecordRange,
     Report,
@@ -28,12 +28,12 @@ from fencepost.analysis.clients.cursor import (
 )
 from fencepost.analysis.clients.inference.lookups import (
     Listing,
-    Offer,
-    explain_move,
+    OffsetResponse,
+    explain_change,
     has_dropped_buffer,
     is_truncated,
 )
-from fencepost.analysis.clients.moves import diverges_at
+from fencepost.analysis.clients.position_changes import diverges_at
 from fencepost.analysis.clients.shares import LedgerShares
 from fencepost.analysis.cluster.built_in import is_built_in
 from fencepost.analysis.logs.connections import Connections, ObservedConnection
@@ -57,7 +57,7 @@ class _Stream(Struct):
     position: int
     fetched_us: int
     began_us: int
-    bypassed: Offer | None = None
+    bypassed: OffsetResponse | None = None
     """The lookup that the latest fetch did not follow. That fetch may have been in flight during a rebalance."""
     resumed_after: ObservedConnection | None = None
     """The connection that last fetched for the same cursor between two fetches of this one."""
@@ -81,8 +81,10 @@ class LedgerReads(GroupCursors):
         self.listed: defaultdict[tuple[str, TopicPartition], set[int]] = defaultdict(set)
         """The offsets that each client has looked up."""
         self._streams: dict[tuple[ObservedConnection, TopicPartition], _Stream] = {}
-        self._offers: defaultdict[tuple[str, TopicPartition], dict[ReadCursor, Offer]] = defaultdict(dict)
-        self._followed: dict[tuple[str, ReadCursor], Offer] = {}
+        self._offset_responses: defaultdict[tuple[str, TopicPartition], dict[ReadCursor, OffsetResponse]] = defaultdict(
+            dict
+        )
+        self._followed: dict[tuple[str, ReadCursor], OffsetResponse] = {}
         """The last lookup that a fetch with the same client ID has followed."""
         self._listings: defaultdict[tuple[ObservedConnection, TopicPartition], list[Listing]] = defaultdict(list)
         self._out_of_range_us: dict[tuple[str, str], int] = {}
@@ -122,41 +124,45 @@ class LedgerReads(GroupCursors):
             client.group == cursor.group for client in self._timeline.setting.clients.values()
         )
 
-    def moves(self, cursor: ReadCursor) -> list[Move]:
-        """Return a cursor's moves since the mark."""
-        move = self._unfetched_move(cursor)
-        return cursor.moves if move is None or self._was_rejected(cursor, move) else [*cursor.moves, move]
+    def changes(self, cursor: ReadCursor) -> list[PositionChange]:
+        """Return a cursor's position changes since the mark."""
+        change = self._unfetched_change(cursor)
+        return cursor.changes if change is None or self._was_rejected(cursor, change) else [*cursor.changes, change]
 
-    def _was_rejected(self, cursor: ReadCursor, move: Move) -> bool:
+    def _was_rejected(self, cursor: ReadCursor, change: PositionChange) -> bool:
         """Whether a consumer could not go back to an offset, because the log no longer has it."""
-        log, rejected_us = self._log(cursor.key), self._rejected_us(move.client, cursor.key)
-        return log is not None and rejected_us >= move.time_us and move.offset < min(move.previous, log.start_offset)
+        log, rejected_us = self._log(cursor.key), self._rejected_us(change.client, cursor.key)
+        return (
+            log is not None and rejected_us >= change.time_us and change.offset < min(change.previous, log.start_offset)
+        )
 
-    def _unfetched_move(self, cursor: ReadCursor) -> Move | None:
+    def _unfetched_change(self, cursor: ReadCursor) -> PositionChange | None:
         """Return where a consumer has resumed without receiving a record since. An empty fetch is not traced."""
-        offers = [
-            (offer, client) for client in cursor.clients if (offer := self._offers[client, cursor.key].get(cursor))
+        responses = [
+            (response, client)
+            for client in cursor.clients
+            if (response := self._offset_responses[client, cursor.key].get(cursor))
         ]
-        if not offers or not (cursor.ownership.is_resuming or cursor.connection is None):
+        if not responses or not (cursor.ownership.is_resuming or cursor.connection is None):
             return None
-        offer, client = max(offers, key=lambda pair: pair[0].time_us)
-        time_us, offset, lookup = offer.time_us, offer.offset, None
-        if offer.resets:
-            reset = offer.lowest_reset
+        response, client = max(responses, key=lambda pair: pair[0].time_us)
+        time_us, offset, lookup = response.time_us, response.offset, None
+        if response.resets:
+            reset = response.lowest_reset
             time_us, offset, lookup = reset.time_us, reset.offset, reset.timestamp
         abandons_fetches = lookup is not None and cursor.ownership.has_new_owner  # even if it resumes where they ended
         if offset == -1 or (offset == cursor.position and not abandons_fetches):
             return None
-        if cursor.moves and cursor.moves[-1].time_us >= time_us:
+        if cursor.changes and cursor.changes[-1].time_us >= time_us:
             return None
-        return Move(
-            offer.cause,
+        return PositionChange(
+            response.cause,
             time_us,
             client,
             cursor.position,
             offset,
             lookup,
-            offer.cause_us,
+            response.cause_us,
             cursor.ownership.has_new_owner,
         )
 
@@ -169,10 +175,10 @@ class LedgerReads(GroupCursors):
         bypassed = self._bypassed(cursor)
         if bypassed and bypassed.resets and self._awaited_reset(cursor, bypassed.resets[0].connection):
             return TimedOffset(bypassed.lowest_reset.offset, bypassed.lowest_reset.time_us)
-        offers = (self._offers[client, cursor.key].get(cursor) for client in cursor.clients)
-        for offer in filter(None, offers):
-            if cursor.ownership.owner is None and offer.resets and offer.time_us == cursor.ownership.replaced_us:
-                return TimedOffset(offer.lowest_reset.offset, offer.lowest_reset.time_us)
+        responses = (self._offset_responses[client, cursor.key].get(cursor) for client in cursor.clients)
+        for response in filter(None, responses):
+            if cursor.ownership.owner is None and response.resets and response.time_us == cursor.ownership.replaced_us:
+                return TimedOffset(response.lowest_reset.offset, response.lowest_reset.time_us)
         return None
 
     # --- fetches -----------------------------------------------------------------------------------
@@ -190,21 +196,23 @@ class LedgerReads(GroupCursors):
             stream.position, stream.fetched_us, stream.bypassed = end, time_us, None
         else:
             if stream is not None:
-                self._restore_offer(stream, client, first)
+                self._restore_response(stream, client, first)
             self._restore_reset(connection, key, first)
-            cursor, offer = self._reposition(connection, log, first, time_us)
+            cursor, response = self._reposition(connection, log, first, time_us)
             own = cursor.client_fetches.get(client)
-            is_bypassed = offer is not None and not offer.leads_to(first) and own is not None and first <= own.stop
+            is_bypassed = (
+                response is not None and not response.leads_to(first) and own is not None and first <= own.stop
+            )
             if stream is None or stream.cursor is not cursor:
                 stream = self._streams[connection, key] = _Stream(cursor, end, time_us, time_us)
-            stream.position, stream.fetched_us, stream.bypassed = end, time_us, offer if is_bypassed else None
+            stream.position, stream.fetched_us, stream.bypassed = end, time_us, response if is_bypassed else None
         if cursor.connection is not connection and stream.began_us < time_us:
             self._on_turn(stream, connection)
         self._listings.pop((connection, key), None)
         if first < log.compacted_below:
             cursor.fetched_compacted.add(first, min(end, log.compacted_below))
-        for origin, offsets in log.origins(event.leader_epoch, first, end):
-            cursor.deliver(origin, offsets.start, offsets.stop, time_us, client, committed_only=event.committed_only)
+        for appender, offsets in log.by_appender(event.leader_epoch, first, end):
+            cursor.deliver(appender, offsets.start, offsets.stop, time_us, client, committed_only=event.committed_only)
         cursor.connection, cursor.last_fetch, cursor.position = connection, range(first, end), end
         cursor.positions[log], cursor.client_fetches[client] = TimedOffset(end, time_us), cursor.last_fetch
         cursor.is_active, cursor.fetched_us, cursor.ownership.vanished_us = True, time_us, None
@@ -233,34 +241,34 @@ class LedgerReads(GroupCursors):
         cursor = stream.cursor
         if not cursor.group:
             return any(client in grouped.clients for grouped in self.cursors[cursor.key].values())
-        offer = self._offers[client, cursor.key].get(cursor)
-        is_former_owner = offer is not None and not offer.leads_to(stream.position)
+        response = self._offset_responses[client, cursor.key].get(cursor)
+        is_former_owner = response is not None and not response.leads_to(stream.position)
         return cursor.ownership.is_resuming and not is_former_owner
 
-    def _restore_offer(self, stream: _Stream, client: str, offset: int) -> None:
+    def _restore_response(self, stream: _Stream, client: str, offset: int) -> None:
         """If a consumer follows a lookup one fetch late, it discarded that fetch and did not seek."""
-        cursor, offer = stream.cursor, stream.bypassed
-        if offer is not None and cursor.has_used_last_fetch:  # so the lookups after it only measured the lag
+        cursor, response = stream.cursor, stream.bypassed
+        if response is not None and cursor.has_used_last_fetch:  # so the lookups after it only measured the lag
             own, fetched_us = cursor.connection, stream.fetched_us
-            offer.resets = [
-                reset for reset in offer.resets if reset.connection is not own or reset.time_us <= fetched_us
+            response.resets = [
+                reset for reset in response.resets if reset.connection is not own or reset.time_us <= fetched_us
             ]
-        if offer is not None and offer.leads_to(offset):
-            self._offers[client, cursor.key].setdefault(cursor, offer)
-            if cursor.moves and (cursor.moves[-1].time_us, cursor.moves[-1].cause) == (stream.fetched_us, "seek"):
-                cursor.moves[-1] = replace(cursor.moves[-1], cause="refetch")
+        if response is not None and response.leads_to(offset):
+            self._offset_responses[client, cursor.key].setdefault(cursor, response)
+            if cursor.changes and (cursor.changes[-1].time_us, cursor.changes[-1].cause) == (stream.fetched_us, "seek"):
+                cursor.changes[-1] = replace(cursor.changes[-1], cause="refetch")
 
     def _restore_reset(self, connection: ObservedConnection, key: TopicPartition, offset: int) -> None:
         """If a connection follows its own reset, the fetch that bypassed it on another one was a former owner's."""
         for cursor in self.cursors[key].values():
-            offer = self._bypassed(cursor)
-            if offer and any(reset.connection is connection and reset.offset == offset for reset in offer.resets):
-                self._offers[connection.client, key].setdefault(cursor, offer)
+            response = self._bypassed(cursor)
+            if response and any(reset.connection is connection and reset.offset == offset for reset in response.resets):
+                self._offset_responses[connection.client, key].setdefault(cursor, response)
 
     def _reposition(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
-    ) -> tuple[ReadCursor, Offer | None]:
-        """Record the move of a fetch that does not simply continue a group's previous one.
+    ) -> tuple[ReadCursor, OffsetResponse | None]:
+        """Record the position change of a fetch that does not simply continue a group's previous one.
 
         Returns its cursor, and the lookup that preceded it.
         """
@@ -271,8 +279,8 @@ class LedgerReads(GroupCursors):
         stream = self._streams.get((connection, key))
         was_rejected = self._rejected_us(client, key) >= (stream.fetched_us if stream else 0)
         cursor = self._attribute(connection, log, offset, is_seek=listing is not None and not was_rejected)
-        offer = self._offers[client, key].get(cursor)
-        is_resumed = offer is not None and offer.leads_to(offset)
+        response = self._offset_responses[client, key].get(cursor)
+        is_resumed = response is not None and response.leads_to(offset)
         if is_resumed and cursor.ownership.owner is None and cursor.connection not in (None, connection):
             cursor.ownership.replaced_us = time_us
         is_continued = offset == (stream.position if stream and stream.cursor is cursor else cursor.position)
@@ -286,30 +294,34 @@ class LedgerReads(GroupCursors):
             cursor.clients[client] = None
             if not is_resumed:  # it may have resumed, and moved on before its first record
                 self._settle(cursor, log)
-            move = Move("seek", time_us, client, cursor.position, offset, is_new_owner=cursor.ownership.has_new_owner)
-            move = replace(move, is_by_other=cursor.is_read_by_other(connection))
-            lookup = offer or self._followed_by_other(cursor, connection, offset)
-            move = explain_move(move, cursor, log, lookup, listing, was_rejected=was_rejected)
-            if move.cause == "seek" and move.lookup is None and has_dropped_buffer(cursor, connection, offset):
-                move = replace(move, cause="refetch")
-            cursor.move(_without_false_reset(cursor, move), log)
+            change = PositionChange(
+                "seek", time_us, client, cursor.position, offset, is_new_owner=cursor.ownership.has_new_owner
+            )
+            change = replace(change, is_by_other=cursor.is_read_by_other(connection))
+            lookup = response or self._followed_by_other(cursor, connection, offset)
+            change = explain_change(change, cursor, log, lookup, listing, was_rejected=was_rejected)
+            if change.cause == "seek" and change.lookup is None and has_dropped_buffer(cursor, connection, offset):
+                change = replace(change, cause="refetch")
+            cursor.set_position(_without_false_reset(cursor, change), log)
         cursor.clients[client] = None
         if cursor.ownership.hosts:
             cursor.ownership.hosts.add(connection.machine)
         if not is_resumed and cursor.is_owned_elsewhere(connection):
             return cursor, None  # the owner has yet to follow its lookup
-        if offer is not None:
-            self._followed[client, cursor] = offer
-        self._offers[client, key].pop(cursor, None)
+        if response is not None:
+            self._followed[client, cursor] = response
+        self._offset_responses[client, key].pop(cursor, None)
         cursor.ownership.is_resuming = cursor.ownership.has_new_owner = False
-        return cursor, offer
+        return cursor, response
 
-    def _followed_by_other(self, cursor: ReadCursor, connection: ObservedConnection, offset: int) -> Offer | None:
+    def _followed_by_other(
+        self, cursor: ReadCursor, connection: ObservedConnection, offset: int
+    ) -> OffsetResponse | None:
         """Return a new owner's lookup, if a former owner with the same client ID happened to fetch first."""
-        offer = self._followed.get((connection.client, cursor))
-        if offer is None or cursor.ownership.owner is None or offer.time_us < cursor.ownership.owner.since_us:
+        response = self._followed.get((connection.client, cursor))
+        if response is None or cursor.ownership.owner is None or response.time_us < cursor.ownership.owner.since_us:
             return None
-        return offer if offer.leads_to(offset) and cursor.is_read_by_other(connection) else None
+        return response if response.leads_to(offset) and cursor.is_read_by_other(connection) else None
 
     def _attribute(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, *, is_seek: bool
@@ -320,32 +332,32 @@ class LedgerReads(GroupCursors):
         stream = self._streams.get((connection, key))
         if stream is not None and stream.cursor.group:
             return stream.cursor
-        offers = self._offers[client, key]
-        for cursor, offer in offers.items():
+        responses = self._offset_responses[client, key]
+        for cursor, response in responses.items():
             if self._is_outsider(cursor, connection):
                 continue
             is_expected = client in cursor.clients or cursor.ownership.owner is None
-            if any(reset.connection is connection for reset in offer.resets) or (
-                is_expected and offer.offset == offset
+            if any(reset.connection is connection for reset in response.resets) or (
+                is_expected and response.offset == offset
             ):
                 return cursor
         for cursor in sorted(self.cursors[key].values(), key=lambda candidate: candidate.is_read_by_other(connection)):
             is_candidate = client in cursor.clients and cursor.may_be_member(connection)
-            if is_candidate and _continues(cursor, log, offers.get(cursor), offset, is_seek=is_seek):
+            if is_candidate and _continues(cursor, log, responses.get(cursor), offset, is_seek=is_seek):
                 return cursor
         return self.cursor_of_client(client, key)
 
     def _settle(self, cursor: ReadCursor, log: PartitionLog) -> None:
         """Record a resumption that no fetch has confirmed, before a later one replaces it."""
-        if move := self._unfetched_move(cursor):
-            cursor.move(move, log)
+        if change := self._unfetched_change(cursor):
+            cursor.set_position(change, log)
 
     def _on_offset_fetched(self, traced: Traced, event: OffsetFetched) -> None:
         if event.client in OWN_CLIENTS:
             return
         cursor = self.cursor(event.group, event.topic, event.partition)
-        reason = self._offer(cursor, event.offset, traced.time_us)
-        log, earlier = self._log(cursor.key), self._offers[event.client, cursor.key].get(cursor)
+        reason = self._explain_response(cursor, event.offset, traced.time_us)
+        log, earlier = self._log(cursor.key), self._offset_responses[event.client, cursor.key].get(cursor)
         if (
             earlier
             and cursor.ownership.owner
@@ -355,7 +367,7 @@ class LedgerReads(GroupCursors):
             return  # the member only inspects its offset
         if log is not None:
             self._settle(cursor, log)
-        self._offers[event.client, cursor.key][cursor] = Offer(traced.time_us, event.offset, *reason)
+        self._offset_responses[event.client, cursor.key][cursor] = OffsetResponse(traced.time_us, event.offset, *reason)
         is_unseen_commit = event.offset >= 0 and (
             cursor.commits.latest is None or event.offset > cursor.commits.latest.offset
         )
@@ -377,34 +389,38 @@ class LedgerReads(GroupCursors):
         if event.timestamp not in (EARLIEST, LATEST):
             return
         self._reset_invalid_position(key, listing)
-        offers = self._offers[event.client, key].items()
-        waiting = [offer for cursor, offer in offers if offer.offset < 0 and self._may_reset(cursor, connection)]
+        responses = self._offset_responses[event.client, key].items()
+        waiting = [
+            response for cursor, response in responses if response.offset < 0 and self._may_reset(cursor, connection)
+        ]
         waiting += filter(None, (self._awaited_reset(cursor, connection) for cursor in self.cursors[key].values()))
-        own = [offer for offer in waiting if offer.resets and offer.resets[0].connection is connection]
-        for offer in (own or [offer for offer in waiting if not offer.resets])[:1]:
-            if all(reset.timestamp != event.timestamp for reset in offer.resets):  # a later one only measures the lag
-                offer.resets.append(listing)
+        own = [response for response in waiting if response.resets and response.resets[0].connection is connection]
+        for response in (own or [response for response in waiting if not response.resets])[:1]:
+            if all(
+                reset.timestamp != event.timestamp for reset in response.resets
+            ):  # a later one only measures the lag
+                response.resets.append(listing)
 
     def _may_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
         """Whether a lookup can come from the consumer that has to reset a group's position."""
         is_former_owner = self.members.has_owner(cursor) and cursor.is_owned_elsewhere(connection)
         return not is_former_owner and not self._is_outsider(cursor, connection)
 
-    def _bypassed(self, cursor: ReadCursor) -> Offer | None:
+    def _bypassed(self, cursor: ReadCursor) -> OffsetResponse | None:
         """Return the lookup that a cursor's latest fetch did not follow."""
         stream = None if cursor.connection is None else self._streams.get((cursor.connection, cursor.key))
         return stream.bypassed if stream is not None and stream.cursor is cursor else None
 
-    def _awaited_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> Offer | None:
+    def _awaited_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> OffsetResponse | None:
         """Return a response without an offset, if a connection may still reset its position after the latest fetch.
 
         That fetch may have been in flight, or a former owner's. A consumer that used it has chosen its own position.
         """
-        offer, fetcher = self._bypassed(cursor), cursor.connection
-        if offer is None or offer.offset >= 0 or fetcher is None or fetcher.client != connection.client:
+        response, fetcher = self._bypassed(cursor), cursor.connection
+        if response is None or response.offset >= 0 or fetcher is None or fetcher.client != connection.client:
             return None
         has_chosen = cursor.has_used_last_fetch and not cursor.is_read_by_other(connection)
-        return offer if self._may_reset(cursor, connection) and not has_chosen else None
+        return response if self._may_reset(cursor, connection) and not has_chosen else None
 
     def _is_outsider(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
         """Whether a connection is from another host than the members of a group that owns the partition."""
@@ -420,17 +436,19 @@ class LedgerReads(GroupCursors):
             is_candidate = client in cursor.clients and cursor.may_be_member(listing.connection)
             if not is_candidate or cursor.fetched_us > rejected_us:
                 continue
-            offer = self._offers[client, key].get(cursor) if cursor.ownership.is_resuming else None
-            position = cursor.position if offer is None else offer.offset
+            response = self._offset_responses[client, key].get(cursor) if cursor.ownership.is_resuming else None
+            position = cursor.position if response is None else response.offset
             # The log may have grown since the rejection, which concerns only a position that is older than it.
-            last_move_us = cursor.moves[-1].time_us if cursor.moves else 0
-            moved_us = last_move_us if offer is None else offer.time_us
+            last_change_us = cursor.changes[-1].time_us if cursor.changes else 0
+            moved_us = last_change_us if response is None else response.time_us
             end = leader.end_before(rejected_us + 1) if max(moved_us, leader.began_us) <= rejected_us else leader.end
             if position >= 0 and not log.start_offset <= position <= end:
                 self._settle(cursor, log)
-                self._offers[client, key].pop(cursor, None)
-                move = Move("out-of-range", listing.time_us, client, position, listing.offset, listing.timestamp)
-                cursor.move(move, log)
+                self._offset_responses[client, key].pop(cursor, None)
+                change = PositionChange(
+                    "out-of-range", listing.time_us, client, position, listing.offset, listing.timestamp
+                )
+                cursor.set_position(change, log)
                 return
 
     def _on_request_failed(self, traced: Traced, event: RequestFailed) -> None:
@@ -481,20 +499,20 @@ class LedgerReads(GroupCursors):
         if run is None and not client and not self._was_written(cursor.key, offset):
             cursor.ambiguity.unwritten_report = offset
             return
-        if run is not None and offset in cursor.processed[run.origin]:
+        if run is not None and offset in cursor.processed[run.appender]:
             run = self._attribute_second_report(cursor, run, offset)
         elif run is not None and not client:  # a built-in consumer has no queue
             self._update_possible_skips(cursor, run, offset, time_us)
         cursor.last_processed = offset
         if run is not None:
-            origin, member = run.origin, run.client
+            appender, member = run.appender, run.client
         elif (log := self._log(cursor.key)) is not None and log.leaders:  # fetched before the mark, or not traced yet
-            origin, member = (log.appenders(offset) or log.leaders)[-1], client
+            appender, member = (log.appenders(offset) or log.leaders)[-1], client
         else:
             return
-        if self._keeps_history and not client and offset not in cursor.processed[origin]:
-            cursor.first_reports.append(Report(origin, offset, time_us))
-        cursor.process(origin, offset, time_us, member, cursor.moves[-1] if cursor.moves else None)
+        if self._keeps_history and not client and offset not in cursor.processed[appender]:
+            cursor.first_reports.append(Report(appender, offset, time_us))
+        cursor.process(appender, offset, time_us, member, cursor.changes[-1] if cursor.changes else None)
 
     def _was_written(self, key: TopicPartition, offset: int) -> bool:
         return any(offset < leader.end for log in self._timeline.logs.get(key, ()) for leader in log.leaders)
@@ -513,7 +531,7 @@ class LedgerReads(GroupCursors):
             cursor.ambiguity.possible_skips[offset] = time_us
         elif cursor.ambiguity.possible_skips and (log := self._log(cursor.key)) is not None:
             first, reported_us = next(iter(cursor.ambiguity.possible_skips.items()))
-            has_moved_on = offset > first and run.origin in log.leaders and log.survives(run.origin, offset)
+            has_moved_on = offset > first and run.appender in log.leaders and log.survives(run.appender, offset)
             if has_moved_on and not self.members.was_interrupted(cursor, reported_us):
                 cursor.ambiguity.possible_skips.clear()
 
@@ -524,15 +542,15 @@ class LedgerReads(GroupCursors):
         """
         namesake = self.ungrouped[cursor.key].get(run.client)
         other = None if namesake is None else namesake.latest_delivery(offset)
-        return other if other is not None and other.origin.began_us > run.origin.began_us else None
+        return other if other is not None and other.appender.began_us > run.appender.began_us else None
 
     # --- commits -----------------------------------------------------------------------------------
 
     def _on_commit_requested(self, traced: Traced, event: OffsetCommitAsked | OffsetCommitted) -> None:
         cursor = self.cursor(event.group, event.topic, event.partition)
         key, client = cursor.key, event.client
-        offer = self._offers[client, key].get(cursor)
-        has_resumed = offer is not None and (offer.offset >= 0 or bool(offer.resets))
+        response = self._offset_responses[client, key].get(cursor)
+        has_resumed = response is not None and (response.offset >= 0 or bool(response.resets))
         if cursor.connection is None and not has_resumed and client in self.ungrouped[key]:
             self._adopt(cursor, client)  # it chose its partitions and offsets itself
         elif client not in cursor.clients and not self.members.has_owner(cursor):
@@ -552,16 +570,16 @@ class LedgerReads(GroupCursors):
         other, log = self.ungrouped[cursor.key].get(client), self._log(cursor.key)
         if other is None or log is None or other.latest_delivery(committed - 1) is None:
             return
-        offer = self._offers[client, cursor.key].get(cursor)
-        if other.moves:
-            first = replace(other.moves[0], previous=cursor.position)
-            other.moves[0] = explain_move(first, cursor, log, offer, None, was_rejected=False)
+        response = self._offset_responses[client, cursor.key].get(cursor)
+        if other.changes:
+            first = replace(other.changes[0], previous=cursor.position)
+            other.changes[0] = explain_change(first, cursor, log, response, None, was_rejected=False)
         cursor.continue_with(other)
         self._reassign_streams(cursor, client)
 
     def _reassign_streams(self, cursor: ReadCursor, client: str) -> None:
         ungrouped = self.ungrouped[cursor.key].pop(client)
-        self._offers[client, cursor.key].pop(cursor, None)
+        self._offset_responses[client, cursor.key].pop(cursor, None)
         for stream in self._streams.values():
             if stream.cursor is ungrouped:
                 stream.cursor = cursor
@@ -591,7 +609,7 @@ class LedgerReads(GroupCursors):
             for cursor in cursors.values():
                 # A trace snapshot has only a consumer's last fetch, without the lookup that preceded it.
                 for client in list(self.ungrouped[key]):
-                    is_its_client = client in cursor.clients or cursor in self._offers[client, key]
+                    is_its_client = client in cursor.clients or cursor in self._offset_responses[client, key]
                     if is_its_client and cursor.connection is None:
                         self._adopt(cursor, client)
                 if (log := self._log(key)) is not None:
@@ -601,24 +619,26 @@ class LedgerReads(GroupCursors):
                 cursor.mark()
 
 
-def _without_false_reset(cursor: ReadCursor, move: Move) -> Move:
+def _without_false_reset(cursor: ReadCursor, change: PositionChange) -> PositionChange:
     """Let a fetch correct the reset that a lookup had suggested. That lookup only measured the lag."""
-    last = cursor.moves[-1] if cursor.moves else None
-    if last is None or not last.cause == move.cause == "out-of-range":
-        return move
-    is_refuted = last.time_us > cursor.fetched_us and last.lookup != move.lookup
-    return replace(move, previous=cursor.moves.pop().previous) if is_refuted else move
+    last = cursor.changes[-1] if cursor.changes else None
+    if last is None or not last.cause == change.cause == "out-of-range":
+        return change
+    is_refuted = last.time_us > cursor.fetched_us and last.lookup != change.lookup
+    return replace(change, previous=cursor.changes.pop().previous) if is_refuted else change
 
 
-def _continues(cursor: ReadCursor, log: PartitionLog, offer: Offer | None, offset: int, *, is_seek: bool) -> bool:
+def _continues(
+    cursor: ReadCursor, log: PartitionLog, response: OffsetResponse | None, offset: int, *, is_seek: bool
+) -> bool:
     """Whether the first fetch on a connection is from a group's consumer, although no lookup preceded it."""
-    if cursor.ownership.is_resuming and (offer is None or (offer.offset < 0 and not offer.resets)):
+    if cursor.ownership.is_resuming and (response is None or (response.offset < 0 and not response.resets)):
         return True  # it chose its own offset when the partition was assigned
-    if offer is not None and cursor.ownership.is_resuming and offer.leads_to(offset):
+    if response is not None and cursor.ownership.is_resuming and response.leads_to(offset):
         return True  # the leader changed after the reset
     if is_seek:
         return False
-    if offer is not None and cursor.ownership.is_resuming and diverges_at(log, offset, offer.offset):
+    if response is not None and cursor.ownership.is_resuming and diverges_at(log, offset, response.offset):
         return True  # it found that its committed offset is older than a truncation
     committed = 0 if cursor.commits.latest is None else cursor.commits.latest.offset
     is_retry = offset in cursor.last_fetch and offset >= committed

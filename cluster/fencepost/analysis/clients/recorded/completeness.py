@@ -31,23 +31,25 @@ def has_every_poll(run: RecordedRun, recorded: ReadCursor, observed: ReadCursor,
 
 def _first_unpolled(ledger: Ledger, recorded: ReadCursor, observed: ReadCursor) -> int | None:
     """Return a record that a group fetched and committed, and that its histories neither polled nor jumped over."""
-    jumps = (move for move in recorded.moves if move.cause not in ("committed-offset", "unknown"))
-    known = Ranges(*(range(max(0, move.previous), move.offset) for move in jumps)) | observed.fetched_compacted
+    jumps = (change for change in recorded.changes if change.cause not in ("committed-offset", "unknown"))
+    known = Ranges(*(range(max(0, change.previous), change.offset) for change in jumps)) | observed.fetched_compacted
     for polled in recorded.delivered.values():
         known |= polled
     committed = max((commit.offset for commit in observed.commits.since_mark), default=0)
     for log in ledger.timeline.logs[observed.key]:
-        for origin in log.leaders:
-            fetched = observed.delivered.get(origin, Ranges()).below(committed) - known - _once_aborted(ledger, origin)
+        for appender in log.leaders:
+            fetched = (
+                observed.delivered.get(appender, Ranges()).below(committed) - known - _once_aborted(ledger, appender)
+            )
             for offsets in fetched:
-                if records := ledger.writes.consumable(log, origin, offsets):
+                if records := ledger.writes.consumable(log, appender, offsets):
                     return records.first
     return None
 
 
-def _once_aborted(ledger: Ledger, origin: Leadership) -> Ranges:
+def _once_aborted(ledger: Ledger, appender: Leadership) -> Ranges:
     """Return the records whose first marker was an abort. If that is lost, the next marker can commit them."""
-    markers = ((batch, ledger.transactions.marker(batch)) for batch in ledger.writes.transactional(origin))
+    markers = ((batch, ledger.transactions.marker(batch)) for batch in ledger.writes.transactional(appender))
     return Ranges(*(batch.offsets for batch, marker in markers if marker and not marker.event.is_commit))
 
 

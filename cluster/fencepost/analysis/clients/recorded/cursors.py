@@ -10,7 +10,7 @@ from heapq import merge
 from msgspec import field
 
 from fencepost.analysis.clients import remedies
-from fencepost.analysis.clients.cursor import Move, ReadCursor, Report, TimedOffset
+from fencepost.analysis.clients.cursor import PositionChange, ReadCursor, Report, TimedOffset
 from fencepost.analysis.clients.doubt import Doubt
 from fencepost.analysis.clients.model import Client
 from fencepost.analysis.clients.recorded.completeness import has_every_poll
@@ -47,12 +47,12 @@ class RecordedCursor(ReadCursor, eq=False):
     undone: dict[RecordId, tuple[Work, Transaction]] = field(default_factory=dict)
 
 
-def repeating_move(earlier: Work, later: Work) -> Move | None:
-    """Return the move that made a group receive a record twice."""
+def repeating_change(earlier: Work, later: Work) -> PositionChange | None:
+    """Return the position change that made a group receive a record twice."""
     if earlier.delivery is later.delivery:
         return None
-    moves = filter(None, (later.delivery.move, earlier.delivery.move))
-    return max(moves, key=lambda move: move.time_us, default=None)
+    changes = filter(None, (later.delivery.change, earlier.delivery.change))
+    return max(changes, key=lambda change: change.time_us, default=None)
 
 
 class RecordedCursors:
@@ -92,7 +92,7 @@ class RecordedCursors:
             else:
                 positions.follow(step)
         cursor = self._new_cursor(observed)
-        self._add_polls(cursor, positions.moves(), [polled for same in deliveries.values() for polled in same])
+        self._add_polls(cursor, positions.changes(), [polled for same in deliveries.values() for polled in same])
         if not all(member.is_simulated for member in members.values()):  # a member may be unwatched, or watched late
             if not deliveries or not has_every_poll(self._run, cursor, observed, work):
                 return None
@@ -105,7 +105,7 @@ class RecordedCursors:
     def _abandoned(self, deliveries: Mapping[int, Sequence[PolledOffset]]) -> Ranges:
         """Return the offsets below the seek from which the group read last, if their consumers had ended by then."""
         last = max((same[-1] for same in deliveries.values()), key=lambda polled: polled.poll.number, default=None)
-        seek = None if last is None else last.move
+        seek = None if last is None else last.change
         if seek is None or seek.cause != "seek":
             return Ranges()
         passed = (offset for offset in sorted(deliveries) if offset < seek.offset)
@@ -171,41 +171,41 @@ class RecordedCursors:
         cursor.connection, cursor.fetched_us = observed.connection, observed.fetched_us
         cursor.is_active, cursor.is_recorded = observed.is_active, True
         if (start := observed.marked_position) is not None:
-            cursor.start, cursor.first_move = start, observed.first_move
+            cursor.start, cursor.first_change = start, observed.first_change
         return cursor
 
     def _add_polls(
-        self, cursor: RecordedCursor, moves: Sequence[tuple[int, Move]], polled: Sequence[PolledOffset]
+        self, cursor: RecordedCursor, changes: Sequence[tuple[int, PositionChange]], polled: Sequence[PolledOffset]
     ) -> None:
-        moved: list[tuple[tuple[int, ...], Move | PolledOffset]] = []
+        moved: list[tuple[tuple[int, ...], PositionChange | PolledOffset]] = []
         for commit in cursor.commits.since_mark:
             if commit.is_by_operator:
-                reset = Move("operator-reset", commit.time_us, "", -1, commit.offset, None, commit.time_us)
+                reset = PositionChange("operator-reset", commit.time_us, "", -1, commit.offset, None, commit.time_us)
                 moved.append(((commit.time_us,), reset))
-        moved += [((move.time_us, number), move) for number, move in moves]
+        moved += [((change.time_us, number), change) for number, change in changes]
         moved += [((record.poll.time_us, record.poll.number, record.offset), record) for record in polled]
         logs = self._ledger.timeline.logs[cursor.key]
         for (time_us, *_), event in sorted(moved, key=lambda pair: pair[0]):
-            if isinstance(event, Move):
+            if isinstance(event, PositionChange):
                 removed_later = (log for log in logs if log.removal and log.removal.time_us > time_us)
-                cursor.move(event, next(removed_later, logs[-1]))
+                cursor.set_position(event, next(removed_later, logs[-1]))
             else:
                 _add_poll(cursor, event)
 
     def _add_work(self, cursor: RecordedCursor, reports: Sequence[Work]) -> None:
         by_record: defaultdict[RecordId, list[Work]] = defaultdict(list)
         for work in reports:
-            by_record[work.delivery.origin, work.delivery.offset].append(work)
+            by_record[work.delivery.appender, work.delivery.offset].append(work)
         kept = [
             work for record, same in by_record.items() for work in _in_order(self._not_undone(cursor, record, same))
         ]
         for work in sorted(kept, key=lambda kept_work: kept_work.report.number):
             delivery, time_us = work.delivery, work.report.time_us
-            earlier = cursor.work.setdefault((delivery.origin, delivery.offset), [])
+            earlier = cursor.work.setdefault((delivery.appender, delivery.offset), [])
             if not earlier:
-                cursor.first_reports.append(Report(delivery.origin, delivery.offset, time_us))
-            move = repeating_move(earlier[-1], work) if earlier else None
-            cursor.process(delivery.origin, delivery.offset, time_us, delivery.client, move)
+                cursor.first_reports.append(Report(delivery.appender, delivery.offset, time_us))
+            change = repeating_change(earlier[-1], work) if earlier else None
+            cursor.process(delivery.appender, delivery.offset, time_us, delivery.client, change)
             earlier.append(work)
 
     def _not_undone(self, cursor: RecordedCursor, record: RecordId, reports: Sequence[Work]) -> Sequence[Work]:
@@ -254,7 +254,7 @@ class RecordedCursors:
 
 def _add_poll(cursor: RecordedCursor, polled: PolledOffset) -> None:
     time_us, end = polled.poll.time_us, polled.offset + 1
-    cursor.deliver(polled.origin, polled.offset, end, time_us, polled.client, committed_only=polled.committed_only)
+    cursor.deliver(polled.appender, polled.offset, end, time_us, polled.client, committed_only=polled.committed_only)
     cursor.position, cursor.positions[polled.log] = end, TimedOffset(end, time_us)
     cursor.clients[polled.client], cursor.is_active = None, True
     cursor.connection = cursor.connection or polled.poll.connection

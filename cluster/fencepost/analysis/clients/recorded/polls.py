@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct
 
-from fencepost.analysis.clients.cursor import Move
+from fencepost.analysis.clients.cursor import PositionChange
 from fencepost.analysis.clients.model import Client
 from fencepost.analysis.clients.recorded.run import RecordedRun
 from fencepost.analysis.cluster.entities import parse_partitions
@@ -103,7 +103,7 @@ class Steps:
 
 
 class PolledOffset(Struct, eq=False):
-    """A poll returned a record. `move` is the jump from which its consumer had been reading."""
+    """A poll returned a record. `change` is the jump from which its consumer had been reading."""
 
     consumer: Client
     poll: Step
@@ -112,9 +112,9 @@ class PolledOffset(Struct, eq=False):
     checksum: int
     client: str
     log: PartitionLog
-    origin: Leadership
+    appender: Leadership
     committed_only: bool
-    move: Move | None = None
+    change: PositionChange | None = None
     is_reported: bool = False
 
 
@@ -149,10 +149,10 @@ class PolledRecords:
             if len(held) > 1:
                 held.sort(key=lambda holder: self._match(holder, offset, timestamp, checksum, fetch))
             if held:
-                log, origin = held[-1]
+                log, appender = held[-1]
                 client = consumer.client_id or (fetch.event.client if fetch else consumer.name)
                 is_filtered = fetch is not None and offset not in self._unfiltered_offsets(consumer)
-                yield PolledOffset(consumer, poll, offset, timestamp, checksum, client, log, origin, is_filtered)
+                yield PolledOffset(consumer, poll, offset, timestamp, checksum, client, log, appender, is_filtered)
 
     def _unfiltered_offsets(self, consumer: Client) -> Ranges:
         """Return what a consumer may have fetched with read_uncommitted. Another can have the same client ID."""
@@ -181,14 +181,16 @@ class PolledRecords:
 
         If a retry has put a lost record back at the same offset, the consumer has received the one in the log.
         """
-        log, origin = holder
-        batch = self._run.ledger.writes.appended_by(origin, offset)
+        log, appender = holder
+        batch = self._run.ledger.writes.appended_by(appender, offset)
         record = None if batch is None else record_at(self._run.records.get(batch, ()), offset)
         is_equal = record is not None and checksum_of(record.key, record.value) == checksum
         is_other = record is not None and timestamp not in (-1, record.timestamp)
         was_served = False
-        if fetch is not None and origin.began_us <= fetch.time_us:
-            was_served = log.origins(fetch.event.leader_epoch, offset, fetch.event.last_offset + 1)[0][0] is origin
+        if fetch is not None and appender.began_us <= fetch.time_us:
+            was_served = (
+                log.by_appender(fetch.event.leader_epoch, offset, fetch.event.last_offset + 1)[0][0] is appender
+            )
         is_retry = is_equal and (not is_other or len(self._logs) == 1)
         return is_retry, not is_other, was_served
 
@@ -217,6 +219,6 @@ def reported_delivery(deliveries: Sequence[PolledOffset], report: Step) -> Polle
     found = [polled for polled in found if polled.consumer.host == event.host] or found
     found = [polled for polled in found if report.time_us <= (polled.consumer.exited_us or report.time_us)] or found
     found = [polled for polled in found if not polled.is_reported] or found[-1:]
-    has_one_leader = len({polled.origin for polled in found}) == 1
+    has_one_leader = len({polled.appender for polled in found}) == 1
     checksums_match = event.checksum != -1 and {polled.checksum for polled in found} == {event.checksum}
     return found[-1] if has_one_leader or checksums_match else None

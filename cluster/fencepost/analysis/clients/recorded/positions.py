@@ -17,10 +17,10 @@ from collections.abc import Mapping, Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
-from fencepost.analysis.clients.cursor import Move, MoveCause, ReadCursor
+from fencepost.analysis.clients.cursor import ChangeCause, PositionChange, ReadCursor
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.clients.model import Client
-from fencepost.analysis.clients.moves import diverges_at
+from fencepost.analysis.clients.position_changes import diverges_at
 from fencepost.analysis.clients.recorded.polls import PolledOffset, Step
 from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.base.trace.clients import OffsetListed, RequestFailed
@@ -31,21 +31,21 @@ _POLICIES = {"earliest": (EARLIEST,), "latest": (LATEST,), "none": ()}
 
 
 class _Jump(Struct, eq=False):
-    """A move that one of some consumers may have made, at a step of the trace."""
+    """A position change that one of some consumers may have made, at a step of the trace."""
 
     number: int
-    move: Move
+    change: PositionChange
     consumers: Sequence[Client]
     is_expected: bool
     is_followed: bool = False
     other_end: _Jump | None = None
-    """An earlier lookup of the log's other end for the same reset. Only one of the two can be the consumer's move."""
+    """An earlier lookup of the log's other end for the same reset. Only one of the two can be the consumer's."""
 
 
 class _Need(Struct):
     """Why a consumer has to look up one of the `ends` of the log. `jump` is its first such lookup."""
 
-    cause: MoveCause
+    cause: ChangeCause
     cause_us: int
     ends: tuple[int, ...]
     is_certain: bool
@@ -71,27 +71,27 @@ class Positions:
         self._is_new_owner = False
         self._position = -1
 
-    def moves(self) -> list[tuple[int, Move]]:
-        """Return the moves that happened, each with the number of its step."""
+    def changes(self) -> list[tuple[int, PositionChange]]:
+        """Return the position changes that happened, each with the number of its step."""
         happened = (
-            jump for jump in self._jumps if jump.is_expected or jump.is_followed or self._is_committed(jump.move)
+            jump for jump in self._jumps if jump.is_expected or jump.is_followed or self._is_committed(jump.change)
         )
-        return [(jump.number, jump.move) for jump in happened]
+        return [(jump.number, jump.change) for jump in happened]
 
-    def _is_committed(self, move: Move) -> bool:
+    def _is_committed(self, change: PositionChange) -> bool:
         """Whether only a commit shows where a seek to the end of the log has led."""
-        if move.cause != "seek" or not 0 <= move.previous < move.offset:
+        if change.cause != "seek" or not 0 <= change.previous < change.offset:
             return False
         commits = [
             commit
             for commit in self._observed.commits.since_mark
-            if commit.offset == move.offset and not commit.is_by_operator
+            if commit.offset == change.offset and not commit.is_by_operator
         ]
         if not commits:
             return False
         # Earlier polls cannot explain a commit that follows the seek.
-        since_us = move.time_us if commits[0].time_us >= move.time_us else 0
-        return all(self._polled_us.get(offset, -1) < since_us for offset in range(move.previous, move.offset))
+        since_us = change.time_us if commits[0].time_us >= change.time_us else 0
+        return all(self._polled_us.get(offset, -1) < since_us for offset in range(change.previous, change.offset))
 
     def follow(self, step: Step) -> None:
         """Apply a step other than a poll."""
@@ -115,7 +115,7 @@ class Positions:
                 self._on_listed(step, event)
 
     def polled(self, delivery: PolledOffset) -> None:
-        """Set the move that led to a delivery."""
+        """Set the position change that led to a delivery."""
         consumer = delivery.consumer
         self._polled_us[delivery.offset] = delivery.poll.time_us
         previous = self._latest.get(consumer)
@@ -123,10 +123,10 @@ class Positions:
         recent = [jump for jump in self._jumps[since:] if consumer in jump.consumers]
         followed = self._leading_to(delivery, [jump for jump in recent if jump.is_expected])
         if followed is None and previous is not None and self._reaches(previous.offset + 1, delivery):
-            delivery.move = previous.move  # the consumer simply read on
+            delivery.change = previous.change  # the consumer simply read on
         else:
             followed = followed or self._unexpected_jump(delivery, previous, recent)
-            delivery.move, followed.is_followed = followed.move, True
+            delivery.change, followed.is_followed = followed.change, True
             if followed.other_end is not None:
                 followed.other_end.is_expected = False
             self._unplaced.discard(consumer)
@@ -145,32 +145,32 @@ class Positions:
     def _rule_out(consumer: Client, bypassed: Sequence[_Jump]) -> None:
         """Record that a consumer did not follow some lookups. A seek is certain, because its history has it."""
         for jump in bypassed:
-            if jump.move.cause != "seek":
+            if jump.change.cause != "seek":
                 jump.consumers = [other for other in jump.consumers if other is not consumer]
                 jump.is_expected &= bool(jump.consumers)
 
     def _leading_to(self, delivery: PolledOffset, jumps: Sequence[_Jump]) -> _Jump | None:
-        return next((jump for jump in reversed(jumps) if self._reaches(jump.move.offset, delivery)), None)
+        return next((jump for jump in reversed(jumps) if self._reaches(jump.change.offset, delivery)), None)
 
     def _reaches(self, position: int, delivery: PolledOffset) -> bool:
         """Whether a delivery is the next from a position: only markers, aborted and compacted records are between."""
         if position >= delivery.offset:
             return position == delivery.offset
         log, writes = delivery.log, self._ledger.writes
-        between = log.origins(delivery.origin.epoch, max(position, log.compacted_below), delivery.offset)
-        return not any(writes.consumable(log, origin, offsets) for origin, offsets in between)
+        between = log.by_appender(delivery.appender.epoch, max(position, log.compacted_below), delivery.offset)
+        return not any(writes.consumable(log, appender, offsets) for appender, offsets in between)
 
     def _without_lookup(self, delivery: PolledOffset, previous: PolledOffset | None, recent: Sequence[_Jump]) -> _Jump:
         """Add a jump that needs no lookup: back to where the log was truncated (KIP-320), or else an unknown one."""
-        expected = [jump.move.offset for jump in recent if jump.is_expected]
+        expected = [jump.change.offset for jump in recent if jump.is_expected]
         position = expected[-1] if expected else -1 if previous is None else previous.offset + 1
         log, poll = delivery.log, delivery.poll
         starts = (leader.inherited.end for leader in log.leaders if diverges_at(log, leader.inherited.end, position))
         start = next((offset for offset in starts if self._reaches(offset, delivery)), None)
-        move = Move("unknown", poll.time_us, delivery.client, position, delivery.offset)
+        change = PositionChange("unknown", poll.time_us, delivery.client, position, delivery.offset)
         if start is not None:
-            move = replace(move, cause="truncation", offset=start)
-        self._jumps.append(_Jump(poll.number, move, (), is_expected=True))
+            change = replace(change, cause="truncation", offset=start)
+        self._jumps.append(_Jump(poll.number, change, (), is_expected=True))
         return self._jumps[-1]
 
     def _senders(self, step: Step) -> list[Client]:
@@ -193,12 +193,12 @@ class Positions:
         ends = [leader.end_before(step.time_us) for leader in log.leaders if leader.began_us <= step.time_us]
         return self._position >= 0 and bool(ends) and not start <= self._position <= ends[-1]
 
-    def _add(self, step: Step, move: Move, consumers: Sequence[Client], *, is_expected: bool) -> _Jump:
-        move = replace(move, is_new_owner=self._is_new_owner)
-        self._jumps.append(_Jump(step.number, move, consumers, is_expected))
+    def _add(self, step: Step, change: PositionChange, consumers: Sequence[Client], *, is_expected: bool) -> _Jump:
+        change = replace(change, is_new_owner=self._is_new_owner)
+        self._jumps.append(_Jump(step.number, change, consumers, is_expected))
         if is_expected:
-            self._position = move.offset
-        if is_expected and move.cause != "out-of-range":  # that reset may have begun before the assignment
+            self._position = change.offset
+        if is_expected and change.cause != "out-of-range":  # that reset may have begun before the assignment
             self._unplaced.difference_update(consumers)
         return self._jumps[-1]
 
@@ -206,14 +206,14 @@ class Positions:
         self._unplaced.discard(consumer)
         self._needs.pop(consumer, None)
         client = consumer.client_id or next(iter(self._observed.clients), consumer.name)
-        move = Move("seek", step.time_us, client, self._position, offset, cause_us=step.time_us)
+        change = PositionChange("seek", step.time_us, client, self._position, offset, cause_us=step.time_us)
         if offset >= 0:
-            self._add(step, move, [consumer], is_expected=True)
+            self._add(step, change, [consumer], is_expected=True)
             return
         self._needs[consumer] = _Need("seek", step.time_us, (offset,), is_certain=consumer.is_simulated)
         if not consumer.is_simulated and offset in self._listed:  # its lookup may have been traced first
-            move = replace(move, offset=self._listed[offset].event.offset, lookup=offset)
-            self._add(step, move, [consumer], is_expected=False)
+            change = replace(change, offset=self._listed[offset].event.offset, lookup=offset)
+            self._add(step, change, [consumer], is_expected=False)
 
     def _on_offset_fetched(self, step: Step, event: OffsetFetched) -> None:
         cause, cause_us = self._observed.commits.explanations.get(
@@ -222,15 +222,15 @@ class Positions:
         senders = self._senders(step)
         unplaced = [sender for sender in senders if sender in self._unplaced]
         if event.offset >= 0:
-            move = Move(cause, step.time_us, event.client, self._position, event.offset, None, cause_us)
-            self._add(step, move, unplaced or senders, is_expected=bool(unplaced))
+            change = PositionChange(cause, step.time_us, event.client, self._position, event.offset, None, cause_us)
+            self._add(step, change, unplaced or senders, is_expected=bool(unplaced))
         for consumer in unplaced:
             self._needs.pop(consumer, None)
         for consumer in senders if event.offset < 0 else ():
             if consumer not in self._needs:
                 self._require_reset(consumer, cause, cause_us, is_certain=consumer in unplaced)
 
-    def _require_reset(self, consumer: Client, cause: MoveCause, cause_us: int, *, is_certain: bool) -> None:
+    def _require_reset(self, consumer: Client, cause: ChangeCause, cause_us: int, *, is_certain: bool) -> None:
         need = self._needs.get(consumer)
         if need is None or need.cause != "seek" or need.jump is not None:  # a seek replaces the invalid position
             ends = _POLICIES.get(consumer.reset_policy, (EARLIEST, LATEST))
@@ -244,12 +244,14 @@ class Positions:
             return
         needs = (self._needs[member] for member in waiting)
         need = max(needs, key=lambda need: (need.jump is None, need.is_certain, need.cause_us))
-        previous = self._position if need.jump is None else need.jump.move.previous
-        if need.jump is not None and (need.jump.move.lookup, event.timestamp) == (LATEST, EARLIEST):
+        previous = self._position if need.jump is None else need.jump.change.previous
+        if need.jump is not None and (need.jump.change.lookup, event.timestamp) == (LATEST, EARLIEST):
             need.jump.is_expected = False  # its policy is not known, so only a poll can show which end it went to
-        move = Move(need.cause, step.time_us, event.client, previous, event.offset, event.timestamp, need.cause_us)
-        jump = self._add(step, move, waiting, is_expected=need.is_certain and need.jump is None)
-        if need.jump is not None and need.jump.move.lookup != event.timestamp:
+        change = PositionChange(
+            need.cause, step.time_us, event.client, previous, event.offset, event.timestamp, need.cause_us
+        )
+        jump = self._add(step, change, waiting, is_expected=need.is_certain and need.jump is None)
+        if need.jump is not None and need.jump.change.lookup != event.timestamp:
             jump.other_end = need.jump
         for consumer in waiting:
             self._needs[consumer].jump = self._needs[consumer].jump or jump

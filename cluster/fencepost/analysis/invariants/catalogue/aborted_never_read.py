@@ -82,7 +82,7 @@ def _unfiltered_fetches(evidence: Evidence) -> Iterator[Doubt]:
             offsets.start
             for run in cursor.deliveries
             if not run.committed_only
-            for _, offsets, is_aborted in uncommitted(evidence, run.origin, Ranges(run.offsets))
+            for _, offsets, is_aborted in uncommitted(evidence, run.appender, Ranges(run.offsets))
             if is_aborted
         )
         if (offset := next(aborted, None)) is not None:

@@ -115,7 +115,7 @@ class CommittedOffsetsKept(Invariant):
         """Add a doubt if the offsets topic lost records, because a lost offset only shows when a client fetches it."""
         logs = (logs[-1] for key, logs in evidence.ledger.timeline.logs.items() if key.topic == _OFFSETS_TOPIC)
         for log in logs:
-            if any(origin.appended_us(offset) >= evidence.since_us for origin, offset in log.dropped_commits()):
+            if any(appender.appended_us(offset) >= evidence.since_us for appender, offset in log.dropped_commits()):
                 self.doubts.append(
                     Doubt(
                         f"{log.key} lost committed records, and no client fetched a lost offset. "

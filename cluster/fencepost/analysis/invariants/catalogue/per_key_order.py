@@ -98,7 +98,7 @@ class PerKeyOrder(Invariant):
     def _check_processing(self, evidence: Evidence, report: LateReport) -> None:
         """Report a record that was processed after a later one with its key, or add a doubt if that is not certain."""
         order, late = report.order, report.late
-        batch = evidence.ledger.writes.appended_by(late.origin, late.offset)
+        batch = evidence.ledger.writes.appended_by(late.appender, late.offset)
         clients = (*order.clients, *(() if batch is None else evidence.ledger.connections.names(batch.connection)))
         fact = f"group {shown(order.group)} processed {order.key}@{late.offset} after @{report.ahead.offset}"
         doubt = Doubt("", topic=order.key.topic, clients=clients, group=order.group)

@@ -17,7 +17,7 @@ from fencepost.analysis.clients import remedies
 from fencepost.analysis.clients.cursor import ReadCursor, RecordRange
 from fencepost.analysis.clients.doubt import Doubt
 from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
-from fencepost.analysis.clients.moves import passing_event
+from fencepost.analysis.clients.position_changes import passing_event
 from fencepost.analysis.clients.remedies import how_to_report
 from fencepost.analysis.cluster.built_in import is_workload
 from fencepost.analysis.cluster.ranges import Ranges
@@ -157,9 +157,9 @@ class _Account:
     def settle(self) -> Consumption:
         """Assign an outcome to each record, and return the totals."""
         cursor = self._cursor
-        for log, origin in self._progress.origins():
-            self._settle_records(log, origin)
-            self._settle_aborted(origin)
+        for log, appender in self._progress.by_appender():
+            self._settle_records(log, appender)
+            self._settle_aborted(appender)
         for run in cursor.repeats:
             for offsets in Ranges(run.offsets) - self._before_abort:
                 self._report_repeat(run, offsets)
@@ -180,11 +180,11 @@ class _Account:
         """Whether the group is that of a `transact` workload, which names it after itself."""
         return is_workload(self._ledger.timeline.model, self._cursor.group)
 
-    def _settle_records(self, log: PartitionLog, origin: Leadership) -> None:
+    def _settle_records(self, log: PartitionLog, appender: Leadership) -> None:
         """Count the committed records that one leader appended, and report those that were skipped."""
-        cursor, found = self._cursor, self._progress.outcomes(log, origin, compaction=self._compacted)
+        cursor, found = self._cursor, self._progress.outcomes(log, appender, compaction=self._compacted)
         self._doubt_unknown_records(log, found)
-        unfetched = self._unfetched(origin)
+        unfetched = self._unfetched(appender)
         if unfetched:
             self._doubt_report(unfetched.first, "no client had fetched it")
         self._doubt_aborted_work(found)
@@ -195,7 +195,7 @@ class _Account:
             unfetched | cursor.ambiguity.maybe_aborted | self._possibly_undone | at_reused_offsets
         )
         redone = (found.repeated & self._before_abort) - uncertain
-        self._earlier += len((found.done - uncertain).below(origin.end_before(self._evidence.since_us)))
+        self._earlier += len((found.done - uncertain).below(appender.end_before(self._evidence.since_us)))
         uncertain |= redone
         self._redone += len(redone)
 
@@ -206,7 +206,7 @@ class _Account:
         self._counts["skipped"] += len(found.skipped)
         self._counts["unknown"] += len(found.unknown) + len(uncertain)
         self._counts["pending"] += len(found.pending)
-        self._report_skips(log, origin, found.skipped, found.done)
+        self._report_skips(log, appender, found.skipped, found.done)
 
     def _doubt_unknown_records(self, log: PartitionLog, found: Outcomes) -> None:
         """Add a doubt, with its remedy, for each kind of record that the group may or may not have skipped."""
@@ -250,12 +250,12 @@ class _Account:
         since_us = self._ledger.reads.members.first_member_us.get((self._cursor.group, log.key.topic))
         return since_us is not None and bool(log.versions) and since_us < log.versions[0].time_us
 
-    def _unfetched(self, origin: Leadership) -> Ranges:
+    def _unfetched(self, appender: Leadership) -> Ranges:
         """Return the reported offsets that no client has fetched. Older records may have been, before the mark."""
         cursor, reads = self._cursor, self._ledger.reads
         if self._progress.is_built_in or cursor.is_recorded or not self._ledger.writes.is_traced:
             return Ranges()
-        found = cursor.processed.get(origin, Ranges()).within(origin.end_before(self._evidence.since_us))
+        found = cursor.processed.get(appender, Ranges()).within(appender.end_before(self._evidence.since_us))
         for reader in (*reads.cursors[cursor.key].values(), *reads.ungrouped[cursor.key].values()):
             for offsets in reader.delivered.values():
                 found -= offsets
@@ -271,11 +271,11 @@ class _Account:
             return Ranges(), candidates
         return replaced, Ranges()
 
-    def _settle_aborted(self, origin: Leadership) -> None:
+    def _settle_aborted(self, appender: Leadership) -> None:
         """Count the processed records of aborted transactions. The history has the findings of built-in consumers."""
         cursor, evidence = self._cursor, self._evidence
         reused = reused_offsets(evidence, cursor.fetched)
-        for batch, offsets, is_aborted in uncommitted(evidence, origin, cursor.processed.get(origin, Ranges())):
+        for batch, offsets, is_aborted in uncommitted(evidence, appender, cursor.processed.get(appender, Ranges())):
             place = f"{cursor.key}@{span(offsets.start, offsets.stop)}"
             if self._progress.is_built_in:
                 self._counts["aborted"] += len(offsets) if is_aborted else 0
@@ -297,16 +297,16 @@ class _Account:
 
     # --- findings and doubts -----------------------------------------------------------------------
 
-    def _report_skips(self, log: PartitionLog, origin: Leadership, skipped: Ranges, done: Ranges) -> None:
+    def _report_skips(self, log: PartitionLog, appender: Leadership, skipped: Ranges, done: Ranges) -> None:
         """Add a finding for each range of skipped records that can have one cause."""
         if not skipped:
             return
-        delivered = self._cursor.delivered.get(origin, Ranges())
+        delivered = self._cursor.delivered.get(appender, Ranges())
         boundaries = self._cause_boundaries(log, delivered)
         for offsets in skipped:
             inner = sorted(boundary for boundary in boundaries if offsets.start < boundary < offsets.stop)
             for first, end in pairwise((offsets.start, *inner, offsets.stop)):
-                self._report_skip(origin, range(first, end), done.next_from(end), was_fetched=first in delivered)
+                self._report_skip(appender, range(first, end), done.next_from(end), was_fetched=first in delivered)
 
     def _cause_boundaries(self, log: PartitionLog, delivered: Ranges) -> set[int]:
         """Return the offsets at which the cause of a skip may differ from that of the record before."""
@@ -314,21 +314,23 @@ class _Account:
         boundaries = {end for offsets in (*delivered, *cursor.rolled_back) for end in (offsets.start, offsets.stop)}
         deletions = (deletion for deletion in log.deletions if deletion.reason != "leader")
         boundaries.update(deletion.below for deletion, later in pairwise(deletions) if deletion.reason != later.reason)
-        for move in self._progress.moves:
-            deleted = max((deletion.below for deletion in log.deletions if deletion.time_us <= move.time_us), default=0)
-            boundaries.update((move.offset, deleted))
+        for change in self._progress.changes:
+            deleted = max(
+                (deletion.below for deletion in log.deletions if deletion.time_us <= change.time_us), default=0
+            )
+            boundaries.update((change.offset, deleted))
             if earlier_commits := bisect_left(
-                cursor.commits.since_mark, move.time_us, key=lambda commit: commit.time_us
+                cursor.commits.since_mark, change.time_us, key=lambda commit: commit.time_us
             ):
                 boundaries.add(cursor.commits.since_mark[earlier_commits - 1].offset)
         return boundaries
 
-    def _report_skip(self, origin: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool) -> None:
+    def _report_skip(self, appender: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool) -> None:
         """Add the finding for consecutive skipped records. `resumed` is the next offset that the group finished."""
         cursor, evidence = self._cursor, self._evidence
-        batch = self._ledger.writes.appended_by(origin, offsets.start)
-        appended_us = origin.appended_us(offsets.start) if batch is None else batch.appended_us
-        passing = passing_event(cursor, self._progress.moves, offsets.start, appended_us)
+        batch = self._ledger.writes.appended_by(appender, offsets.start)
+        appended_us = appender.appended_us(offsets.start) if batch is None else batch.appended_us
+        passing = passing_event(cursor, self._progress.changes, offsets.start, appended_us)
         place = f"{cursor.key}@{span(offsets.start, offsets.stop)}"
         what = "processed" if was_fetched else "received" if cursor.is_recorded else "fetched"
         is_first = batch is not None and batch.event.base_offset == offsets.start
@@ -343,7 +345,7 @@ class _Account:
             again_at=-1 if resumed is None else resumed,
             consumer_group=cursor.group,
             count=len(offsets),
-            origin=origin,
+            appender=appender,
             appended_us=appended_us,
             owners=self._clients,
             is_pending=evidence.is_running and was_fetched and self._progress.is_running and resumed is None,
@@ -363,15 +365,15 @@ class _Account:
             run.time_us,
             consumer_group=cursor.group,
             count=len(offsets),
-            origin=run.origin,
+            appender=run.appender,
             owners=self._clients,
         )
         self._evidence.findings.add(finding)
 
     def _report_aborted(self, batch: LedgerBatch, offsets: range) -> None:
         cursor, first = self._cursor, offsets.start
-        fetches = [run for run in cursor.deliveries if run.origin is batch.leader and first in run.offsets]
-        reports = (report for report in cursor.first_reports if report.origin is batch.leader)
+        fetches = [run for run in cursor.deliveries if run.appender is batch.leader and first in run.offsets]
+        reports = (report for report in cursor.first_reports if report.appender is batch.leader)
         report = next(report for report in reports if report.offset == first)
         place = f"{cursor.key}@{span(first, offsets.stop)}"
         message = f"group {shown(cursor.group)} processed {place}, whose transaction was aborted"
@@ -408,7 +410,8 @@ class _Account:
         """Add a doubt if an outcome depends on which of two records at one offset a report was for."""
         cursor = self._cursor
         if cursor.ambiguity.possible_repeats:
-            reason = f"processed {cursor.key}@{cursor.ambiguity.possible_repeats.first} twice, or two records that had that offset"
+            offset = cursor.ambiguity.possible_repeats.first
+            reason = f"processed {cursor.key}@{offset} twice, or two records that had that offset"
             self._doubt(f"{reason}. {remedies.WATCH_CONSUMER}", anomaly="group-repeat")
         if skips := self._possible_skips():
             reason = f"may have processed only a lost record at {cursor.key}@{skips.first}, and not its successor"
@@ -450,14 +453,14 @@ class _Account:
     def _has_reset_past_deliveries(self) -> bool:
         """Whether a new member began at the log end, so that no member finishes what its predecessor had fetched."""
         first_us = next((run.time_us for run in self._cursor.deliveries), None)
-        resets = (move for move in self._progress.moves if move.is_new_owner and move.lookup == LATEST)
-        return first_us is not None and any(move.time_us > first_us for move in resets)
+        resets = (change for change in self._progress.changes if change.is_new_owner and change.lookup == LATEST)
+        return first_us is not None and any(change.time_us > first_us for change in resets)
 
     def _lost_delivery(self) -> RecordRange | None:
         """Return a fetch of records that were lost. A commit for them also passes the records that replace them."""
-        logs = {origin: log for log, origin in self._progress.origins()}
-        runs = (run for run in self._cursor.deliveries if run.origin in logs)
-        return next((run for run in runs if not logs[run.origin].survives(run.origin, run.end - 1)), None)
+        logs = {appender: log for log, appender in self._progress.by_appender()}
+        runs = (run for run in self._cursor.deliveries if run.appender in logs)
+        return next((run for run in runs if not logs[run.appender].survives(run.appender, run.end - 1)), None)
 
     def _second_fetches(self) -> Iterator[int]:
         """Yield an offset that the group fetched twice, and those that a reader with its client ID also fetched."""
@@ -465,7 +468,9 @@ class _Account:
         if cursor.redeliveries:
             yield cursor.redeliveries[0].first
         for other in (reader for reader in self._progress.namesakes if not reader.group):
-            overlaps = (offsets & other.delivered.get(origin, Ranges()) for origin, offsets in cursor.delivered.items())
+            overlaps = (
+                offsets & other.delivered.get(appender, Ranges()) for appender, offsets in cursor.delivered.items()
+            )
             yield from (overlap.first for overlap in overlaps if overlap)
 
     def _doubt(self, reason: str, *, anomaly: str = "group-skip", is_pending: bool = False) -> None:

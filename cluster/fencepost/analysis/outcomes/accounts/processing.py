@@ -62,7 +62,7 @@ def processing_orders(evidence: Evidence) -> Iterator[ProcessingOrder]:
         )
     for shared in ledger.shares.cursors.values():
         if shared.first_reports:
-            delivered = {origin: records.acquired for origin, records in shared.records.items()}
+            delivered = {appender: records.acquired for appender, records in shared.records.items()}
             clients = ledger.shares.names(shared.group)
             yield ProcessingOrder(shared.group, shared.log.key, clients, shared.first_reports, delivered)
 
@@ -76,7 +76,7 @@ def late_reports(evidence: Evidence) -> Iterator[LateReport]:
 
 def _position(report: Report) -> tuple[int, int]:
     """Return a key that sorts reports in the order of the log, also across a truncation."""
-    return report.origin.began_us, report.offset
+    return report.appender.began_us, report.offset
 
 
 def _late_by_key(order: ProcessingOrder, keys: dict[tuple[Leadership, int], bytes | None]) -> Iterator[LateReport]:
@@ -89,11 +89,11 @@ def _late_by_key(order: ProcessingOrder, keys: dict[tuple[Leadership, int], byte
     furthest_by_key: dict[bytes, Report] = {}
     for report in order.reports:
         furthest = max(furthest, report, key=_position)
-        if (report.origin, report.offset) not in keys:
+        if (report.appender, report.offset) not in keys:
             furthest_unread = max(furthest_unread or report, report, key=_position)
             if furthest is not report:
                 yield LateReport(order, report, furthest, None)
-        elif (key := keys[report.origin, report.offset]) is not None:
+        elif (key := keys[report.appender, report.offset]) is not None:
             ahead = furthest_by_key[key] = max(furthest_by_key.get(key, report), report, key=_position)
             if ahead is not report:
                 yield LateReport(order, report, ahead, key)
@@ -120,17 +120,17 @@ def reused_offsets(evidence: Evidence, delivered: Mapping[Leadership, Ranges]) -
     """Return the offsets at which a group fetched more than one record. No application gets a transaction's marker."""
     seen, reused = Ranges(), Ranges()
     if len(delivered) > 1:
-        for origin, fetched in delivered.items():
-            offsets = fetched - evidence.ledger.transactions.marker_offsets(origin)
+        for appender, fetched in delivered.items():
+            offsets = fetched - evidence.ledger.transactions.marker_offsets(appender)
             reused |= seen & offsets
             seen |= offsets
     return reused
 
 
-def uncommitted(evidence: Evidence, origin: Leadership, done: Ranges) -> Iterator[tuple[LedgerBatch, range, bool]]:
+def uncommitted(evidence: Evidence, appender: Leadership, done: Ranges) -> Iterator[tuple[LedgerBatch, range, bool]]:
     """Yield the part of `done` whose transactions have not committed, with whether they were aborted."""
     transactions = evidence.ledger.transactions
-    for batch in evidence.ledger.writes.transactional(origin):
+    for batch in evidence.ledger.writes.transactional(appender):
         offsets = done.within(batch.offsets.start, batch.offsets.stop)
         if not offsets or transactions.is_visible(batch):
             continue
@@ -156,7 +156,7 @@ def repeats_of_aborted(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, Proc
     copies = [ProcessedCopy(cursor, report) for cursor in cursors for report in cursor.first_reports]
     aborted: dict[tuple[object, ...], ProcessedCopy] = {}
     for copy in sorted(copies, key=lambda copy: copy.report.time_us):
-        batch = evidence.ledger.writes.appended_by(copy.report.origin, copy.report.offset)
+        batch = evidence.ledger.writes.appended_by(copy.report.appender, copy.report.offset)
         if batch is None or (record := record_at(evidence.records.get(batch, ()), copy.report.offset)) is None:
             continue
         message = copy.cursor.group, batch.event.topic, record.key, record.value
@@ -175,7 +175,7 @@ def repeats_of_lost(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, Process
     kept: list[tuple[LedgerBatch, ProcessedCopy]] = []
     for cursor in reporting_cursors(evidence):
         for report in cursor.first_reports:
-            batch = evidence.ledger.writes.appended_by(report.origin, report.offset)
+            batch = evidence.ledger.writes.appended_by(report.appender, report.offset)
             if batch is not None and batch.survives:
                 kept.append((batch, ProcessedCopy(cursor, report)))
             elif batch is not None:

@@ -75,13 +75,13 @@ class _ShareAccount(Struct):
     def settle(self) -> Consumption:
         """Assign an outcome to each record, and return the totals."""
         cursor = self.cursor
-        for origin in cursor.log.leaders:
-            seen = cursor.records[origin]
-            records = self._in_scope(origin, seen)
-            self._settle_finished(origin, seen, records)
-            self._settle_unfinished(origin, seen, records - seen.accepted - seen.rejected)
-            self._settle_repeats(origin, seen, records)
-            self._settle_aborted(origin, seen)
+        for appender in cursor.log.leaders:
+            seen = cursor.records[appender]
+            records = self._in_scope(appender, seen)
+            self._settle_finished(appender, seen, records)
+            self._settle_unfinished(appender, seen, records - seen.accepted - seen.rejected)
+            self._settle_repeats(appender, seen, records)
+            self._settle_aborted(appender, seen)
         if cursor.undelivered_report is not None:
             flaw = f"reported {cursor.log.key}@{cursor.undelivered_report} as processed, but no member had received it"
             self._doubt("group-skip", flaw)
@@ -94,40 +94,40 @@ class _ShareAccount(Struct):
         is_filtered = not any(seen.unfiltered for seen in cursor.records.values())
         return Consumption(cursor.log.key.topic, self._clients, totals, times_us, self._is_built_in, is_filtered)
 
-    def _in_scope(self, origin: Leadership, seen: SharedRecords) -> Ranges:
+    def _in_scope(self, appender: Leadership, seen: SharedRecords) -> Ranges:
         """Return the committed records, except those that the group may have finished before the mark."""
         cursor = self.cursor
-        records = self.evidence.ledger.writes.consumable(cursor.log, origin, WHOLE_LOG)
-        recent = origin.end_before(self.evidence.since_us)
+        records = self.evidence.ledger.writes.consumable(cursor.log, appender, WHOLE_LOG)
+        recent = appender.end_before(self.evidence.since_us)
         partition = self.evidence.ledger.timeline.model.partitions.get(cursor.log.key)
         if partition is not None and not partition.markers and not partition.transactions.unstable:
             # The batches from before a mark may be forgotten. Without transactions, each offset is a record.
-            records |= seen.acquired.below(recent) & cursor.log.surviving(origin)
+            records |= seen.acquired.below(recent) & cursor.log.surviving(appender)
         if cursor.has_begun_before_mark:
             return records.within(recent) | (records & seen.acquired)
         return records
 
-    def _settle_finished(self, origin: Leadership, seen: SharedRecords, records: Ranges) -> None:
+    def _settle_finished(self, appender: Leadership, seen: SharedRecords, records: Ranges) -> None:
         """Count the records that a member accepted or rejected. One that was accepted without a report is skipped."""
         accepted = seen.accepted & records
         unprocessed = accepted - seen.processed if self._is_reported else Ranges()
         self.counts["accepted"] += len(accepted - unprocessed)
         self.counts["rejected"] += len((seen.rejected & records) - accepted)
         text = "accepted {} without processing it"
-        self._skip("share-unprocessed", origin, unprocessed, text, is_pending=self.evidence.is_running)
+        self._skip("share-unprocessed", appender, unprocessed, text, is_pending=self.evidence.is_running)
 
-    def _settle_unfinished(self, origin: Leadership, seen: SharedRecords, rest: Ranges) -> None:
+    def _settle_unfinished(self, appender: Leadership, seen: SharedRecords, rest: Ranges) -> None:
         """Count the records that no member accepted or rejected. Each step takes one outcome out of `rest`."""
         cursor, evidence = self.cursor, self.evidence
-        start = self._start_offset(origin)
-        locked = cursor.locked(origin, evidence.time_us).within(start) & rest
-        undecided = (rest - locked) & self._deleted_while_locked(origin, seen)
+        start = self._start_offset(appender)
+        locked = cursor.locked(appender, evidence.time_us).within(start) & rest
+        undecided = (rest - locked) & self._deleted_while_locked(appender, seen)
         archived = (rest - locked - undecided) & seen.last_attempt
         rest = rest - locked - undecided - archived
         rest -= self._compacted(rest)
-        before = (rest - seen.acquired).below(self._subscription_offset(origin))
+        before = (rest - seen.acquired).below(self._subscription_offset(appender))
         rest -= before
-        removed = rest.below(self._removed_below(origin))
+        removed = rest.below(self._removed_below(appender))
         passed_over = Ranges() if self._may_have_lost_start_offset() else (rest - removed).below(start)
         rest = rest - removed - passed_over
         self.counts["delivered"] += len(locked)
@@ -138,14 +138,14 @@ class _ShareAccount(Struct):
         self.counts["pending"] += len(rest - seen.delivered)
         # A record that was processed, and whose acknowledgement failed, breaks no guarantee of the application.
         unworked = archived - seen.processed
-        self._report("share-archived", origin, unworked, "never accepted {}, which reached the delivery limit")
-        self._skip("share-removed", origin, removed, "had not finished {} when it was deleted", done=seen.processed)
+        self._report("share-archived", appender, unworked, "never accepted {}, which reached the delivery limit")
+        self._skip("share-removed", appender, removed, "had not finished {} when it was deleted", done=seen.processed)
         late = Ranges.of(
-            offset for offsets in passed_over for offset in offsets if self._is_appended_late(origin, offset)
+            offset for offsets in passed_over for offset in offsets if self._is_appended_late(appender, offset)
         )
         moved = "moved its start offset past {}, which no member had finished"
-        self._skip("share-skip", origin, passed_over - late, moved)
-        self._skip("share-skip", origin, late, "never received {}, which was appended below its start offset")
+        self._skip("share-skip", appender, passed_over - late, moved)
+        self._skip("share-skip", appender, late, "never received {}, which was appended below its start offset")
         if unreported := undecided - seen.processed:
             self._doubt("group-skip", f"held {cursor.log.key}@{unreported.first} {_IGNORED}. {remedies.KEEP_RECORDS}")
         # The start offset is from before a truncation. Only its next load shows whether it survived the failure too.
@@ -162,7 +162,7 @@ class _ShareAccount(Struct):
                 f"started {cursor.log.key} after {len(before):,} earlier records. To accept that, {remedy}",
             )
 
-    def _settle_repeats(self, origin: Leadership, seen: SharedRecords, records: Ranges) -> None:
+    def _settle_repeats(self, appender: Leadership, seen: SharedRecords, records: Ranges) -> None:
         """Count and report the records that were delivered or finished more than once."""
         key = self.cursor.log.key
         verb = "processed" if self._is_reported else "accepted"
@@ -171,22 +171,22 @@ class _ShareAccount(Struct):
         self.counts["redelivered"] += len(redelivered & records)
         self.counts["repeated"] += len(repeated & records)
         self.counts["processed"] += len((seen.processed & records) - repeated)
-        self._report("share-repeat", origin, repeated, f"{verb} {{}} again")
+        self._report("share-repeat", appender, repeated, f"{verb} {{}} again")
         if redelivered and not self._is_reported:
             remedy = f"Brokers cannot see processing: {how_to_report(self.cursor.group)}"
             self._doubt("group-repeat", f"received {key}@{redelivered.first} twice. {remedy}")
 
-    def _settle_aborted(self, origin: Leadership, seen: SharedRecords) -> None:
+    def _settle_aborted(self, appender: Leadership, seen: SharedRecords) -> None:
         """Count and report the finished records whose transaction was aborted. An open one adds a doubt."""
         done = seen.processed if self._is_reported else seen.accepted
         verb = "processed" if self._is_reported else "accepted"
-        for _, offsets, is_aborted in uncommitted(self.evidence, origin, done):
+        for _, offsets, is_aborted in uncommitted(self.evidence, appender, done):
             if is_aborted:
                 self.counts["aborted"] += len(offsets)
             # Like any built-in consumer, the group is exempt if its scenario gives it read_uncommitted.
             checked = Ranges(offsets) - seen.unfiltered if self._is_built_in else Ranges(offsets)
             if is_aborted:
-                self._report("share-aborted-read", origin, checked, f"{verb} {{}}, whose transaction was aborted")
+                self._report("share-aborted-read", appender, checked, f"{verb} {{}}, whose transaction was aborted")
             elif checked:
                 place = f"{self.cursor.log.key}@{checked.first}"
                 self._doubt(
@@ -195,23 +195,23 @@ class _ShareAccount(Struct):
                     is_pending=True,
                 )
         if not self._is_reported and not self._is_built_in:
-            held = self._deleted_while_locked(origin, seen) - done
-            for _, offsets, _ in uncommitted(self.evidence, origin, held):
+            held = self._deleted_while_locked(appender, seen) - done
+            for _, offsets, _ in uncommitted(self.evidence, appender, held):
                 self._doubt(
                     "aborted-read",
                     f"held the uncommitted {self.cursor.log.key}@{offsets.start} {_IGNORED}. {remedies.KEEP_RECORDS}",
                 )
 
-    def _deleted_while_locked(self, origin: Leadership, seen: SharedRecords) -> Ranges:
+    def _deleted_while_locked(self, appender: Leadership, seen: SharedRecords) -> Ranges:
         """Return the records that a member may have acknowledged after their deletion, which leaves no trace."""
         locks = seen.unanswered.items()
         return seen.delivered & Ranges.of(
-            offset for offset, until_us in locks if offset < self._removed_below(origin, until_us)
+            offset for offset, until_us in locks if offset < self._removed_below(appender, until_us)
         )
 
-    def _is_appended_late(self, origin: Leadership, offset: int) -> bool:
+    def _is_appended_late(self, appender: Leadership, offset: int) -> bool:
         """Whether the start offset was already beyond a record when it was appended, as after a truncation."""
-        batch = self.evidence.ledger.writes.appended_by(origin, offset)
+        batch = self.evidence.ledger.writes.appended_by(appender, offset)
         return batch is not None and self.cursor.passed_us(offset, batch.appended_us) == batch.appended_us
 
     def _may_have_lost_start_offset(self) -> bool:
@@ -221,29 +221,29 @@ class _ShareAccount(Struct):
         log, start = self.cursor.log, self.cursor.starts[-1]
         return start.time_us < log.leaders[-1].began_us and log.was_truncated(start.offset - 1)
 
-    def _start_offset(self, origin: Leadership) -> int:
+    def _start_offset(self, appender: Leadership) -> int:
         """Return the offset below which the group never receives a leader's records."""
         start = self.cursor.starts[-1] if self.cursor.starts else None
-        if start is not None and origin is self.cursor.log.leaders[-1] and origin.began_us <= start.time_us:
+        if start is not None and appender is self.cursor.log.leaders[-1] and appender.began_us <= start.time_us:
             return start.offset  # after a truncation it may be beyond the log end, and passes later records too
-        return passed(origin, start)
+        return passed(appender, start)
 
-    def _subscription_offset(self, origin: Leadership) -> int:
+    def _subscription_offset(self, appender: Leadership) -> int:
         """Return the offset below which records were written before the group subscribed, and were passed over."""
         log = self.cursor.log
         is_newer_partition = bool(log.versions) and log.versions[0].time_us > self.subscribed_us
         return 0 if is_newer_partition else self.cursor.first_start or 0
 
-    def _removed_below(self, origin: Leadership, until_us: int = END_OF_LOG) -> int:
+    def _removed_below(self, appender: Leadership, until_us: int = END_OF_LOG) -> int:
         """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
         log, end_us = self.cursor.log, min(until_us, self.evidence.ledger.reads.members.end_us or END_OF_LOG)
         deletions = [deletion for deletion in filter(None, (*log.deletions, log.removal)) if deletion.time_us <= end_us]
-        start = self._start_offset(origin)  # the group does not return to records that an election brought back
+        start = self._start_offset(appender)  # the group does not return to records that an election brought back
         bounds = (
             TimedOffset(max(log.still_deleted_below(deletion), min(deletion.below, start)), deletion.time_us)
             for deletion in deletions
         )
-        return max((passed(origin, bound) for bound in bounds), default=0)
+        return max((passed(appender, bound) for bound in bounds), default=0)
 
     def _compacted(self, unfinished: Ranges) -> Ranges:
         """Return the records that compaction has replaced, which no member needs, or that it may have."""
@@ -263,7 +263,7 @@ class _ShareAccount(Struct):
     def _skip(
         self,
         anomaly: str,
-        origin: Leadership,
+        appender: Leadership,
         records: Ranges,
         text: str,
         *,
@@ -272,10 +272,10 @@ class _ShareAccount(Struct):
     ) -> None:
         """Count records as skipped, and report those that are not `done`."""
         self.counts["skipped"] += len(records)
-        self._report(anomaly, origin, records - (done or Ranges()), text, is_pending=is_pending)
+        self._report(anomaly, appender, records - (done or Ranges()), text, is_pending=is_pending)
 
     def _report(
-        self, anomaly: str, origin: Leadership, records: Ranges, text: str, *, is_pending: bool = False
+        self, anomaly: str, appender: Leadership, records: Ranges, text: str, *, is_pending: bool = False
     ) -> None:
         """Add a finding for each range of consecutive records that have the same explanation."""
         key, group = self.cursor.log.key, self.cursor.group
@@ -283,18 +283,18 @@ class _ShareAccount(Struct):
             anomaly, "", str(key), 0, "", "", 0, consumer_group=group, owners=self._clients, is_pending=is_pending
         )
         for offsets in records:
-            singles = (self._about_record(common, origin, offset) for offset in offsets)
+            singles = (self._about_record(common, appender, offset) for offset in offsets)
             for _, same in groupby(singles, self._reason):
                 first, *rest = same
                 place = f"{key}@{span(first.offset, first.offset + 1 + len(rest))}"
                 message = f"share group {shown(group)} {text.format(place)}"
                 self.evidence.findings.add(replace(first, message=message, count=1 + len(rest)))
 
-    def _about_record(self, finding: Finding, origin: Leadership, offset: int) -> Finding:
+    def _about_record(self, finding: Finding, appender: Leadership, offset: int) -> Finding:
         """Return a finding for one record, with the time at which it was repeated, deleted or passed."""
-        batch = self.evidence.ledger.writes.appended_by(origin, offset)
+        batch = self.evidence.ledger.writes.appended_by(appender, offset)
         if finding.anomaly == "share-repeat":
-            time_us = self._repeats_us(self.cursor.records[origin])[offset]
+            time_us = self._repeats_us(self.cursor.records[appender])[offset]
         else:
             find_us = self._deleted_us if finding.anomaly == "share-removed" else self.cursor.passed_us
             passed_us = find_us(offset, 0 if batch is None else batch.appended_us)

@@ -81,7 +81,7 @@ class Finding:
     batch: LedgerBatch | None = field(default=None, compare=False)
     """The batch that held the record, if the finding comes from the ledger. A history knows only values."""
 
-    origin: Leadership | None = field(default=None, compare=False)
+    appender: Leadership | None = field(default=None, compare=False)
     """The leader that appended the records that a group skipped or repeated. Several may have used an offset."""
 
     appended_us: int = 0

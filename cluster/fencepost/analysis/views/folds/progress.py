@@ -82,9 +82,9 @@ class ProgressFold:
         """A member whose position is reset continues at the offset that it looks up."""
         for cursor in self._cursors(event):
             if event.client in cursor.clients:
-                for move in self._reads.moves(cursor)[-1:]:
-                    if move.time_us == traced.time_us and move.lookup is not None:
-                        self._read(cursor, move.offset, move.offset, self._is_reported(cursor))
+                for change in self._reads.changes(cursor)[-1:]:
+                    if change.time_us == traced.time_us and change.lookup is not None:
+                        self._read(cursor, change.offset, change.offset, self._is_reported(cursor))
 
     def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
         for cursor in self._cursors(event):
@@ -153,16 +153,16 @@ class ProgressFold:
         progress = GroupProgress(self._ledger, cursor, self._since_us)
         if offsets.start <= shown.undecided and offsets.stop >= shown.highest:
             shown.undecided = END_OF_LOG
-        for log, origin in progress.origins():
-            found = progress.outcomes(log, origin, offsets)
+        for log, appender in progress.by_appender():
+            found = progress.outcomes(log, appender, offsets)
             if found.overtaken:
                 shown.undecided = min(shown.undecided, found.overtaken.first)
             rewound = (run for run in cursor.redeliveries if run.follows_rewind)
-            fetched_again = offsets_of(rewound, origin, offsets) & found.done
+            fetched_again = offsets_of(rewound, appender, offsets) & found.done
             repeated = found.repeated if progress.is_reported else fetched_again
-            unseen_end = min(origin.end_before(_AFTER_SNAPSHOT_US), self._followed_from.get(cursor, END_OF_LOG))
+            unseen_end = min(appender.end_before(_AFTER_SNAPSHOT_US), self._followed_from.get(cursor, END_OF_LOG))
             for name, records in (("skipped", found.skipped.within(unseen_end)), ("repeated", repeated)):
-                known = shown.offsets[name, origin]
+                known = shown.offsets[name, appender]
                 known.remove(offsets.start, offsets.stop)
                 for span in records:
                     known.add(span.start, span.stop)

@@ -1,14 +1,14 @@
-"""Relates the moves of a group's position to its commits and to truncations of the log."""
+"""Relates the changes of a group's position to its commits and to truncations of the log."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fencepost.analysis.clients.cursor import LedgerCommit, Move, MoveCause, ReadCursor
+from fencepost.analysis.clients.cursor import ChangeCause, LedgerCommit, PositionChange, ReadCursor
 from fencepost.analysis.logs.timeline import PartitionLog
 
 
-def explain_offset(cursor: ReadCursor, offset: int, time_us: int) -> tuple[MoveCause, int]:
+def explain_offset(cursor: ReadCursor, offset: int, time_us: int) -> tuple[ChangeCause, int]:
     """Return why a coordinator responded with an offset, and the time of the commit or removal behind that."""
     commit = cursor.commits.latest
     if offset < 0 and cursor.commits.removal is not None:
@@ -23,12 +23,12 @@ def explain_offset(cursor: ReadCursor, offset: int, time_us: int) -> tuple[MoveC
 
 
 def passing_event(
-    cursor: ReadCursor, moves: Sequence[Move], offset: int, appended_us: int
-) -> Move | LedgerCommit | None:
-    """Return the move or commit that first took a group permanently past a record."""
+    cursor: ReadCursor, changes: Sequence[PositionChange], offset: int, appended_us: int
+) -> PositionChange | LedgerCommit | None:
+    """Return the position change or commit that first took a group permanently past a record."""
     # A former owner may still fetch from its old position, and nothing passes the record again after that.
-    returns_us = [move.time_us for move in moves if move.offset <= offset and move.time_us > appended_us]
-    earlier = [move for move in moves if move.time_us < appended_us]
+    returns_us = [change.time_us for change in changes if change.offset <= offset and change.time_us > appended_us]
+    earlier = [change for change in changes if change.time_us < appended_us]
     if (
         earlier
         and not returns_us
@@ -38,12 +38,14 @@ def passing_event(
         return earlier[-1]  # it went beyond the log end, and the log grew before its next fetch
     for since_us in (*reversed(returns_us), appended_us):
         jumps = (
-            move for move in moves if move.offset > offset and move.time_us >= since_us and move.cause != "refetch"
+            change
+            for change in changes
+            if change.offset > offset and change.time_us >= since_us and change.cause != "refetch"
         )
         commits = (
             commit for commit in cursor.commits.since_mark if commit.offset > offset and commit.time_us >= since_us
         )
-        events: list[Move | LedgerCommit] = [
+        events: list[PositionChange | LedgerCommit] = [
             event for event in (next(jumps, None), next(commits, None)) if event is not None
         ]
         if events:
