@@ -1,6 +1,7 @@
 """What counts as a record's delay, and the condition that limits it."""
 
 import asyncio
+import warnings
 from contextlib import suppress
 from random import Random
 
@@ -11,8 +12,10 @@ from tests.analysis.outages.test_outages import ONE_REPLICA, SHOP, WORKER, expec
 from tests.scenario.run.test_what_a_result_says import run
 from tests.testing.test_goals import outcome
 
-from fencepost import simulated
+from fencepost import PartialPass, simulated
+from fencepost.analysis.outages.backlog import PartitionBacklog
 from fencepost.analysis.outages.delay import Lane
+from fencepost.analysis.outages.read_delays import ReadDelays
 from fencepost.analysis.outages.wait_times import CELLS_MAX, WaitTimes, step_for
 from fencepost.scenario import ScenarioError
 
@@ -128,7 +131,8 @@ def test_instance_is_not_hidden_by_another_with_its_client_id(role, value):
             task.cancel()
 
     assert outcome(test, name=f"{role}-a").startswith("CheckFailed")
-    assert not outcome(test, name=f"{role}-b").startswith(("CheckFailed", "Inconclusive"))
+    with warnings.catch_warnings(action="ignore", category=PartialPass):  # the readers report no processing
+        assert outcome(test, name=f"{role}-b") == "passed"
 
 
 @pytest.mark.thorough
@@ -180,3 +184,14 @@ def test_lane_has_the_age_of_the_oldest_wait_in_bounded_memory(seed):
 def test_resampled_lane_keeps_its_peak_and_its_failures(columns):
     lane = Lane(1.0, (None, 0.5, 9.0, None, 2.0), (0, 1, 0, 0, 3)).resampled(columns, 5.0)
     assert (len(lane.waited_s), max(filter(None, lane.waited_s)), sum(lane.failed)) == (columns, 9.0, 4)
+
+
+def test_reports_out_of_order_or_before_their_append_finish_only_their_own_record():
+    backlog, waits, first = PartitionBacklog(), WaitTimes(0), 5_000_000_000
+    delays = ReadDelays(backlog, waits, first, began_us=0)
+    backlog.sent.put(first, 3, 10)
+    for offset in (first + 2, first + 3, 2**60, first):
+        delays.finish_only(offset, 30)
+    backlog.sent.put(first + 3, 2, 40)
+    assert delays.pending(committed_only=False, intact_from=0) == (2, 10)
+    assert (delays.finished, waits.longest_us) == (3, 20)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_right
 
+from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.outages.backlog import PartitionBacklog
 from fencepost.analysis.outages.send_times import NO_RECORD
 from fencepost.analysis.outages.wait_times import WaitTimes
@@ -25,8 +26,11 @@ class ReadDelays:
         """The number of records that it has finished."""
         self._start = self._next = start
         """No record from `_next` on has been finished or skipped."""
-        self._unfinished: set[int] = set()
+        self._unfinished = Ranges()
         """The records below `_next` that still wait, because the reader finishes records out of order."""
+        self._early: dict[int, int] = {}
+        """By offset: when a record was finished whose append is not in the trace yet, or never will be."""
+        self._examined_end = 0
         self._ends, self._times_us = array("q"), array("q")
         """Each value that `_next` has had, and since when."""
 
@@ -51,21 +55,27 @@ class ReadDelays:
         """Finish one record. One that a share consumer `is_released` continues to wait."""
         if not self.has_start:
             self.start_at(offset)
+        if self._early:
+            self._finish_early()
+        if offset >= self._backlog.sent.end:
+            if not is_released:
+                self._early.setdefault(offset, now_us)
+            return
         if offset >= self._next:
-            self._unfinished.update(range(self._next, offset + 1))
+            self._unfinished.add(self._next, offset + 1)
             self._add(self._backlog.sent.oldest_us(self._next, offset + 1), now_us)  # they have waited at least so long
             self._advance(offset + 1, now_us)
         if offset in self._unfinished and not is_released:
-            self._unfinished.remove(offset)
+            self._unfinished.remove(offset, offset + 1)
             self._finish(offset, now_us)
 
     def skip_to(self, offset: int, now_us: int) -> None:
         """End the waits of the records below an offset, which the reader is not going to get."""
         if not self.has_start:
             self.start_at(offset)
-        for skipped in [unfinished for unfinished in self._unfinished if unfinished < offset]:
-            self._unfinished.remove(skipped)
-            self._add(self._backlog.sent.at(skipped), now_us)
+        for skipped in self._unfinished.below(offset):
+            self._add(self._backlog.sent.oldest_us(skipped.start, skipped.stop), now_us)
+        self._unfinished = self._unfinished.within(offset)
         if offset > self._next:
             self._add(self._backlog.sent.oldest_us(self._next, offset), now_us)
             self._advance(offset, now_us)
@@ -74,7 +84,7 @@ class ReadDelays:
         """Wait again for the offsets that a new leader is going to reuse."""
         if end < self._next:
             self._start, self._next = min(self._start, end), end
-            self._unfinished = {offset for offset in self._unfinished if offset < end}
+            self._unfinished = self._unfinished.below(end)
             kept = bisect_right(self._ends, end)
             del self._ends[kept:], self._times_us[kept:]
 
@@ -93,24 +103,37 @@ class ReadDelays:
         """Return how many records still wait, and since when the oldest has.
 
         Below the offset `intact_from`, a record that the reader has passed may have been deleted or compacted instead.
+        Among those that existed when measuring began, it may have been a marker or an aborted one.
         """
         if not self.has_start:
             return 0, NO_RECORD
+        self._finish_early()
         sent, ranges = self._backlog.sent, self._backlog.awaited(self._next, committed_only=committed_only)
-        passed_us = [sent.at(offset) for offset in self._unfinished if offset >= intact_from]
-        count = sum(sent.count(*offsets) for offsets in ranges) + len(passed_us) - passed_us.count(NO_RECORD)
-        oldest_us = min([*passed_us, *(sent.oldest_us(*offsets) for offsets in ranges)], default=NO_RECORD)
-        return count, max(oldest_us, self._began_us)
+        ranges += [
+            (passed.start, passed.stop) for passed in self._unfinished.within(max(intact_from, sent.existing_end))
+        ]
+        oldest_us = min(sent.oldest_us(*offsets) for offsets in ranges)
+        return sum(sent.count(*offsets) for offsets in ranges), max(oldest_us, self._began_us)
+
+    def _finish_early(self) -> None:
+        if self._examined_end == self._backlog.sent.end:
+            return
+        self._examined_end = self._backlog.sent.end
+        traced = {offset: time_us for offset, time_us in self._early.items() if offset < self._backlog.sent.end}
+        remaining = {offset: time_us for offset, time_us in self._early.items() if offset not in traced}
+        self._early = {}
+        for offset, time_us in traced.items():
+            self.finish_only(offset, time_us)
+        self._early = remaining
 
     def _finish(self, offset: int, now_us: int) -> None:
         sent_us = self._backlog.sent.at(offset)
-        if sent_us != NO_RECORD:
-            self.finished += 1
-            self._waits.add(max(sent_us, self._began_us), now_us)
+        self.finished += sent_us != NO_RECORD
+        self._add(sent_us, now_us)
 
     def _add(self, sent_us: int, now_us: int) -> None:
         if sent_us != NO_RECORD:
-            self._waits.add(max(sent_us, self._began_us), now_us)
+            self._waits.add(min(max(sent_us, self._began_us), now_us), now_us)
 
     def _advance(self, offset: int, now_us: int) -> None:
         self._next = offset

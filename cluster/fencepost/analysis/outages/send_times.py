@@ -15,7 +15,9 @@ class SendTimes:
     """
 
     def __init__(self, existing_end: int = 0, existing_us: int = 0) -> None:
-        self._first, self._existing_us = existing_end, existing_us
+        self.existing_end, self._existing_us = existing_end, existing_us
+        self._first = existing_end
+        """The offset of the first of `_times_us`. On Apache Kafka, a topic may have billions of earlier records."""
         self._times_us = array("q")
 
     @property
@@ -26,28 +28,33 @@ class SendTimes:
     def at(self, offset: int) -> int:
         """Return when one record was sent."""
         index = offset - self._first
-        if index < 0:
-            return self._existing_us
-        return self._times_us[index] if index < len(self._times_us) else NO_RECORD
+        if 0 <= index < len(self._times_us):
+            return self._times_us[index]
+        return self._existing_us if offset < self.existing_end else NO_RECORD
 
     def oldest_us(self, first: int, end: int) -> int:
         """Return the earliest time in a range of offsets."""
-        if first < min(self._first, end):
+        if first < min(self.existing_end, end):
             return self._existing_us
         return min(self._between(first, end), default=NO_RECORD)
 
     def count(self, first: int, end: int) -> int:
         """Return the number of records in a range of offsets."""
         times_us = self._between(first, end)
-        return max(0, min(self._first, end) - first) + len(times_us) - times_us.count(NO_RECORD)
+        return max(0, min(self.existing_end, end) - first) + len(times_us) - times_us.count(NO_RECORD)
 
     def put(self, offset: int, count: int, time_us: int) -> None:
-        """Set the time of consecutive records."""
+        """Set the time of consecutive records, unless they existed when measuring began."""
+        if offset < self.existing_end:
+            return
+        if not self._times_us:
+            self._first = offset
+        elif offset < self._first:
+            self._first, self._times_us = offset, _gap(self._first - offset) + self._times_us
+        elif offset > self.end:
+            self._times_us += _gap(offset - self.end)
         index = offset - self._first
-        if index > len(self._times_us):
-            self._times_us += array("q", [NO_RECORD]) * (index - len(self._times_us))
-        if index >= 0:
-            self._times_us[index : index + count] = array("q", [time_us]) * count
+        self._times_us[index : index + count] = array("q", [time_us]) * count
 
     def backdate(self, offset: int, called_us: int) -> bool:
         """Give a known record the time of its call. Return whether that is earlier."""
@@ -59,8 +66,12 @@ class SendTimes:
 
     def truncate(self, end: int) -> None:
         """Remove the records from an offset on."""
-        self._first = min(self._first, end)
+        self.existing_end, self._first = min(self.existing_end, end), min(self._first, end)
         del self._times_us[end - self._first :]
 
     def _between(self, first: int, end: int) -> array[int]:
         return self._times_us[max(0, first - self._first) : max(0, end - self._first)]
+
+
+def _gap(count: int) -> array[int]:
+    return array("q", [NO_RECORD]) * count
