@@ -9,7 +9,7 @@ from fencepost.analysis.cluster.state import ClusterState
 def running_counts(trace, result):
     """Yield the disagreements. The ledger is compacted as it grows, like that of a supervisor."""
     state = ClusterState()
-    model = TraceModel(state, keeps_history=False, follows_reads=False)
+    model = TraceModel(state, keeps_details=False, follows_reads=False)
     ledger = model.ledger
     for number, traced in enumerate(trace):
         model.apply(traced)

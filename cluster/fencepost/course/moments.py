@@ -61,7 +61,7 @@ class MomentLocator:
             racks=spec.racks,
             passing=[step.id for step in plan.steps if step.verb == "produce"],
         )
-        self._model = TraceModel(self._state, keeps_history=False, follows_reads=False)
+        self._model = TraceModel(self._state, keeps_details=False, follows_reads=False)
         self._model.subscribe(self._steps.handlers)
         self._scope = Scope(self._state, self._bindings, clients=self._model.ledger.clients)
 

@@ -134,14 +134,14 @@ def _stored(trace: Sequence[Traced]) -> Counter[tuple[str, str]]:
 
 def step_times_s(trace: Sequence[Traced]) -> dict[str, float]:
     """Return when each step first fired."""
-    began_s, firings = faults_began_s(trace), reversed(Steps.of(trace).firings.items())
+    began_s, firings = faults_began_s(trace), reversed(Steps.of(trace).executions.items())
     return {base_step(name): one.fired_us / US_PER_SECOND - began_s for name, one in firings}
 
 
 def firings(trace: Sequence[Traced]) -> dict[str, StepHit]:
     """Return the firings by their IDs, such as `crash` and `crash/2`."""
     healed_us, found = healing_began_us(trace), {}
-    for name, firing in Steps.of(trace).firings.items():
+    for name, firing in Steps.of(trace).executions.items():
         text = f"hit {listed(sorted(firing.event.targets))}" if firing.event.targets else "fired"
         found[name] = StepHit(text, (healed_us - firing.fired_us) / US_PER_SECOND)
     return found
@@ -150,7 +150,7 @@ def firings(trace: Sequence[Traced]) -> dict[str, StepHit]:
 def step_outcomes(trace: Sequence[Traced]) -> dict[str, str]:
     """Return what became of each step that was due. Of a rejection, only the error counts, and not its message."""
     steps = Steps.of(trace)
-    outcomes = dict.fromkeys(map(base_step, steps.firings), "fired") | dict.fromkeys(steps.timed_out, "timed out")
+    outcomes = dict.fromkeys(map(base_step, steps.executions), "fired") | dict.fromkeys(steps.timed_out, "timed out")
     rejections: dict[str, set[str]] = {}
     for firing, outcome in [*steps.refused.items(), *steps.outcomes.items()]:
         if outcome.startswith(REFUSED):

@@ -24,7 +24,7 @@ from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.lab import LAB, USAGE, LabError, StoredReplica
 from fencepost.lab.supervisor.server import Supervisor
 from fencepost.lab.supervisor.trace_log import TraceCheckpoint, TraceLog
-from fencepost.lab.supervisor.trace_segments import HistoryGone
+from fencepost.lab.supervisor.trace_segments import TraceGone
 from fencepost.runtime.collector import keep_existing_objects
 from fencepost.scenario import Run
 from fencepost.scenario.language.conditions.expressions import Vocabulary
@@ -114,7 +114,7 @@ class LiveChecks:
                 evaluate_invariants=evaluate_invariants,
                 timeout_s=timeout_s,
             )
-        except HistoryGone as gone:
+        except TraceGone as gone:
             run = await evaluate_invariants()
             return GoalResult(_without_history(replace(run, checks=(own_check(goal), *run.checks)), str(gone)))
 
@@ -140,17 +140,17 @@ class LiveChecks:
         return await asyncio.to_thread(render_report, document, Run(run.result, trace))
 
     async def _settle(self, start: TraceCheckpoint) -> None:
-        """Wait until the trace has all that has happened. Raises HistoryGone if it has a gap since `start`."""
+        """Wait until the trace has all that has happened. Raises TraceGone if it has a gap since `start`."""
         await self._supervisor.faults.refresh()
         await self._target.settle()
         if (gap := self._target.tracing.merge.gap) is not None and gap.until_us >= start.time_us:
-            raise HistoryGone(gap.cause)
+            raise TraceGone(gap.cause)
 
     async def _evaluate(self, checks: Sequence[PlannedCheck], bindings: Bindings, start: TraceCheckpoint) -> Run:
         try:
             await self._settle(start)
             return await self._replay(checks, bindings, start, await self._log.events_since(start))
-        except HistoryGone as gone:
+        except TraceGone as gone:
             run = await self._replay(checks, bindings, self._log.checkpoint(), [])
             return Run(_without_history(run.result, str(gone)), run.trace)
 

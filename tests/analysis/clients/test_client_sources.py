@@ -17,10 +17,10 @@ from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordSe
 SECOND = 1_000_000
 
 
-def followed(*events, keeps_history=True):
+def followed(*events, keeps_details=True):
     """Apply events, each given as seconds, node and event."""
-    model, ended = TraceModel(ClusterState(), keeps_history=keeps_history), []
-    tracker = OutageTracker(model) if keeps_history else None
+    model, ended = TraceModel(ClusterState(), keeps_details=keeps_details), []
+    tracker = OutageTracker(model) if keeps_details else None
     model.ledger.clients.on.ended.append(ended.append)
     for at_s, node, event in ((0, "lab", PhaseBegan("faults")), *events):
         model.apply(Traced(round(at_s * SECOND), node, event))
@@ -58,7 +58,7 @@ def test_send_is_reported_once_by_the_best_source(source):
 @pytest.mark.parametrize("source", SOURCES)
 def test_supervisor_keeps_no_finished_send(source):
     failure = (4, "p", RecordSent("orders", 0, "w")), (5, "p", RecordUnknown("orders", 0, "w", "Timeout"))
-    clients = followed(*SOURCES[source], *failure, keeps_history=False).clients
+    clients = followed(*SOURCES[source], *failure, keeps_details=False).clients
     assert not (clients.failures or clients.histories.sends or any(client.pending for client in clients.named("shop")))
 
 

@@ -12,7 +12,7 @@ def steps_of(*events):
 def test_repeated_step_has_the_times_of_its_first_firing():
     steps = steps_of(StepFired("a", "kill", ()), StepEnded("a", "healed"), StepFired("a/2", "kill", ()))
     assert (steps.fired_us("a"), steps.ended_us("a"), steps.times_fired("a")) == (0, 1, 2)
-    assert [one.ended_us for one in steps.firings.values()] == [1, None]
+    assert [one.ended_us for one in steps.executions.values()] == [1, None]
 
 
 def test_timeout_is_not_an_end_and_a_rejection_is():

@@ -13,7 +13,7 @@ from fencepost.base.trace.transactions import TransactionEnded
 
 def ledger_after(steps):
     state = ClusterState()
-    model = TraceModel(state, keeps_history=False, follows_reads=False)
+    model = TraceModel(state, keeps_details=False, follows_reads=False)
     ledger = model.ledger
     started = [(f"b{number}", NodeStarted(number, ("broker",))) for number in (1, 2, 3)]
     for time_us, (node, event) in enumerate([*started, *BEGUN, *steps]):
@@ -44,6 +44,6 @@ def test_lost_records_stay_lost_when_their_topic_is_deleted_and_created_again():
 def test_compaction_keeps_a_fixed_number_of_transactions_and_all_lost_ones(monkeypatch, count):
     monkeypatch.setattr(acknowledgements, "_TRANSACTIONAL_BATCHES_KEPT", 5)
     monkeypatch.setattr(acknowledgements, "_RANGES_KEPT", 20)
-    (account,) = ledger_after(transactions(count)).acknowledgements._accounts.values()
+    (account,) = ledger_after(transactions(count)).acknowledgements._by_log.values()
     assert [len(offsets) for offsets in account.acknowledged.values()] == [20]
     assert ledger_after([*transactions(count), *FAILOVER]).acknowledgements.lost_total() == count

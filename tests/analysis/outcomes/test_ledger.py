@@ -10,7 +10,7 @@ from tests.scenario.run.test_evidence import document
 from fencepost.analysis.cluster.event_text import phrase
 from fencepost.analysis.cluster.setting import ClientSetting, Setting
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.outcomes.accounts.groups import account_for_workloads
+from fencepost.analysis.outcomes.accounting.groups import account_for_workloads
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.history import check_trace
 from fencepost.analysis.outcomes.scope import CheckScope

@@ -8,7 +8,7 @@ import pytest
 from fencepost.base.trace.events import BatchAppended, PhaseBegan, Traced
 from fencepost.base.trace_lines import encode_lines
 from fencepost.lab import LabError
-from fencepost.lab.supervisor.trace_segments import HistoryGone, TraceSegments, follow_segments
+from fencepost.lab.supervisor.trace_segments import TraceGone, TraceSegments, follow_segments
 
 LIMIT_BYTES = 20_000
 SNAPSHOT = [Traced(0, "lab", PhaseBegan("snapshot"))]
@@ -39,7 +39,7 @@ def test_oldest_segments_are_deleted_at_the_limit(tmp_path):
     append(segments, range(1000, 1100))
     assert LIMIT_BYTES * 0.7 < sum(file.stat().st_size for file in tmp_path.iterdir()) <= LIMIT_BYTES
     assert read(segments, position) == list(range(1000, 1100))
-    with pytest.raises(HistoryGone, match="reached its limit"):
+    with pytest.raises(TraceGone, match="reached its limit"):
         read(segments, 0)
 
 
@@ -62,7 +62,7 @@ def test_long_disk_outage_loses_only_earlier_history(tmp_path, monkeypatch):
     position = segments.end
     append(segments, range(100, 150))
     assert read(segments, position) == list(range(100, 150))
-    with pytest.raises(HistoryGone, match="No space left"):
+    with pytest.raises(TraceGone, match="No space left"):
         read(segments, 0)
 
 
@@ -71,7 +71,7 @@ def test_damaged_segment_is_reported_as_missing_history(tmp_path, damage):
     segments = TraceSegments(tmp_path, LIMIT_BYTES)
     append(segments, range(50))
     damage(min(tmp_path.iterdir()))
-    with pytest.raises(HistoryGone):
+    with pytest.raises(TraceGone):
         read(segments, 0)
 
 

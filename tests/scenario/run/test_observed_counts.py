@@ -37,7 +37,7 @@ def test_brokers_and_workloads_agree_under_faults() -> None:
     document = yaml.safe_load(SCENARIO)
     run = run_in_simulation(make_plan(document), 1, "", is_hashing=False)
     state = ClusterState(clients=list(document["clients"]))
-    model = TraceModel(state, keeps_history=False, follows_reads=False)
+    model = TraceModel(state, keeps_details=False, follows_reads=False)
     ledger = model.ledger
     for traced in run.trace:
         model.apply(traced)

@@ -24,7 +24,7 @@ from fencepost.analysis.clients.recorded.cursors import RecordedCursor
 from fencepost.analysis.cluster.setting import TopicSetting
 from fencepost.analysis.logs.batch import Attempt, Rejection
 from fencepost.analysis.logs.timeline import DiskFault, Leadership
-from fencepost.analysis.outcomes.accounts.workloads import batches_of
+from fencepost.analysis.outcomes.accounting.workloads import batches_of
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.history import Finding
 from fencepost.analysis.outcomes.history.operations import OK

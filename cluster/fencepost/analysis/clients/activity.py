@@ -18,20 +18,20 @@ from fencepost.base.trace.selection import select
 class Clients:
     """The clients of a trace. Subscribe to what they do through `on`.
 
-    Without `keeps_history`, memory does not grow with the number of records: there are no `failures`, a send is located
+    Without `keeps_details`, memory does not grow with the number of records: there are no `failures`, a send is located
     only by a history, and the brokers' requests are not followed.
     """
 
-    def __init__(self, state: ClusterView | None = None, *, keeps_history: bool = True) -> None:
+    def __init__(self, state: ClusterView | None = None, *, keeps_details: bool = True) -> None:
         view = state or ClusterView()
         self.on = Subscribers()
-        self.workloads = Workloads(self.on, lambda name: name in view.observed, keeps_history=keeps_history)
-        self.histories = Histories(self.on, keeps_history=keeps_history)
+        self.workloads = Workloads(self.on, lambda name: name in view.observed, keeps_details=keeps_details)
+        self.histories = Histories(self.on, keeps_details=keeps_details)
         self.requests = Requests(self.on, view, self.workloads)
         self.failures: list[Send] = []
         """The records that ended without an acknowledgement according to their producers, in that order."""
         self.handlers: list[Handlers] = [self.workloads.handlers, self.histories.handlers]
-        if keeps_history:
+        if keeps_details:
             self.handlers.append(self.requests.handlers)
             self.on.opened.append(self.requests.on_opened)
             self.on.ended.append(self._keep_failure)

@@ -34,8 +34,8 @@ from fencepost.base.trace.transactions import TransactionStateChanged
 class GroupCursors:
     """The cursor of each group in each partition."""
 
-    def __init__(self, timeline: Timeline, connections: Connections, *, keeps_history: bool) -> None:
-        self._keeps_history = keeps_history
+    def __init__(self, timeline: Timeline, connections: Connections, *, keeps_details: bool) -> None:
+        self._keeps_details = keeps_details
         self._timeline = timeline
         self.cursors: defaultdict[TopicPartition, dict[str, ReadCursor]] = defaultdict(dict)
         """By partition and group."""
@@ -77,7 +77,7 @@ class GroupCursors:
     def _commit(self, cursor: ReadCursor, commit: LedgerCommit) -> None:
         cursor.commits.latest, cursor.commits.removal, cursor.commits.loaded = commit, None, None
         self._committing[cursor.group][cursor] = None
-        if self._keeps_history:
+        if self._keeps_details:
             cursor.commits.since_mark.append(commit)
         log = self._log(cursor.key)
         if log is None:
@@ -118,7 +118,7 @@ class GroupCursors:
     def _explain_response(self, cursor: ReadCursor, offset: int, time_us: int) -> tuple[ChangeCause, int]:
         """Record and return why a coordinator responded with an offset."""
         reason = explain_offset(cursor, offset, time_us)
-        if self._keeps_history:
+        if self._keeps_details:
             cursor.commits.explanations[time_us, offset] = reason
         return reason
 

@@ -35,11 +35,11 @@ _REPEATABLE_SENDS_MAX = 1000
 
 
 class Histories:
-    """The instances and sends since the last mark. Without `keeps_history`, only the unfinished ones are kept."""
+    """The instances and sends since the last mark. Without `keeps_details`, only the unfinished ones are kept."""
 
-    def __init__(self, subscribers: Subscribers, *, keeps_history: bool) -> None:
+    def __init__(self, subscribers: Subscribers, *, keeps_details: bool) -> None:
         self._subscribers = subscribers
-        self._keeps_history = keeps_history
+        self._keeps_details = keeps_details
         self.instances: dict[str, Client] = {}
         self.sends: dict[tuple[str, int], Send] = {}
         """By instance name and serial number, in the order of the calls."""
@@ -110,7 +110,7 @@ class Histories:
         if client is not None and client.closed_us is None:
             client.closed_us = traced.time_us
             self._subscribers.interrupt(client, traced.time_us, "closed")
-            if not self._keeps_history:
+            if not self._keeps_details:
                 del self.instances[traced.node]
 
     def _on_faulted(self, traced: Traced, event: ClientFaulted) -> None:
@@ -168,7 +168,7 @@ class Histories:
                 self._index(send)
 
     def _index(self, send: Send) -> None:
-        if self._keeps_history and send.checksum >= 0:
+        if self._keeps_details and send.checksum >= 0:
             self._unlocated[send.partition.topic, crc_of(send.checksum)][send] = None
 
     def _remove_from_index(self, send: Send) -> None:
@@ -182,7 +182,7 @@ class Histories:
         send = self.sends.get((traced.node, event.serial))
         if send is None or send.outcome:
             return
-        if not self._keeps_history:
+        if not self._keeps_details:
             del self.sends[traced.node, event.serial]
         send.producer.pending.pop(event.serial, None)
         send.outcome, send.ended_us, send.error, send.offset = event.outcome, traced.time_us, event.error, event.offset

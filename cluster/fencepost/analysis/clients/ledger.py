@@ -2,7 +2,7 @@
 
 Every record has exactly one outcome in its log, and one for each group that consumes it. The outcomes add up, and a
 record without evidence is `unknown`. This package collects the evidence. `progress` derives the outcomes for groups,
-`acknowledgements` the running counts of producers, and `outcomes.accounts` the final outcomes in logs. Checks,
+`acknowledgements` the running counts of producers, and `outcomes.accounting` the final outcomes in logs. Checks,
 conditions, counts and reports are queries on them.
 
 A record is identified by its offset and the leader that appended it, because an offset is reused after a truncation.
@@ -41,25 +41,25 @@ __all__ = ["Ledger", "LedgerBatch"]
 class Ledger:
     """A `TraceModel` passes it every event, after the timeline's model has applied that event.
 
-    Without `keeps_history`, it omits the individual batches and commits. That suffices for `acknowledgements` and the
+    Without `keeps_details`, it omits the individual batches and commits. That suffices for `acknowledgements` and the
     outcomes of groups, but not for those of logs or for causes.
     """
 
-    def __init__(self, timeline: Timeline, *, keeps_history: bool = True) -> None:
+    def __init__(self, timeline: Timeline, *, keeps_details: bool = True) -> None:
         self.timeline = timeline
         self.connections = Connections()
         self.transactions = LedgerTransactions(timeline)
-        self.writes = Writes(timeline, self.connections, self.transactions, keeps_history=keeps_history)
+        self.writes = Writes(timeline, self.connections, self.transactions, keeps_details=keeps_details)
         self.acknowledgements = Acknowledgements(timeline, self.writes, self.transactions)
-        self.clients = Clients(timeline.model, keeps_history=keeps_history)
+        self.clients = Clients(timeline.model, keeps_details=keeps_details)
         Counts(timeline.model, self.clients)
         self.histories = self.clients.histories
         confirmations = Confirmations(self.clients, self.writes, self.transactions)
-        self.shares = LedgerShares(timeline, keeps_history=keeps_history)
-        self.reads = LedgerReads(timeline, self.connections, self.shares, keeps_history=keeps_history)
+        self.shares = LedgerShares(timeline, keeps_details=keeps_details)
+        self.reads = LedgerReads(timeline, self.connections, self.shares, keeps_details=keeps_details)
         self.repetitions = Repetitions(self.connections)
         writers = timeline, self.connections, self.transactions, self.writes, self.acknowledgements, confirmations
         self.write_handlers: list[Handlers] = [*(part.handlers for part in writers), *self.clients.handlers]
         self.read_handlers: list[Handlers] = [self.shares.handlers, self.reads.handlers]
-        if keeps_history:
+        if keeps_details:
             self.read_handlers.append(self.repetitions.handlers)

@@ -104,9 +104,9 @@ class ShareCursor(Struct, eq=False):
 class LedgerShares:
     """The cursors of all share groups."""
 
-    def __init__(self, timeline: Timeline, *, keeps_history: bool) -> None:
+    def __init__(self, timeline: Timeline, *, keeps_details: bool) -> None:
         self._timeline = timeline
-        self._keeps_history = keeps_history
+        self._keeps_details = keeps_details
         self.cursors: dict[tuple[str, PartitionLog], ShareCursor] = {}
         self.clients: dict[str, dict[str, None]] = {}
         """The client IDs of each share group."""
@@ -172,7 +172,7 @@ class LedgerShares:
         records = cursor.records[appender]
         if event.offset in records.processed:
             records.processed_again.setdefault(event.offset, time_us)
-        elif self._keeps_history:
+        elif self._keeps_details:
             cursor.first_reports.append(Report(appender, event.offset, time_us))
         records.processed.add(event.offset, event.offset + 1)
 
@@ -223,7 +223,7 @@ class LedgerShares:
             return
         cursor.leader_epoch = event.leader_epoch
         cursor.first_start = min(cursor.first_start or 0, event.start_offset)
-        if not self._keeps_history:
+        if not self._keeps_details:
             cursor.starts.clear()
         cursor.starts.append(TimedOffset(event.start_offset, traced.time_us))
         cursor.locks = {offset: lock for offset, lock in cursor.locks.items() if offset >= event.start_offset}
@@ -251,7 +251,7 @@ class LedgerShares:
             for span in again:
                 records.redelivered.add(span.start, span.stop)
             records.delivered.add(offsets.start, offsets.stop)
-            if self._keeps_history:
+            if self._keeps_details:
                 cursor.deliveries_us.append((traced.time_us, len(offsets) - len(again)))
 
     def _on_acknowledged(self, traced: Traced, event: ShareRecordsAcknowledged) -> None:

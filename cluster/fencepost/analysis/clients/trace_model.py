@@ -27,12 +27,12 @@ _REPLICATED_KINDS = frozenset((BatchAppended.kind, HighWatermarkAdvanced.kind))
 class TraceModel:
     """Owns a cluster's state and its ledger. Subscribers read both, and must not change either.
 
-    See `Ledger` for `keeps_history`. Without `follows_reads`, the ledger's `reads` and `shares` stay empty.
+    See `Ledger` for `keeps_details`. Without `follows_reads`, the ledger's `reads` and `shares` stay empty.
     """
 
-    def __init__(self, state: ClusterState, *, keeps_history: bool = True, follows_reads: bool = True) -> None:
+    def __init__(self, state: ClusterState, *, keeps_details: bool = True, follows_reads: bool = True) -> None:
         self.state = state
-        self.ledger = Ledger(Timeline(state.setting, state), keeps_history=keeps_history)
+        self.ledger = Ledger(Timeline(state.setting, state), keeps_details=keeps_details)
         self._handlers: defaultdict[str, tuple[Handler, ...]] = defaultdict(tuple)
         self._follower_handlers: defaultdict[str, tuple[Handler, ...]] = defaultdict(tuple)
         """The part of `_handlers` that is not `LeaderOnly`."""

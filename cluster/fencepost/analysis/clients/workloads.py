@@ -37,11 +37,11 @@ class Workloads:
     """`is_seen_by_brokers` tells whether brokers trace a client's requests. Apache Kafka's do not."""
 
     def __init__(
-        self, subscribers: Subscribers, is_seen_by_brokers: Callable[[str], bool], *, keeps_history: bool
+        self, subscribers: Subscribers, is_seen_by_brokers: Callable[[str], bool], *, keeps_details: bool
     ) -> None:
         self._subscribers = subscribers
         self._is_seen_by_brokers = is_seen_by_brokers
-        self._keeps_history = keeps_history
+        self._keeps_details = keeps_details
         self.clients: dict[str, Client] = {}
         self._topics: dict[str, str] = {}
         self._is_run_ending = False
@@ -121,7 +121,7 @@ class Workloads:
             called_us, waiting_us = blocked.called_us, now_us if blocked.waiting_us is None else blocked.waiting_us
         send = Send(producer, partition_key(event.topic, event.partition), called_us, waiting_us, event, now_us)
         producer.pending[event.value] = send
-        if self._keeps_history:
+        if self._keeps_details:
             self._unlocated[event.value] = send
         if producer.transactional_id:
             if self._is_seen_by_brokers(producer.name):

@@ -1,6 +1,6 @@
 """The one record of a run's steps: when each fired and ended, whether it was rejected, and what it hit.
 
-A repeated step fires as `crash`, `crash/2` and so on. Queries take the base ID, `crash`, and cover all its firings.
+A repeated step fires as `crash`, `crash/2` and so on. Queries take the base ID, `crash`, and cover all its executions.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from fencepost.base.trace.faults import FaultHits
 from fencepost.base.trace.selection import select
 
 
-class Firing(Struct):
-    """One firing of a step. It has no end while its fault is active, or if its action has no duration."""
+class StepExecution(Struct):
+    """One execution of a step. It has no end while its fault is active, or if its action has no duration."""
 
     event: StepFired
     fired_us: int
@@ -27,17 +27,17 @@ class Steps:
     """The steps so far."""
 
     def __init__(self) -> None:
-        self.firings: dict[str, Firing] = {}
-        """By the ID of each firing, in order."""
+        self.executions: dict[str, StepExecution] = {}
+        """By the ID of each execution, in order."""
         self.timed_out: dict[str, None] = {}
         """The steps whose condition or selector did not match in time."""
         self.refused: dict[str, str] = {}
         """The operator steps that the cluster rejected, each with its outcome."""
         self.outcomes: dict[str, str] = {}
-        """By the ID of each firing that has ended or timed out."""
+        """By the ID of each execution that has ended or timed out."""
         self.hits: dict[str, int] = {}
-        """The most hits that a firing of each step has reported so far."""
-        self._by_step: dict[str, list[Firing]] = {}
+        """The most hits that an execution of each step has reported so far."""
+        self._by_step: dict[str, list[StepExecution]] = {}
         self._ended_us: dict[str, int] = {}
         self._final_hits: list[tuple[int, FaultHits]] = []
         self.handlers: Handlers = {
@@ -55,8 +55,8 @@ class Steps:
         return steps
 
     def _on_fired(self, traced: Traced, event: StepFired) -> None:
-        firing = self.firings[event.step] = Firing(event, traced.time_us)
-        self._by_step.setdefault(base_step(event.step), []).append(firing)
+        execution = self.executions[event.step] = StepExecution(event, traced.time_us)
+        self._by_step.setdefault(base_step(event.step), []).append(execution)
 
     def _on_hits(self, traced: Traced, event: FaultHits) -> None:
         step = base_step(event.step)
@@ -67,8 +67,8 @@ class Steps:
     def _on_ended(self, traced: Traced, event: StepEnded) -> None:
         time_us = traced.time_us
         self.outcomes.setdefault(event.step, event.outcome)
-        if event.step in self.firings and self.firings[event.step].ended_us is None:
-            self.firings[event.step].ended_us = time_us
+        if event.step in self.executions and self.executions[event.step].ended_us is None:
+            self.executions[event.step].ended_us = time_us
         if event.outcome == TIMED_OUT:
             self.timed_out[base_step(event.step)] = None
             return
@@ -81,7 +81,7 @@ class Steps:
         return self._by_step[step][0].fired_us if step in self._by_step else None
 
     def ended_us(self, step: str) -> int | None:
-        """Return when a firing of a step first ended. A timeout is not an end."""
+        """Return when an execution of a step first ended. A timeout is not an end."""
         return self._ended_us.get(step)
 
     def times_fired(self, step: str) -> int:

@@ -9,7 +9,7 @@ from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.clients.remedies import how_to_report
 from fencepost.analysis.cluster.built_in import is_built_in
 from fencepost.analysis.logs.connections import ObservedConnection
-from fencepost.analysis.outcomes.accounts.processing import processing_orders
+from fencepost.analysis.outcomes.accounting.processing import processing_orders
 from fencepost.analysis.outcomes.evidence import Consumption, Evidence
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import LoginFailed, RequestFailed

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from msgspec import Struct
 
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.cluster.state import ClusterState
@@ -56,7 +56,7 @@ class Invariant:
         self.model = ClusterState()
         self.violations: list[Violation] = []
         self.count = 0
-        self.doubts: list[Doubt] = []
+        self.doubts: list[InconclusiveReason] = []
         """Why the evidence cannot rule out a violation."""
 
     def begin(self, setting: Setting, model: ClusterState) -> None:

@@ -14,12 +14,12 @@ from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.invariants.invariant import Invariant
-from fencepost.analysis.outcomes.accounts.duplicates import find_duplicates
-from fencepost.analysis.outcomes.accounts.groups import account_for_groups, account_for_workloads, totals
-from fencepost.analysis.outcomes.accounts.logs import Counts, LogAccounts, stored_records
-from fencepost.analysis.outcomes.accounts.order import find_reordering
-from fencepost.analysis.outcomes.accounts.share_groups import account_for_share_groups
-from fencepost.analysis.outcomes.accounts.workloads import compare_reports, count_workloads, history_findings
+from fencepost.analysis.outcomes.accounting.duplicates import find_duplicates
+from fencepost.analysis.outcomes.accounting.groups import account_for_groups, account_for_workloads, totals
+from fencepost.analysis.outcomes.accounting.logs import Counts, LogAccounting, stored_records
+from fencepost.analysis.outcomes.accounting.order import find_reordering
+from fencepost.analysis.outcomes.accounting.share_groups import account_for_share_groups
+from fencepost.analysis.outcomes.accounting.workloads import compare_reports, count_workloads, history_findings
 from fencepost.analysis.outcomes.counts import TopicRecords
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.history import Findings, HistoryOperation
@@ -58,7 +58,7 @@ class InvariantSet:
         invariant.begin(self.setting, then)
         handlers = invariant.handlers
         if handlers:
-            replay = TraceModel(then, keeps_history=False, follows_reads=False)
+            replay = TraceModel(then, keeps_details=False, follows_reads=False)
             replay.subscribe(handlers)
             for traced in self.trace:
                 replay.apply(traced)
@@ -89,7 +89,7 @@ class InvariantSet:
         self.operations = operations if history is None else history.history
         versions = self._versions(read_us) if history is None else history.versions
         losses = LossCauses(self.timeline, self.setting, start_us)
-        logs, traced = LogAccounts(evidence, versions, losses), Causes(evidence, versions, losses)
+        logs, traced = LogAccounting(evidence, versions, losses), Causes(evidence, versions, losses)
         if history is None:
             explain, reported = traced.explain, compare_reports(evidence, self.operations, versions, logs)
         else:

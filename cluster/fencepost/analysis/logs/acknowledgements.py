@@ -43,7 +43,7 @@ class LostRange(NamedTuple):
     end: int
 
 
-class _Account(Struct):
+class _AcknowledgedOffsets(Struct):
     """One log's acknowledgements since the last mark."""
 
     acknowledged: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))
@@ -65,7 +65,7 @@ class Acknowledgements:
         self._timeline = timeline
         self._writes = writes
         self._transactions = transactions
-        self._accounts: defaultdict[PartitionLog, _Account] = defaultdict(_Account)
+        self._by_log: defaultdict[PartitionLog, _AcknowledgedOffsets] = defaultdict(_AcknowledgedOffsets)
         self._is_final = False
         self.changed: dict[TopicPartition, None] = {}
         """The partitions whose losses may have changed without an election. The reader clears it."""
@@ -81,25 +81,25 @@ class Acknowledgements:
 
     def lost_total(self) -> int | None:
         """Count the lost records. None if nothing was acknowledged, or a partition with such records has no leader."""
-        keys = (log.key for log in self._accounts if log.removal is None)
-        if not self._accounts or any(self._timeline.model.acting_leader(key) is None for key in keys):
+        keys = (log.key for log in self._by_log if log.removal is None)
+        if not self._by_log or any(self._timeline.model.acting_leader(key) is None for key in keys):
             return None
-        return sum(lost.end - lost.first for log in self._accounts for lost in self._lost(log))
+        return sum(lost.end - lost.first for log in self._by_log for lost in self._lost(log))
 
     def lost(self, key: TopicPartition, elected: EpochRuns | None = None) -> list[LostRange]:
         """Return a partition's lost records. `elected` is the log of a replica that is about to lead."""
         log = self._timeline.current(key)
-        return [] if log is None or log not in self._accounts else self._lost(log, elected)
+        return [] if log is None or log not in self._by_log else self._lost(log, elected)
 
     def _lost(self, log: PartitionLog, elected: EpochRuns | None = None) -> list[LostRange]:
-        account = self._accounts[log]
+        acked = self._by_log[log]
         missing = {
-            leader: offsets - log.surviving(leader, elected) - account.aborted_offsets[leader]
-            for leader, offsets in account.acknowledged.items()
+            leader: offsets - log.surviving(leader, elected) - acked.aborted_offsets[leader]
+            for leader, offsets in acked.acknowledged.items()
         }
         self._remove_other_attempts(log, missing, elected)
         discarded = []
-        for batch in account.unsettled_batches():
+        for batch in acked.unsettled_batches():
             first, end = batch.offsets.start, batch.offsets.stop
             is_lost = self._transactions.absence(batch, is_final=self._is_final) == "gone"
             if batch.is_discarded:
@@ -108,7 +108,7 @@ class Acknowledgements:
             elif batch.leader not in missing:
                 continue
             elif is_lost or (self._is_final and self._transactions.has_lost_marker(batch)):
-                missing[batch.leader] |= account.acknowledged[batch.leader].within(first, end)
+                missing[batch.leader] |= acked.acknowledged[batch.leader].within(first, end)
             elif self._transactions.is_undecided(batch):
                 missing[batch.leader].remove(first, end)
         found = [LostRange(leader.epoch, gap.start, gap.stop) for leader, gaps in missing.items() for gap in gaps]
@@ -136,12 +136,12 @@ class Acknowledgements:
         client's records would seem to have a single copy.
         """
         log = self._timeline.current(key)
-        account = None if log is None else self._accounts.get(log)
-        if account is None or not account.has_workload:
+        acked = None if log is None else self._by_log.get(log)
+        if acked is None or not acked.has_workload:
             return 0
         return sum(
             len(offsets.within(max(first, start), end))
-            for leader, offsets in account.acknowledged.items()
+            for leader, offsets in acked.acknowledged.items()
             if offsets.end > first
             for start, end, epoch in replica.runs()
             if leader.epoch == epoch and end > first
@@ -149,46 +149,46 @@ class Acknowledgements:
 
     def compact(self) -> None:
         """Release the batches that no later query needs, so that memory does not grow with the number of records."""
-        for log, account in self._accounts.items():
-            for leader, offsets in account.aborted_offsets.items():
-                account.acknowledged[leader] -= offsets
+        for log, acked in self._by_log.items():
+            for leader, offsets in acked.aborted_offsets.items():
+                acked.acknowledged[leader] -= offsets
             recent = (
-                batch for batch in account.transactional[-_TRANSACTIONAL_BATCHES_KEPT:] if batch not in account.aborted
+                batch for batch in acked.transactional[-_TRANSACTIONAL_BATCHES_KEPT:] if batch not in acked.aborted
             )
-            account.transactional = list(dict.fromkeys([*account.unsettled_batches(), *recent]))
-            account.aborted.clear()
-            account.aborted_offsets.clear()
-            for leader, offsets in account.acknowledged.items():
+            acked.transactional = list(dict.fromkeys([*acked.unsettled_batches(), *recent]))
+            acked.aborted.clear()
+            acked.aborted_offsets.clear()
+            for leader, offsets in acked.acknowledged.items():
                 if newest_dropped := next(islice(reversed(offsets), _RANGES_KEPT, None), None):
-                    needed = Ranges(*(batch.offsets for batch in account.transactional if batch.leader is leader))
-                    account.acknowledged[leader] -= log.surviving(leader).below(newest_dropped.stop) - needed
-        self._writes.compact([batch for account in self._accounts.values() for batch in account.transactional])
+                    needed = Ranges(*(batch.offsets for batch in acked.transactional if batch.leader is leader))
+                    acked.acknowledged[leader] -= log.surviving(leader).below(newest_dropped.stop) - needed
+        self._writes.compact([batch for acked in self._by_log.values() for batch in acked.transactional])
         self._timeline.compact()
 
-    def _settle(self, account: _Account, producer_id: int) -> None:
+    def _settle(self, acked: _AcknowledgedOffsets, producer_id: int) -> None:
         """Evaluate a producer's unsettled batches."""
         unsettled = []
-        for batch in account.unsettled.pop(producer_id, ()):
+        for batch in acked.unsettled.pop(producer_id, ()):
             if self._transactions.absence(batch, is_final=self._is_final) == "aborted":
-                account.aborted[batch] = None
+                acked.aborted[batch] = None
                 self._count_aborted(batch, batch.event.count)
                 if not batch.is_discarded:
-                    account.aborted_offsets[batch.leader].add(batch.offsets.start, batch.offsets.stop)
+                    acked.aborted_offsets[batch.leader].add(batch.offsets.start, batch.offsets.stop)
             elif not self._transactions.is_visible(batch):
                 unsettled.append(batch)
         if unsettled:
-            account.unsettled[producer_id] = unsettled
+            acked.unsettled[producer_id] = unsettled
 
-    def _settle_again(self, account: _Account) -> None:
+    def _settle_again(self, acked: _AcknowledgedOffsets) -> None:
         """Evaluate all transactional batches, because a new leader may lack any of their markers."""
-        for batch in account.aborted:
+        for batch in acked.aborted:
             self._count_aborted(batch, -batch.event.count)
-        account.aborted, account.unsettled = {}, {}
-        account.aborted_offsets.clear()
-        for batch in account.transactional:
-            account.unsettled.setdefault(batch.event.producer_id, []).append(batch)
-        for producer_id in list(account.unsettled):
-            self._settle(account, producer_id)
+        acked.aborted, acked.unsettled = {}, {}
+        acked.aborted_offsets.clear()
+        for batch in acked.transactional:
+            acked.unsettled.setdefault(batch.event.producer_id, []).append(batch)
+        for producer_id in list(acked.unsettled):
+            self._settle(acked, producer_id)
 
     def _count_aborted(self, batch: LedgerBatch, count: int) -> None:
         self._timeline.model.observed[batch.event.client].aborted += count
@@ -203,66 +203,66 @@ class Acknowledgements:
             return
         client.acks.mark(batch.acknowledged_us, event.count)
         if is_observed and not batch.is_discarded:
-            self._accounts[log].acknowledged[batch.leader].add(event.base_offset, event.base_offset + event.count)
+            self._by_log[log].acknowledged[batch.leader].add(event.base_offset, event.base_offset + event.count)
         if event.transactional_id and (is_observed or not batch.is_discarded):
-            account = self._accounts[log]
-            account.transactional.append(batch)
-            account.unsettled.setdefault(event.producer_id, []).append(batch)
+            acked = self._by_log[log]
+            acked.transactional.append(batch)
+            acked.unsettled.setdefault(event.producer_id, []).append(batch)
             if self._transactions.marker(batch) is not None:  # the response was late
-                self._settle(account, event.producer_id)
+                self._settle(acked, event.producer_id)
         if batch.leader is not log.leaders[-1]:
             self.changed[log.key] = None
 
     def _withdraw(self, batch: LedgerBatch) -> None:
         """Stop counting an acknowledgement that did not reach its client."""
-        account = self._accounts.get(batch.log)
-        if account is None or batch.event.base_offset not in account.acknowledged[batch.leader]:
+        acked = self._by_log.get(batch.log)
+        if acked is None or batch.event.base_offset not in acked.acknowledged[batch.leader]:
             return  # it was sent before the mark
-        account.acknowledged[batch.leader].remove(batch.offsets.start, batch.offsets.stop)
+        acked.acknowledged[batch.leader].remove(batch.offsets.start, batch.offsets.stop)
         self._timeline.model.observed[batch.event.client].resent += batch.event.count
         if batch.event.transactional_id:
-            account.transactional = [other for other in account.transactional if other is not batch]
-            self._settle_again(account)
+            acked.transactional = [other for other in acked.transactional if other is not batch]
+            self._settle_again(acked)
         self.changed[batch.log.key] = None
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
         offset, log = event.offset, self._timeline.current(partition_key(event.topic, event.partition))
         if log is None or not (appenders := log.appenders(offset)):
             return
-        account, leader = self._accounts[log], appenders[-1]
+        acked, leader = self._by_log[log], appenders[-1]
         if len(appenders) > 1:
-            unclaimed = [appender for appender in appenders if offset not in account.acknowledged[appender]]
+            unclaimed = [appender for appender in appenders if offset not in acked.acknowledged[appender]]
             batches = filter(None, (self._writes.appended_by(appender, offset) for appender in reversed(unclaimed)))
             leader = next((batch.leader for batch in batches if batch.acknowledged_us is not None), leader)
-        account.has_workload = True
-        account.acknowledged[leader].add(offset, offset + 1)
+        acked.has_workload = True
+        acked.acknowledged[leader].add(offset, offset + 1)
         if leader is not log.leaders[-1]:
             self.changed[log.key] = None
 
     def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
-        if event.role == "leader" and (account := self._account_at(traced.node, event)):
-            self._settle_again(account)
+        if event.role == "leader" and (acked := self._offsets_at(traced.node, event)):
+            self._settle_again(acked)
 
     def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
-        if account := self._account_at(traced.node, event):
-            self._settle(account, event.producer_id)
+        if acked := self._offsets_at(traced.node, event):
+            self._settle(acked, event.producer_id)
             self.changed[partition_key(event.topic, event.partition)] = None
 
-    def _account_at(self, node: str, event: PartitionRoleChanged | TransactionEnded) -> _Account | None:
+    def _offsets_at(self, node: str, event: PartitionRoleChanged | TransactionEnded) -> _AcknowledgedOffsets | None:
         leading = self._timeline.leading(node, event.topic, event.partition)
-        return None if leading is None else self._accounts.get(leading[0])
+        return None if leading is None else self._by_log.get(leading[0])
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged | TransactionAcknowledged) -> None:
-        for log, account in self._accounts.items():
-            if event.producer_id in account.unsettled and len(log.leaders) > 1:  # or else only a marker settles it
-                self._settle(account, event.producer_id)
+        for log, acked in self._by_log.items():
+            if event.producer_id in acked.unsettled and len(log.leaders) > 1:  # or else only a marker settles it
+                self._settle(acked, event.producer_id)
                 self.changed[log.key] = None
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         self._is_final = event.phase in ("read-back", "end")
-        self.changed |= {log.key: None for log in self._accounts}
+        self.changed |= {log.key: None for log in self._by_log}
         if event.phase == "test":  # tests share a cluster, and one must not be blamed for the records of another
-            self._accounts.clear()
-        for account in self._accounts.values():
-            for producer_id in list(account.unsettled):
-                self._settle(account, producer_id)
+            self._by_log.clear()
+        for acked in self._by_log.values():
+            for producer_id in list(acked.unsettled):
+                self._settle(acked, producer_id)

@@ -69,10 +69,10 @@ class _Recent(Generic[A]):
 class Attempts:
     """Links each attempt to the earlier ones that it repeats."""
 
-    def __init__(self, *, keeps_history: bool) -> None:
-        keys_kept = None if keeps_history else 2 * RETRYABLE_BATCHES_MAX  # a checksum and a timestamp for each batch
+    def __init__(self, *, keeps_details: bool) -> None:
+        keys_kept = None if keeps_details else 2 * RETRYABLE_BATCHES_MAX  # a checksum and a timestamp for each batch
         self._by_stream: defaultdict[tuple[str, str, int], _Recent[Attempt]] = defaultdict(lambda: _Recent(keys_kept))
-        self._by_content: _Recent[LedgerBatch] = _Recent(None if keeps_history else _CONTENTS_KEPT)
+        self._by_content: _Recent[LedgerBatch] = _Recent(None if keeps_details else _CONTENTS_KEPT)
 
     def link_retry(self, attempt: Attempt) -> None:
         """Join an attempt to the oldest one that it can be a retry of."""

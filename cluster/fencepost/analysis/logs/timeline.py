@@ -19,7 +19,7 @@ from fencepost.analysis.cluster.handlers import LeaderOnly
 from fencepost.analysis.cluster.ranges import END_OF_LOG, Ranges
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.logs.config_history import ConfigHistory
+from fencepost.analysis.logs.config_timeline import ConfigTimeline
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE, TopicPartition
 from fencepost.base.key_hash import key_hash
@@ -239,7 +239,7 @@ class Timeline:
     def __init__(self, setting: Setting, model: ClusterState) -> None:
         self.model = model
         self.setting = setting
-        self.configs = ConfigHistory(setting)
+        self.configs = ConfigTimeline(setting)
         self.logs: dict[TopicPartition, list[PartitionLog]] = {}
         """A partition has several logs if its topic was deleted and created again."""
         self.disk_events: list[DiskEvent] = []

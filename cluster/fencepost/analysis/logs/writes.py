@@ -35,9 +35,9 @@ class Writes:
     """Every attempt to write, indexed by leader and offset."""
 
     def __init__(
-        self, timeline: Timeline, connections: Connections, transactions: LedgerTransactions, *, keeps_history: bool
+        self, timeline: Timeline, connections: Connections, transactions: LedgerTransactions, *, keeps_details: bool
     ) -> None:
-        self._keeps_history = keeps_history
+        self._keeps_details = keeps_details
         self._timeline = timeline
         self._connections = connections
         self._transactions = transactions
@@ -58,7 +58,7 @@ class Writes:
         self.unmatched: list[tuple[int, ProduceCompleted]] = []
         """Acknowledgements whose append is not in the trace."""
         self._by_leader: defaultdict[Leadership, list[LedgerBatch]] = defaultdict(list)
-        self._attempts = Attempts(keeps_history=keeps_history)
+        self._attempts = Attempts(keeps_details=keeps_details)
         self._plain: defaultdict[Leadership, Ranges] = defaultdict(Ranges)
         self._transactional: defaultdict[Leadership, list[LedgerBatch]] = defaultdict(list)
         self.on_acknowledgement: Callable[[LedgerBatch], None] = lambda _: None
@@ -148,7 +148,7 @@ class Writes:
 
     def end(self) -> None:
         """Release the indexes that link new batches to earlier ones, because no more will arrive."""
-        self._attempts = Attempts(keeps_history=self._keeps_history)
+        self._attempts = Attempts(keeps_details=self._keeps_details)
 
     def _on_appended(self, traced: Traced, event: ProduceAppended) -> None:
         leading = self._timeline.leading(traced.node, event.topic, event.partition)
@@ -159,7 +159,7 @@ class Writes:
         self.is_traced, self.latest = True, batch
         own = self._by_leader[batch.leader]
         own.append(batch)
-        if self._keeps_history:
+        if self._keeps_details:
             self.batches.append(batch)
         elif len(own) % (4 * RETRYABLE_BATCHES_MAX) == 0:
             self._trim(own)
@@ -194,7 +194,7 @@ class Writes:
             return
         batch = self._batch_of(event)
         if batch is None:
-            if event.is_acknowledged and self._keeps_history:
+            if event.is_acknowledged and self._keeps_details:
                 self.unmatched.append((traced.time_us, event))
             return
         if not event.is_acknowledged:
@@ -208,7 +208,7 @@ class Writes:
         batch.responded_us = traced.time_us
         if self.recorded and not self.recorded.get(batch.host, set()).isdisjoint((event.client, "")):
             return
-        if not (self._keeps_history or event.duplicate or _is_whole(batch, event)):
+        if not (self._keeps_details or event.duplicate or _is_whole(batch, event)):
             self._acknowledge_merged(traced, event, batch)
         elif batch.acknowledged_us is None and (event.duplicate or not is_superseded(batch)):
             batch.acknowledged_us = traced.time_us
@@ -224,14 +224,14 @@ class Writes:
         return None
 
     def _on_rejected(self, traced: Traced, event: ProduceCompleted) -> None:
-        if self._keeps_history or self._attempts.repeats_acknowledged(event):
+        if self._keeps_details or self._attempts.repeats_acknowledged(event):
             connection = self._connections.get(traced.node, event.connection, event.client)
             log = self._timeline.current(partition_key(event.topic, event.partition))
             led = (
                 leader.epoch for leader in reversed(() if log is None else log.leaders) if leader.node == traced.node
             )
             rejection = Rejection(event, traced.time_us - event.latency_us, connection, next(led, None))
-            self.rejections += [rejection] if self._keeps_history else []
+            self.rejections += [rejection] if self._keeps_details else []
             self._link_retry(rejection)
 
     def _acknowledge_merged(self, traced: Traced, event: ProduceCompleted, batch: LedgerBatch) -> None:
@@ -255,7 +255,7 @@ class Writes:
             sent, now_us, log, leader, connection, transaction, acknowledged_us=now_us, is_discarded=True
         )
         batch.responded_us = now_us
-        self.batches += [batch] if self._keeps_history else []
+        self.batches += [batch] if self._keeps_details else []
         self.discarded.append(batch)
         self.on_acknowledgement(batch)
 

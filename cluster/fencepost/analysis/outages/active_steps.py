@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from fencepost.analysis.cluster.event_text import step_text
-from fencepost.analysis.cluster.steps import Firing, Steps
+from fencepost.analysis.cluster.steps import StepExecution, Steps
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
@@ -31,7 +31,7 @@ _LASTING_OPERATIONS = (
 
 
 class Step(NamedTuple):
-    """One firing of a step. An instantaneous one ends when it fires. One that is still active has no end."""
+    """One execution of a step. An instantaneous one ends when it fires. One that is still active has no end."""
 
     name: str
     action: str
@@ -60,20 +60,20 @@ def steps_of(trace: Sequence[Traced]) -> list[Step]:
     record = Steps.of(trace)
     arguments = {traced.event.step: traced.event.arguments for traced in select(trace, OperationRequested)}
     steps = []
-    for firing in record.firings.values():
-        event, name = firing.event, base_step(firing.event.step)
+    for execution in record.executions.values():
+        event, name = execution.event, base_step(execution.event.step)
         if event.action in (*BY_VERB, "reconfigure"):
             text = shown(f"{step_text(event)} {arguments.get(event.step, event.options)}".strip(" →"), _TEXT_LENGTH_MAX)
             is_rejected = name in record.refused
             text = f"rejected: {text}" if is_rejected else text
-            ended_us = firing.ended_us if _has_duration(firing) else firing.fired_us
-            steps.append(Step(name, event.action, event.targets, text, firing.fired_us, ended_us, is_rejected))
+            ended_us = execution.ended_us if _has_duration(execution) else execution.fired_us
+            steps.append(Step(name, event.action, event.targets, text, execution.fired_us, ended_us, is_rejected))
     return steps
 
 
-def _has_duration(firing: Firing) -> bool:
-    is_temporary_change = firing.event.action == "reconfigure" and firing.ended_us is not None
-    return is_temporary_change or kind_of(firing.event.action).is_lasting
+def _has_duration(execution: StepExecution) -> bool:
+    is_temporary_change = execution.event.action == "reconfigure" and execution.ended_us is not None
+    return is_temporary_change or kind_of(execution.event.action).is_lasting
 
 
 def last_to_end(steps: Sequence[Step], period: Period, absent_brokers: Collection[str]) -> Step | None:

@@ -49,7 +49,7 @@ class RelatedEvent(NamedTuple):
 
 
 def step_event(step: Step) -> RelatedEvent:
-    """Return the event of a step's firing."""
+    """Return the event of a step's execution."""
     return RelatedEvent(step.fired_us, "fault", f"step {step.name}: {step.text}")
 
 

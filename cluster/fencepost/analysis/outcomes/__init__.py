@@ -19,7 +19,7 @@ A lost or skipped record becomes a `Finding`. `analysis.causes` explains it, and
 
     counts       the outcomes, and their totals in a result
     progress     the outcomes for one group in one partition, also while a run continues
-    accounts     the final outcomes in logs, groups and share groups
+    accounting   the final outcomes in logs, groups and share groups
     history      the same from clients' operations alone, where brokers are not traced
     evidence     what all of these read
 """

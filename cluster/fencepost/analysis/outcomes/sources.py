@@ -16,7 +16,7 @@ from fencepost.analysis.clients.recorded.cursors import RecordedCursors
 from fencepost.analysis.clients.recorded.run import RecordedRun
 from fencepost.analysis.clients.recorded.sends import SentRecords
 from fencepost.analysis.logs.timeline import PartitionLog
-from fencepost.analysis.outcomes.accounts.groups import group_cursors
+from fencepost.analysis.outcomes.accounting.groups import group_cursors
 from fencepost.analysis.outcomes.evidence import Evidence
 
 

@@ -59,7 +59,7 @@ def read_trace(lines: Iterable[str]) -> Iterator[Traced]:
 def model_for_frames(workloads: Workloads) -> TraceModel:
     """Return a model for a trace that no checks follow. It keeps only what frames need."""
     clients = {name: ClientSetting(group=client.get("group") or "") for name, client in workloads.items()}
-    return TraceModel(ClusterState(clients=tuple(workloads), setting=Setting(clients=clients)), keeps_history=False)
+    return TraceModel(ClusterState(clients=tuple(workloads), setting=Setting(clients=clients)), keeps_details=False)
 
 
 class Frames:

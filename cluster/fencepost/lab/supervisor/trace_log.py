@@ -45,7 +45,7 @@ class TraceLog:
     def __init__(self, spec: ClusterSpec, directory: Path, limit_bytes: int) -> None:
         brokers = [broker.name for broker in spec.brokers]
         self.state = ClusterState(spec.node_ids, brokers, spec.controllers, racks=spec.racks)
-        self._model = TraceModel(self.state, keeps_history=False, follows_reads=False)
+        self._model = TraceModel(self.state, keeps_details=False, follows_reads=False)
         self.ledger = self._model.ledger
         """It follows only writes, for conditions such as `acked` and `lost`."""
         self.mark = TraceCheckpoint()
@@ -78,7 +78,7 @@ class TraceLog:
         return self._segments.end
 
     async def events_since(self, checkpoint: TraceCheckpoint) -> list[Traced]:
-        """Return the events after a checkpoint. Raises HistoryGone."""
+        """Return the events after a checkpoint. Raises TraceGone."""
         self._flush()
         events: list[Traced] = []
         for batch in self._segments.read(checkpoint.position, self._segments.end):

@@ -24,7 +24,7 @@ _SEGMENTS = 10
 _READ_BYTES = 1 << 20
 
 
-class HistoryGone(Exception):
+class TraceGone(Exception):
     """A part of the trace that a reader needs is no longer stored. The message has the reason."""
 
 
@@ -84,7 +84,7 @@ class TraceSegments:
         return active.base
 
     def read(self, position: int, end: int) -> Iterator[list[Traced]]:
-        """Yield the events between two positions, in batches. Raises HistoryGone."""
+        """Yield the events between two positions, in batches. Raises TraceGone."""
         partial = b""
         while position < end:
             content = self._read_at(position, min(_READ_BYTES, end - position))
@@ -93,7 +93,7 @@ class TraceSegments:
             try:
                 events = decode_lines(lines + newline)
             except (ValueError, KeyError, TypeError) as error:
-                raise HistoryGone(f"a file in {self._directory} is damaged") from error
+                raise TraceGone(f"a file in {self._directory} is damaged") from error
             yield events
 
     def remove(self) -> None:
@@ -121,7 +121,7 @@ class TraceSegments:
 
     def _read_at(self, position: int, size_bytes: int) -> bytes:
         if position < self._segments[0].base:
-            raise HistoryGone(self._deleted_because)
+            raise TraceGone(self._deleted_because)
         for segment in self._segments:
             if position < segment.base + segment.size_bytes:
                 path = _segment_file(self._directory, segment.base)
@@ -129,7 +129,7 @@ class TraceSegments:
                     file.seek(position - segment.base)
                     if content := file.read(size_bytes):
                         return content
-                raise HistoryGone(f"{path} is missing or truncated")
+                raise TraceGone(f"{path} is missing or truncated")
         start = position - (self.end - len(self._unwritten))
         return bytes(self._unwritten[start : start + size_bytes])
 

@@ -10,8 +10,8 @@ from fencepost.analysis.causes.loss_causes import LossCauses
 from fencepost.analysis.clients.cursor import ReadCursor
 from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
 from fencepost.analysis.logs.attempts import Repetition
-from fencepost.analysis.outcomes.accounts.duplicates import find_duplicates
-from fencepost.analysis.outcomes.accounts.logs import LogAccounts
+from fencepost.analysis.outcomes.accounting.duplicates import find_duplicates
+from fencepost.analysis.outcomes.accounting.logs import LogAccounting
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
@@ -172,7 +172,7 @@ class LiveActivity(Activity):
     def lost_batches(self) -> Sequence[LostWrite]:
         timeline = self.ledger.timeline
         causes = LossCauses(timeline, timeline.model.setting, self.began_us)
-        accounts = LogAccounts(Evidence(timeline.model.now_us, ledger=self.ledger), {}, causes)
+        accounts = LogAccounting(Evidence(timeline.model.now_us, ledger=self.ledger), {}, causes)
         discarded = (batch for batch in self.ledger.writes.discarded if self.owns(batch.event.client))
         return [
             self._lost(batch, causes)

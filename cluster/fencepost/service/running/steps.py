@@ -22,7 +22,7 @@ class StepProgress:
         self._dependencies = set(dependencies)
         self._steps = {step.id: step for step in steps}
         self._record = Steps()
-        self._fired, self._ended, self._hits = self._record.firings, self._record.outcomes, self._record.hits
+        self._fired, self._ended, self._hits = self._record.executions, self._record.outcomes, self._record.hits
         self._topics: set[str] = set()
 
     def on_event(self, traced: Traced) -> None:

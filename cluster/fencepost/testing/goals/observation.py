@@ -136,7 +136,7 @@ class Observation:
     def faults(self) -> list[InjectedFault]:
         """Return the faults of this test."""
         faults = []
-        for firing in self._steps.firings.values():
+        for firing in self._steps.executions.values():
             step = firing.event
             if kind := BY_VERB.get(step.action):
                 label = f"{step.action} {', '.join(step.targets)} {step.options}".strip()

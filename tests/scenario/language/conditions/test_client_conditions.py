@@ -28,7 +28,7 @@ class History:
 
     def __init__(self) -> None:
         self.state = ClusterState(clients=["p1"])
-        self.model = TraceModel(self.state, keeps_history=False, follows_reads=False)
+        self.model = TraceModel(self.state, keeps_details=False, follows_reads=False)
         self.ledger = self.model.ledger
         for number in (1, 2):
             self.add(f"b{number}", events.NodeStarted(number, ("broker",)), events.NodeConfigured(()))

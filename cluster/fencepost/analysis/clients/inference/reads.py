@@ -67,9 +67,9 @@ class LedgerReads(GroupCursors):
     """The cursors of all groups, and of the clients that read without one."""
 
     def __init__(
-        self, timeline: Timeline, connections: Connections, shares: LedgerShares, *, keeps_history: bool
+        self, timeline: Timeline, connections: Connections, shares: LedgerShares, *, keeps_details: bool
     ) -> None:
-        super().__init__(timeline, connections, keeps_history=keeps_history)
+        super().__init__(timeline, connections, keeps_details=keeps_details)
         self._shares = shares
         self._connections = connections
         self.ungrouped: defaultdict[TopicPartition, dict[str, ReadCursor]] = defaultdict(dict)
@@ -510,7 +510,7 @@ class LedgerReads(GroupCursors):
             appender, member = (log.appenders(offset) or log.leaders)[-1], client
         else:
             return
-        if self._keeps_history and not client and offset not in cursor.processed[appender]:
+        if self._keeps_details and not client and offset not in cursor.processed[appender]:
             cursor.first_reports.append(Report(appender, offset, time_us))
         cursor.process(appender, offset, time_us, member, cursor.changes[-1] if cursor.changes else None)
 

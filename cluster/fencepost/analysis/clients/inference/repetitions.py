@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fencepost.analysis.cluster.retries import Match, compare
-from fencepost.analysis.cluster.steps import Firing, Steps
+from fencepost.analysis.cluster.steps import StepExecution, Steps
 from fencepost.analysis.logs.attempts import Repetition, StoredRecords, is_final_error, may_be_retry
 from fencepost.analysis.logs.batch import LedgerBatch, Rejection
 from fencepost.analysis.logs.connections import Connections
@@ -109,12 +109,12 @@ class Repetitions:
             if not self._ends(step, batch)
         )
 
-    def _faults(self) -> list[Firing]:
-        return [step for step in self._steps.firings.values() if step.event.action not in _NO_FAULTS]
+    def _faults(self) -> list[StepExecution]:
+        return [step for step in self._steps.executions.values() if step.event.action not in _NO_FAULTS]
 
-    def _ends(self, firing: Firing, batch: LedgerBatch) -> bool:
+    def _ends(self, execution: StepExecution, batch: LedgerBatch) -> bool:
         """Whether a step terminated a batch's client."""
-        step, names = firing.event, self._connections.names(batch.connection)
+        step, names = execution.event, self._connections.names(batch.connection)
         return kind_of(step.action).ends_process != "no" and not set(step.targets).isdisjoint(names)
 
 

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from fencepost.analysis.clients.cursor import ReadCursor
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.clients.recorded.polls import Work
 from fencepost.analysis.clients.recorded.run import RecordedRun
@@ -24,7 +24,9 @@ def has_every_poll(run: RecordedRun, recorded: ReadCursor, observed: ReadCursor,
             f"group {shown(observed.group)} committed past {observed.key}@{offset}, which no watched consumer "
             f"polled. It was skipped, unless another member had it. To decide it, {how_to_report(observed.group)}"
         )
-        doubt = Doubt(reason, topic=observed.key.topic, clients=tuple(observed.clients), group=observed.group)
+        doubt = InconclusiveReason(
+            reason, topic=observed.key.topic, clients=tuple(observed.clients), group=observed.group
+        )
         run.add_doubt("group-skip", doubt)
     return offset is None and not _lacks_second_poll(observed, reports)
 

@@ -11,7 +11,7 @@ from msgspec import field
 
 from fencepost.analysis.clients import remedies
 from fencepost.analysis.clients.cursor import PositionChange, ReadCursor, Report, TimedOffset
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.model import Client
 from fencepost.analysis.clients.recorded.completeness import has_every_poll
 from fencepost.analysis.clients.recorded.polls import (
@@ -248,7 +248,7 @@ class RecordedCursors:
         )
         cursor.ambiguity.maybe_aborted.add(work.delivery.offset, work.delivery.offset + 1)
         is_pending = rollback.transaction.outcome == "unknown"
-        doubt = Doubt(reason, is_pending, cursor.key.topic, tuple(cursor.clients), cursor.group)
+        doubt = InconclusiveReason(reason, is_pending, cursor.key.topic, tuple(cursor.clients), cursor.group)
         self._run.add_doubt(anomaly, doubt)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
 from fencepost.base.trace.events import Traced
 from fencepost.protocol.records import Record
@@ -24,4 +24,4 @@ class RecordedRun:
     since_us: int
     time_us: int
     is_running: bool
-    add_doubt: Callable[[str, Doubt], None]
+    add_doubt: Callable[[str, InconclusiveReason], None]

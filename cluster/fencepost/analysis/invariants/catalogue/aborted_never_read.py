@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.remedies import how_to_report
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.invariants.client_invariant import ClientInvariant
 from fencepost.analysis.invariants.coverage import consumption_in_scope
 from fencepost.analysis.invariants.subjects import Observations, Subject
-from fencepost.analysis.outcomes.accounts.processing import uncommitted
+from fencepost.analysis.outcomes.accounting.processing import uncommitted
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.outcomes.evidence import Consumption, Evidence
 from fencepost.analysis.outcomes.history import Finding
@@ -70,7 +70,7 @@ def _unchecked(evidence: Evidence) -> str:
     return "" if group is None else f"Group {shown(group)} was not checked. To check it, {how_to_report(group)}"
 
 
-def _unfiltered_fetches(evidence: Evidence) -> Iterator[Doubt]:
+def _unfiltered_fetches(evidence: Evidence) -> Iterator[InconclusiveReason]:
     """Yield a doubt for each group without reports whose client library did not filter an aborted record."""
     unreported = {
         (part.records.group, part.topic): part for part in _user_groups(evidence) if not _reports_processing(part)
@@ -88,7 +88,7 @@ def _unfiltered_fetches(evidence: Evidence) -> Iterator[Doubt]:
         if (offset := next(aborted, None)) is not None:
             fact = f"group {shown(cursor.group)} fetched the aborted {cursor.key}@{offset} with read_uncommitted"
             reason = f"{fact}. Brokers cannot see processing: {how_to_report(cursor.group)}"
-            yield Doubt(reason, topic=part.topic, clients=part.clients, group=cursor.group)
+            yield InconclusiveReason(reason, topic=part.topic, clients=part.clients, group=cursor.group)
 
 
 class AbortedNeverRead(ClientInvariant):

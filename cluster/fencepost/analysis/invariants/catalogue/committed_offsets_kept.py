@@ -11,7 +11,7 @@ kept.
 
 from __future__ import annotations
 
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import each
@@ -117,7 +117,7 @@ class CommittedOffsetsKept(Invariant):
         for log in logs:
             if any(appender.appended_us(offset) >= evidence.since_us for appender, offset in log.dropped_commits()):
                 self.doubts.append(
-                    Doubt(
+                    InconclusiveReason(
                         f"{log.key} lost committed records, and no client fetched a lost offset. "
                         "To decide it, restart a member after the fault"
                     )

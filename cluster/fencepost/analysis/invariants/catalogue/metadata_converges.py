@@ -7,7 +7,7 @@ leader and a full ISR, and accepts writes.
 from __future__ import annotations
 
 from fencepost.analysis.clients import remedies
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import METADATA
 from fencepost.analysis.outcomes.evidence import Evidence
@@ -33,6 +33,6 @@ class MetadataConverges(Invariant):
                 if known is None or known.metadata_offset < newest:
                     message = f"{node.name} does not know the last change of {where}, at metadata offset {newest}"
                     if evidence.is_running:
-                        self.doubts.append(Doubt(f"{message}. {remedies.WAIT}", is_pending=True))
+                        self.doubts.append(InconclusiveReason(f"{message}. {remedies.WAIT}", is_pending=True))
                     else:
                         self.violated(Violation(evidence.time_us, message, where))

@@ -7,7 +7,7 @@ compared with its high watermark.
 from __future__ import annotations
 
 from fencepost.analysis.clients import remedies
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import TRANSACTIONAL
 from fencepost.analysis.outcomes.evidence import Evidence
@@ -26,7 +26,7 @@ class NoStuckLso(Invariant):
         for batch in evidence.observed:
             if batch.log.key not in evidence.stable_offsets and evidence.ledger.transactions.is_visible(batch) is None:
                 self.doubts.append(
-                    Doubt(
+                    InconclusiveReason(
                         f"a transaction is still open in {batch.log.key}. {remedies.END_TRANSACTION}", is_pending=True
                     )
                 )

@@ -13,12 +13,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fencepost.analysis.clients import remedies
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.overtaken import Overtaken
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import KEYED_IN_ORDER
-from fencepost.analysis.outcomes.accounts.processing import PROCESSING_ORDER, LateReport, late_reports
+from fencepost.analysis.outcomes.accounting.processing import PROCESSING_ORDER, LateReport, late_reports
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
@@ -93,7 +93,7 @@ class PerKeyOrder(Invariant):
                     f"key {shown(name)} is in several partitions of {topic}, which have no common order. "
                     "Send each key to one partition, or check per-partition-order"
                 )
-                self.doubts.append(Doubt(reason, topic=topic))
+                self.doubts.append(InconclusiveReason(reason, topic=topic))
 
     def _check_processing(self, evidence: Evidence, report: LateReport) -> None:
         """Report a record that was processed after a later one with its key, or add a doubt if that is not certain."""
@@ -101,7 +101,7 @@ class PerKeyOrder(Invariant):
         batch = evidence.ledger.writes.appended_by(late.appender, late.offset)
         clients = (*order.clients, *(() if batch is None else evidence.ledger.connections.names(batch.connection)))
         fact = f"group {shown(order.group)} processed {order.key}@{late.offset} after @{report.ahead.offset}"
-        doubt = Doubt("", topic=order.key.topic, clients=clients, group=order.group)
+        doubt = InconclusiveReason("", topic=order.key.topic, clients=clients, group=order.group)
         if report.key is None:
             reason = f"{fact}, and their keys cannot be compared. {remedies.KEEP_RECORDS}"
             self.doubts.append(replace(doubt, reason=reason))
@@ -116,7 +116,7 @@ class PerKeyOrder(Invariant):
         """Report each overtaken record whose overtaker has the same key. If a key is not known, add a doubt."""
         batch, overtaker = late.batch, late.overtaker
         clients = evidence.ledger.connections.names(batch.connection)
-        doubt = Doubt(late.doubt, topic=batch.event.topic, clients=clients)
+        doubt = InconclusiveReason(late.doubt, topic=batch.event.topic, clients=clients)
         if batch not in evidence.records or overtaker not in evidence.records:
             reason = (
                 f"{batch.log.key}@{late.offsets[0]} was overtaken, and its key cannot be read. {remedies.KEEP_RECORDS}"

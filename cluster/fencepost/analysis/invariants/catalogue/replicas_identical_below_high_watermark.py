@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from itertools import pairwise
 
 from fencepost.analysis.clients import remedies
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import REPLICA_LOGS
 from fencepost.analysis.outcomes.evidence import Evidence, ReplicaBatch, ReplicaLog
@@ -36,7 +36,9 @@ class ReplicasIdentical(Invariant):
             high_watermark = evidence.high_watermarks.get(partition, 0)
             if evidence.is_running and (unread := set(self.model.replicas(partition)) - set(by_node)):
                 self.doubts.append(
-                    Doubt(f"the replica of {partition} on {min(unread)} could not be read. {remedies.WAIT}")
+                    InconclusiveReason(
+                        f"the replica of {partition} on {min(unread)} could not be read. {remedies.WAIT}"
+                    )
                 )
             self._check_log_starts(evidence.time_us, partition, by_node)
             self._check_batch_order(evidence.time_us, partition, by_node)

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from fencepost.analysis.clients import remedies
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.invariants.invariant import Invariant, Violation
@@ -98,7 +98,7 @@ class TransactionsAtomic(Invariant):
                 if before and evidence.ledger.transactions.decision(before[-1]):
                     cause = "a delayed EndTxn request may have committed a part of its transaction"
                     self.doubts.append(
-                        Doubt(
+                        InconclusiveReason(
                             f"{shown(event.client)} got INVALID_TXN_STATE: {cause}. {remedies.READ_BACK}",
                             clients=(event.client,),
                         )
@@ -114,7 +114,7 @@ class TransactionsAtomic(Invariant):
             self.violated(Violation(missing.appended_us, message, missing.log.key, missing.offsets[0], clients=clients))
         elif None in visible:
             self.doubts.append(
-                Doubt(
+                InconclusiveReason(
                     f"a transaction of {name} is still open. {remedies.END_TRANSACTION}",
                     is_pending=True,
                     clients=clients,

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from fencepost.analysis.clients import remedies
 from fencepost.analysis.clients.cursor import ReadCursor
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.invariants.client_invariant import ClientInvariant
 from fencepost.analysis.invariants.invariant import Violation
 from fencepost.analysis.invariants.subjects import DELIVERED
-from fencepost.analysis.outcomes.accounts.processing import repeats_of_aborted, repeats_of_lost
+from fencepost.analysis.outcomes.accounting.processing import repeats_of_aborted, repeats_of_lost
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.plain_text import shown
 
@@ -43,7 +43,7 @@ class WorkedAtMostOnce(ClientInvariant):
                 f"lost, and {cursor.key}@{report.offset}, which may be a second copy of it. {remedies.COMPARE_OUTPUT}"
             )
             clients = _clients(evidence, cursor)
-            self.doubts.append(Doubt(reason, topic=cursor.key.topic, clients=clients, group=cursor.group))
+            self.doubts.append(InconclusiveReason(reason, topic=cursor.key.topic, clients=clients, group=cursor.group))
 
 
 def _clients(evidence: Evidence, cursor: ReadCursor) -> tuple[str, ...]:

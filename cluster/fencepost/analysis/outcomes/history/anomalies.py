@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.model import Send
 from fencepost.analysis.logs.attempts import Repetition
 from fencepost.analysis.logs.batch import LedgerBatch
@@ -114,7 +114,7 @@ class Findings:
     def __init__(self, findings: Iterable[Finding] = ()) -> None:
         self.kept: dict[str, list[Finding]] = {}
         self.counts: dict[str, int] = {}
-        self.doubts: dict[str, list[Doubt]] = {}
+        self.doubts: dict[str, list[InconclusiveReason]] = {}
         for finding in findings:
             self.add(finding)
 
@@ -123,7 +123,7 @@ class Findings:
         self.counts[finding.anomaly] = self.counts.get(finding.anomaly, 0) + finding.count
         self.kept.setdefault(finding.anomaly, []).append(finding)
 
-    def doubt(self, anomaly: str, doubt: Doubt) -> None:
+    def doubt(self, anomaly: str, doubt: InconclusiveReason) -> None:
         """Record why an anomaly cannot be ruled out. The first reason for each topic, client and group is enough."""
         doubts = self.doubts.setdefault(anomaly, [])
         if all(replace(known, reason=doubt.reason) != doubt for known in doubts):

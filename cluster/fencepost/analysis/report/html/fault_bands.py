@@ -34,13 +34,13 @@ class FaultBand(Struct, frozen=True):
 def fault_bands(trace: Iterable[Traced], clock: RunClock, notes: Mapping[str, str]) -> tuple[FaultBand, ...]:
     """Return a band for each step, in firing order. `notes` maps step IDs to their notes in the scenario."""
     bands = []
-    for name, firing in Steps.of(trace).firings.items():
-        event, begin_s = firing.event, clock.seconds(firing.fired_us)
+    for name, execution in Steps.of(trace).executions.items():
+        event, begin_s = execution.event, clock.seconds(execution.fired_us)
         band = FaultBand(
             name, event.action, tuple(event.targets), begin_s, begin_s, notes.get(base_step(name), ""), step_text(event)
         )
-        if firing.ended_us is not None:
-            band = replace(band, end_s=clock.seconds(firing.ended_us))
+        if execution.ended_us is not None:
+            band = replace(band, end_s=clock.seconds(execution.ended_us))
         elif not band.is_moment:
             band = replace(band, end_s=clock.seconds(clock.heal_us))
         bands.append(band)

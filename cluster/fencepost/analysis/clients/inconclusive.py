@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
-class Doubt:
+class InconclusiveReason:
     """Why an anomaly can be neither shown nor ruled out. One that `is_pending` may resolve as the cluster settles."""
 
     reason: str

@@ -18,7 +18,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
-from fencepost.analysis.outcomes.accounts.logs import Counts, LogAccounts
+from fencepost.analysis.outcomes.accounting.logs import Counts, LogAccounting
 from fencepost.analysis.outcomes.counts import LogOutcome
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.explanations import REMOVALS, Explain
@@ -35,7 +35,7 @@ _OUTCOME_TEXTS: dict[LogOutcome, str] = {"removed": "was deleted later", "blocke
 
 
 def compare_reports(
-    evidence: Evidence, operations: list[HistoryOperation], versions: Versions, logs: LogAccounts
+    evidence: Evidence, operations: list[HistoryOperation], versions: Versions, logs: LogAccounting
 ) -> Iterator[Finding]:
     """Yield where the values that workloads sent and received disagree. The ledger has a missing one's outcome."""
     missing, others = Findings(), Findings()
@@ -86,7 +86,7 @@ def batches_of(ledger: Ledger, versions: Versions, finding: Finding, offset: int
     return found
 
 
-def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounts, finding: Finding) -> LogOutcome:
+def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounting, finding: Finding) -> LogOutcome:
     """Return the ledger's outcome of a missing value, at the offset where it was acknowledged or else first seen."""
     known = versions[finding.key]
     sender = known.senders.get(finding.value)

@@ -17,7 +17,7 @@ _Resource = str | int
 """A topic by name, or a broker by ID."""
 
 
-class ConfigHistory:
+class ConfigTimeline:
     """Every version of the dynamic configs, and when each node applied it."""
 
     def __init__(self, setting: Setting) -> None:

@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from fencepost.analysis.clients import remedies
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.cluster.wording import span
@@ -72,12 +72,14 @@ def batch_finding(
     )
 
 
-def batch_doubt(evidence: Evidence, reason: str, batch: LedgerBatch, *, is_pending: bool = False) -> Doubt:
+def batch_doubt(evidence: Evidence, reason: str, batch: LedgerBatch, *, is_pending: bool = False) -> InconclusiveReason:
     """Return a doubt about a batch."""
-    return Doubt(reason, is_pending, batch.event.topic, evidence.ledger.connections.names(batch.connection))
+    return InconclusiveReason(
+        reason, is_pending, batch.event.topic, evidence.ledger.connections.names(batch.connection)
+    )
 
 
-class LogAccounts:
+class LogAccounting:
     """Computes the outcomes of records in their logs. `versions` has the results of the read-back."""
 
     def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], deletions: Deletions) -> None:
@@ -109,7 +111,9 @@ class LogAccounts:
                 counts[event.topic]["unknown"] += event.count
                 place = f"{event.topic}-{event.partition}@{event.base_offset}"
                 reason = f"{place} was acknowledged, but its append is not in the trace. {remedies.READ_BACK}"
-                evidence.findings.doubt("unseen", Doubt(reason, topic=event.topic, clients=(event.client,)))
+                evidence.findings.doubt(
+                    "unseen", InconclusiveReason(reason, topic=event.topic, clients=(event.client,))
+                )
         self._doubt_unplaced_sends()
         for batch in self._writes.batches:  # with acks=0, not even a workload knows where its records are
             if (
@@ -133,7 +137,7 @@ class LogAccounts:
                     f"a send of {shown(producer.name)} to {shown(topic)} succeeded, but no broker acknowledged it. "
                     f"{remedies.READ_BACK}"
                 )
-                evidence.findings.doubt("unseen", Doubt(reason, topic=topic, clients=names))
+                evidence.findings.doubt("unseen", InconclusiveReason(reason, topic=topic, clients=names))
 
     def outcomes(self, batch: LedgerBatch) -> Iterator[tuple[LogOutcome, range]]:
         """Split a batch's offsets by outcome."""

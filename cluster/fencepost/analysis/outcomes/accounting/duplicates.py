@@ -13,7 +13,7 @@ from fencepost.analysis.clients import remedies
 from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.attempts import Repetition, original_of
-from fencepost.analysis.outcomes.accounts.logs import batch_doubt, batch_finding
+from fencepost.analysis.outcomes.accounting.logs import batch_doubt, batch_finding
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.history import Finding
 from fencepost.base.plain_text import shown

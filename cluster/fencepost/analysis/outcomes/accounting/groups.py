@@ -15,7 +15,7 @@ from typing import Any
 
 from fencepost.analysis.clients import remedies
 from fencepost.analysis.clients.cursor import ReadCursor, RecordRange
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
 from fencepost.analysis.clients.position_changes import passing_event
 from fencepost.analysis.clients.remedies import how_to_report
@@ -23,8 +23,8 @@ from fencepost.analysis.cluster.built_in import is_workload
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.timeline import Leadership, PartitionLog
-from fencepost.analysis.outcomes.accounts.logs import batch_finding, compacted
-from fencepost.analysis.outcomes.accounts.processing import PROCESSING_ORDER, reused_offsets, uncommitted
+from fencepost.analysis.outcomes.accounting.logs import batch_finding, compacted
+from fencepost.analysis.outcomes.accounting.processing import PROCESSING_ORDER, reused_offsets, uncommitted
 from fencepost.analysis.outcomes.counts import GroupRecords
 from fencepost.analysis.outcomes.evidence import Consumption, Evidence
 from fencepost.analysis.outcomes.history import Finding, HistoryReport
@@ -65,13 +65,13 @@ def account_for_groups(evidence: Evidence) -> list[Consumption]:
             f"records were reported as processed by group {shown(group)}, which no consumer is a member of. "
             "Pass the consumer's group.id to processed()"
         )
-        _doubt_reports(evidence, Doubt(reason))
+        _doubt_reports(evidence, InconclusiveReason(reason))
     if reads.unattributed:
         report = reads.unattributed[0]
         place = f"{report.topic}-{report.partition}@{report.offset}"
         _doubt_reports(
             evidence,
-            Doubt(
+            InconclusiveReason(
                 f"{place} was reported as processed, but not by which group. Pass group= to processed()",
                 topic=report.topic,
             ),
@@ -81,7 +81,11 @@ def account_for_groups(evidence: Evidence) -> list[Consumption]:
         for cursor in cursors
         if cursor.clients or cursor.processed or (cursor.group, cursor.key.topic) in reads.members.assigned_us
     )
-    return [_Account(evidence, cursor).settle() for cursor in subscribed if cursor.group in has_consumed & is_current]
+    return [
+        _GroupAccounting(evidence, cursor).settle()
+        for cursor in subscribed
+        if cursor.group in has_consumed & is_current
+    ]
 
 
 def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Consumption]:
@@ -135,12 +139,12 @@ def _has_offsets(cursor: ReadCursor) -> bool:
     return bool(cursor.commits.latest or cursor.commits.removal or cursor.processed)
 
 
-def _doubt_reports(evidence: Evidence, doubt: Doubt) -> None:
+def _doubt_reports(evidence: Evidence, doubt: InconclusiveReason) -> None:
     for anomaly in _READ_FROM_REPORTS:
         evidence.findings.doubt(anomaly, doubt)
 
 
-class _Account:
+class _GroupAccounting:
     """Counts the outcomes for one group in one partition, and reports its findings and doubts."""
 
     def __init__(self, evidence: Evidence, cursor: ReadCursor) -> None:
@@ -475,7 +479,7 @@ class _Account:
 
     def _doubt(self, reason: str, *, anomaly: str = "group-skip", is_pending: bool = False) -> None:
         cursor = self._cursor
-        doubt = Doubt(
+        doubt = InconclusiveReason(
             f"group {shown(cursor.group)} {reason}", is_pending, cursor.key.topic, self._clients, cursor.group
         )
         self._evidence.findings.doubt(anomaly, doubt)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fencepost.analysis.clients.ledger import LedgerBatch
-from fencepost.analysis.outcomes.accounts.logs import batch_doubt, batch_finding
+from fencepost.analysis.outcomes.accounting.logs import batch_doubt, batch_finding
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.plain_text import shown
 

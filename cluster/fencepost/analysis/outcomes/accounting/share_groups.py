@@ -14,15 +14,15 @@ from msgspec import Struct, field
 
 from fencepost.analysis.clients import remedies
 from fencepost.analysis.clients.cursor import TimedOffset
-from fencepost.analysis.clients.doubt import Doubt
+from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.remedies import how_to_report
 from fencepost.analysis.clients.shares import ShareCursor, SharedRecords
 from fencepost.analysis.cluster.built_in import is_built_in
 from fencepost.analysis.cluster.ranges import END_OF_LOG, Ranges
 from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.timeline import Leadership
-from fencepost.analysis.outcomes.accounts.logs import compacted
-from fencepost.analysis.outcomes.accounts.processing import uncommitted
+from fencepost.analysis.outcomes.accounting.logs import compacted
+from fencepost.analysis.outcomes.accounting.processing import uncommitted
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.outcomes.evidence import Consumption, Evidence
 from fencepost.analysis.outcomes.explanations import Explain
@@ -317,5 +317,5 @@ class _ShareAccount(Struct):
 
     def _doubt(self, anomaly: str, reason: str, *, is_pending: bool = False) -> None:
         group, topic = self.cursor.group, self.cursor.log.key.topic
-        doubt = Doubt(f"share group {shown(group)} {reason}", is_pending, topic, self._clients, group)
+        doubt = InconclusiveReason(f"share group {shown(group)} {reason}", is_pending, topic, self._clients, group)
         self.evidence.findings.doubt(anomaly, doubt)
