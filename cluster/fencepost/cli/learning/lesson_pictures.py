@@ -9,7 +9,7 @@ from operator import attrgetter
 from fencepost.analysis.views.frames import Frames
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import Traced
-from fencepost.cli.top.lines import plain
+from fencepost.cli.top.lines import plain, shortened
 from fencepost.cli.top.replica_logs import State, partition_lines, partitions_in_order, topic_of
 from fencepost.course.moments import LocatedMoment
 
@@ -42,4 +42,4 @@ def _picture(state: State, focus: str, width: int) -> list[str]:
             lines.append(f"and {len(about) - number} more")
             break
         lines += more
-    return [line if len(line) <= width else f"{line[: width - 1]}…" for line in lines]
+    return [shortened(line, width) for line in lines]

@@ -7,8 +7,9 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from fencepost.analysis.cluster.wording import count
+from fencepost.base.plain_text import shown
 from fencepost.base.units import US_PER_SECOND
-from fencepost.cli.top.lines import Line, Span, name_spans
+from fencepost.cli.top.lines import Line, Span, name_spans, shortened
 from fencepost.cli.top.replica_logs import topic_of
 from fencepost.cli.top.watch import ClusterWatch
 
@@ -45,12 +46,12 @@ def client_lines(watch: ClusterWatch, width: int, selected: str) -> list[Line]:
         members, lag = len(state.get(f"group/{group}/members") or ()), _lag(watch, group)
         if group not in covered and (members or lag):
             rows.append((group, f"group with {count(members, 'member')}", "", lag))
-    name_width = min(max((len(name) for name, *_ in rows), default=0), max(_NAME_WIDTH_MAX, width // 4))
-    activity_width = min(max((len(row[1]) for row in rows), default=0), max(_ACTIVITY_WIDTH_MAX, width // 3))
+    name_width = min(max((len(shown(name)) for name, *_ in rows), default=0), max(_NAME_WIDTH_MAX, width // 4))
+    activity_width = min(max((len(shown(row[1])) for row in rows), default=0), max(_ACTIVITY_WIDTH_MAX, width // 3))
     lines = [
         [
             *name_spans(name, selected, name_width),
-            Span(f"  {_shortened(activity, activity_width):<{activity_width}} {rate:>6}"),
+            Span(f"  {shortened(shown(activity), activity_width):<{activity_width}} {rate:>6}"),
             *(part for note in notes for part in (Span("  "), note)),
         ]
         for name, activity, rate, notes in rows
@@ -144,7 +145,3 @@ def _error(watch: ClusterWatch, name: str, age_max_us: int) -> dict[str, Any] | 
     """Return a client's latest error, unless it is older. One at time zero is from before the watch began."""
     error: dict[str, Any] | None = watch.state.get(f"client/{name}/error")
     return error if error and error["t"] > 0 and watch.now_us - error["t"] <= age_max_us else None
-
-
-def _shortened(text: str, width: int) -> str:
-    return text if len(text) <= width else f"{text[: width - 1]}…"

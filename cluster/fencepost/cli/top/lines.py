@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
+from fencepost.base.plain_text import shown
+
 Tone = Literal["", "bold", "dim", "good", "warning", "bad", "selected", "pending", "doomed"]
 
 
@@ -24,9 +26,14 @@ def plain(line: Line) -> str:
     return "".join(span.text for span in line).rstrip()
 
 
+def shortened(text: str, width: int) -> str:
+    """Return a text that is at most `width` characters long, with an ellipsis if it was longer."""
+    return text if len(text) <= width else f"{text[: width - 1]}…"
+
+
 def name_spans(name: str, selected: str, width: int = 0) -> Line:
     """Return a node's or client's name after the marker of the selection, padded or shortened to `width`."""
-    text = name if not width or len(name) <= width else f"{name[: width - 1]}…"
+    text = shortened(shown(name), width) if width else name
     padding = Span(" " * (width - len(text)))
     return [Span("> "), Span(text, "selected"), padding] if name == selected else [Span("  "), Span(text), padding]
 

@@ -135,7 +135,7 @@ class _Picture:
         notes, leader = [], self._get("leader")
         doomed, only, removed = (self._of(node, key) for key in ("doomed", "only", "cut"))
         if doomed:
-            notes.append(Span(f"the leader lacks its {span(*doomed)}", "bad"))
+            notes.append(Span(f"{span(*doomed)} not on the leader", "bad"))
         elif only and len(self._replicas) > 1:
             notes.append(Span(f"only copy of {span(only[0], only[1])}", "warning"))
         elif node not in self._get("isr"):
