@@ -108,6 +108,18 @@ def test_output_without_the_marks_gets_ascii_in_the_same_columns(monkeypatch, en
     assert list(map(len, shown(text).splitlines())) == list(map(len, text.splitlines()))
 
 
+@pytest.mark.parametrize(
+    ("term", "encoding", "is_ascii"), [("dumb", "UTF-8", True), ("xterm", "ascii", True), ("xterm", "UTF-8", False)]
+)
+def test_terminal_gets_ascii_if_it_is_dumb_or_its_locale_lacks_the_marks(monkeypatch, term, encoding, is_ascii):
+    text, terminal = terminal_text(crash()), io.StringIO()
+    terminal.isatty = lambda: True
+    monkeypatch.setattr("sys.stdout", terminal)
+    monkeypatch.setattr("locale.getencoding", lambda: encoding)
+    monkeypatch.setenv("TERM", term)
+    assert shown(text).isascii() == is_ascii
+
+
 def test_changes_of_a_variant_take_one_line():
     result = replace(crash(), changes=tuple(f"clients/w{n}/config/group.instance.id=w{n}" for n in range(9)))
     lines = terminal_text(result).splitlines()
