@@ -97,14 +97,14 @@ def _anomaly_lines(result: RunResult, verbose: bool) -> Iterator[str]:
     if has_one_reason and not verbose:
         merged = replace(losses[0], sentence=f"Records lost: permitted, {losses[0].reason}")
         others = [anomaly for anomaly in anomalies if anomaly not in losses]
-        anomalies = [replace(merged, event="") if _is_told_by_history(merged, result) else merged, *others]
+        anomalies = [replace(merged, event="") if _is_in_history(merged, result) else merged, *others]
     for anomaly in anomalies:
         yield from wrapped(anomaly.sentence)
         if anomaly.event:
             yield from wrapped(f"{anomaly.label}: {anomaly.event}", 4, 6)
 
 
-def _is_told_by_history(loss: Anomaly, result: RunResult) -> bool:
+def _is_in_history(loss: Anomaly, result: RunResult) -> bool:
     """Whether the only fact behind a loss is an election that the record's history lists too."""
     entries = result.history.entries if result.history and result.replay else ()
     elections_s = [entry.at_s for entry in entries if entry.kind == "elected"]

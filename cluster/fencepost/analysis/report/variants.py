@@ -37,7 +37,7 @@ class Figure(NamedTuple):
     @property
     def cells(self) -> list[str]:
         """The values as text."""
-        as_text = wait_text if self.is_time else "{:,.0f}".format
+        as_text = _time_text if self.is_time else "{:,.0f}".format
         return ["?" if value is None else as_text(value) for value in self.values]
 
     @property
@@ -58,6 +58,10 @@ class Figure(NamedTuple):
         value, least = self.values[index] or 0, min((other for other in self.values if other is not None), default=0)
         is_notable = not self.is_time or (self.differs and value - least >= NOTABLE_WAIT_S)
         return self.is_harm and value > 0 and is_notable
+
+
+def _time_text(seconds: float) -> str:
+    return wait_text(seconds) if seconds else "0 s"
 
 
 class Comparison(NamedTuple):
@@ -86,7 +90,6 @@ def compare(results: Sequence[RunResult]) -> Comparison:
             "Duplicates", results, lambda run: run.duplicates if run.is_read_back else None, "stored {}", "duplicate"
         ),
         _count("Repeated", results, lambda run: sum(group.repeated for group in run.groups), "repeated {}"),
-        _count("Acked", results, lambda run: run.acked, "acknowledged {}")._replace(is_harm=False),
     ]
     figures = [
         lost,
@@ -94,6 +97,9 @@ def compare(results: Sequence[RunResult]) -> Comparison:
         *waits.values(),
     ]
     figures += [figure for figure in others if figure.differs]
+    acked = _count("Acked", results, lambda run: run.acked, "acknowledged {}")._replace(is_harm=False)
+    if acked.differs and not any(figure.differs for figure in figures):
+        figures.append(acked)
     has_targets = len({result.target for result in results}) > 1
     names = [f"{name_of(result)} on {result.target}" if has_targets else name_of(result) for result in results]
     labels = _labels(results, names)

@@ -78,7 +78,7 @@ class ReplayFold:
         model.subscribe_ahead(self._before)
 
     def drop_frames(self) -> None:
-        """Discard the frames, and go on with the rest."""
+        """Discard the frames, and continue with the rest."""
         self._frames.stop()
         self._packer, self._ended = None, []
 
