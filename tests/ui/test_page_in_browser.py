@@ -19,6 +19,7 @@ from confluent_kafka import Consumer, Producer
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 from tests.oracle import experiment
 from tests.oracle.designs import draw
+from tests.scenario.why.test_why_experiment import ONE_OF_TWO
 from tests.ui.exported_site import CHROMIUM
 
 import fencepost
@@ -544,6 +545,15 @@ def test_dropping_a_clicked_message_creates_a_what_if_run(page: Page, address: s
     expect(page.locator(".chip")).to_have_count(2)
     text = download(page, "Save as scenario", tmp_path / "saved.yaml").read_text()
     assert [step.verb for step in make_plan(read_document(text)).steps] == ["slow", "kill", "drop", "kill"]
+
+
+@pytest.mark.thorough
+def test_why_lists_the_step_that_matters_and_saves_it_as_a_variant(page: Page, address: str, tmp_path: Path) -> None:
+    visit(page, own_scenario(address, tmp_path / "small.yaml", ONE_OF_TWO))
+    click(page, "Why?")
+    text = download(page, "Save these as variants", tmp_path / "variants.yaml").read_text()
+    expect(page.locator("dialog > table td:first-child")).to_have_text(["as written", "without step cut"])
+    assert list(read_document(text)["variants"]) == ["without-step-cut"]
 
 
 @pytest.mark.thorough

@@ -91,6 +91,15 @@ def test_run_without_harm_needs_no_trial():
     assert "no harm" in findings_text(findings)
 
 
+def test_names_stay_text_in_the_report():
+    name = "<b>mail"
+    consumer = f"  mailer: {{consume: orders, group: '{name}', config: {{auto.offset.reset: earliest}}}}"
+    html = findings_html(
+        findings_of(experiment_on(f"{CLUSTER}{consumer}\nsteps: [{{id: cut, at: 2s, pause: mailer}}]"))
+    )
+    assert "&lt;b&gt;mail" in html and name not in html
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("runs_max", [1, 3, 6])
 def test_budget_is_kept_and_no_conclusion_is_drawn_from_part_of_the_seeds(runs_max):
@@ -101,7 +110,7 @@ def test_budget_is_kept_and_no_conclusion_is_drawn_from_part_of_the_seeds(runs_m
 
 
 @pytest.mark.thorough
-def test_interrupt_keeps_the_finished_trials_and_names_stay_text():
+def test_interrupt_keeps_the_finished_trials():
     experiment = experiment_on(ONE_OF_TWO)
 
     def interrupt():
@@ -112,7 +121,7 @@ def test_interrupt_keeps_the_finished_trials_and_names_stay_text():
         experiment.run(1, interrupt)
     findings = findings_of(experiment)
     assert ([row.label for row in findings.changes], findings.is_finished) == (["without step cut"], False)
-    assert "shop&#39;s longest wait" in findings_html(findings)
+    assert "without step cut" in findings_html(findings)
 
 
 @pytest.mark.thorough

@@ -132,10 +132,14 @@ def wait_sentence(delay: Delay) -> str:
     else:
         wait = f"records waited up to {length} for {'group ' if delay.kind == 'group' else ''}{name}"
     start = f"As brokers saw it, {wait}" if delay.source == "brokers" else wait[0].upper() + wait[1:]
-    last_age_s = next((age_s for age_s in reversed(delay.lane.waited_s) if age_s is not None), 0)
-    has_backlog = delay.pending and last_age_s >= NOTABLE_WAIT_S
-    ending = f", and {delay.pending:,} {_were(delay.pending)} still waiting at the end" if has_backlog else ""
+    ending = f", and {delay.pending:,} {_were(delay.pending)} still waiting at the end" if backlog(delay) else ""
     return f"{start}{ending}."
+
+
+def backlog(delay: Delay) -> int:
+    """Return the records that still waited at the end, or 0 if they had only just been sent."""
+    last_age_s = next((age_s for age_s in reversed(delay.lane.waited_s) if age_s is not None), 0)
+    return delay.pending if last_age_s >= NOTABLE_WAIT_S else 0
 
 
 def wait_text(seconds: float) -> str:

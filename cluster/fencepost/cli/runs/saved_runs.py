@@ -76,6 +76,10 @@ class SavedRuns:
         self._try(lambda: self._folder.add_findings(html, documents))
         return not self._is_broken
 
+    def add_why(self, html: str, findings: Mapping[str, object]) -> None:
+        """Save what `--why` found about the run that was added last. Raises OSError as `add` does."""
+        self._try(lambda: self._folder.add_why(html, findings))
+
     def write(self) -> Path | None:
         """Write the report of what was added so far, and return where it is. Raises OSError as `add` does."""
         self._try(self._folder.finish)

@@ -14,6 +14,7 @@ import typer
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import RunResult
+from fencepost.analysis.report.layout import WIDTH, wrapped
 from fencepost.cli.runs.progress_bar import clear_progress, draw_progress
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.scenario import Plan
@@ -23,7 +24,6 @@ from fencepost.scenario.why.findings import Findings, Row, findings_of
 from fencepost.scenario.why.html import findings_html
 from fencepost.scenario.why.variants import variants_text
 
-_WIDTH = 80
 _COLUMN_MIN = 12
 _LOG_EVERY = 25
 
@@ -57,7 +57,7 @@ class WhyRequest:
         text = f"\n{findings_text(findings, verbose=self.verbose)}\n"
         print(json.dumps({"why": findings.to_json()}) if self.as_json else text, flush=True)
         if saved is not None:
-            saved.add_findings(findings_html(findings), {"why.json": findings.to_json()})
+            saved.add_why(findings_html(findings), findings.to_json())
         if self.variants_file is None:
             return
         if findings.changes:
@@ -77,11 +77,11 @@ def _show_progress(experiment: Experiment) -> None:
 
 def findings_text(findings: Findings, *, verbose: bool = False) -> str:
     """Return the findings as a table of 80 columns. `verbose` adds the changes that did not help."""
-    lines = textwrap.wrap(f"Why: {findings.heading[0].lower()}{findings.heading[1:]}", _WIDTH, subsequent_indent="  ")
+    lines = wrapped(f"Why: {findings.heading[0].lower()}{findings.heading[1:]}", 0, 2)
     if findings.as_written is not None:
         lines += _table(findings.as_written, [*findings.changes, *(findings.others if verbose else ())])
     for remark in findings.remarks:
-        lines += _wrapped(remark, "  ")
+        lines += wrapped(remark)
     return "\n".join(lines)
 
 
@@ -89,10 +89,10 @@ def _table(as_written: Row, changes: Sequence[Row]) -> Iterator[str]:
     rows = [as_written, *changes]
     columns = zip(*(row.figures for row in rows), strict=True)
     widths = [max(_COLUMN_MIN, *(len(figure.text) for figure in column)) for column in columns]
-    room = _WIDTH - sum(width + 2 for width in widths)
+    room = WIDTH - sum(width + 2 for width in widths)
     if len(widths) == 1:
         widths = [max(widths[0], min(len(as_written.figures[0].title), room // 2))]
-        room = _WIDTH - widths[0] - 2
+        room = WIDTH - widths[0] - 2
 
     def line(label: str, cells: Sequence[str]) -> str:
         return label.ljust(room) + "".join(cell.rjust(width + 2) for cell, width in zip(cells, widths, strict=True))
@@ -103,13 +103,9 @@ def _table(as_written: Row, changes: Sequence[Row]) -> Iterator[str]:
     for row in rows:
         label = f"  {row.label}"
         if len(label) > room:  # on a line of its own, so that it can be searched for
-            yield from _wrapped(row.label, "  ")
+            yield from wrapped(row.label)
             label = ""
         yield line(label, [figure.text for figure in row.figures])
         seeds = [f"stopped after {count(row.seeds, 'seed')}"] if row.seeds < as_written.seeds else []
         for remark in (*seeds, *row.remarks):
-            yield from _wrapped(remark, "      ")
-
-
-def _wrapped(text: str, indent: str) -> list[str]:
-    return textwrap.wrap(text, _WIDTH, initial_indent=indent, subsequent_indent=f"{indent}  ", break_on_hyphens=False)
+            yield from wrapped(remark, 6, 8)

@@ -4,6 +4,7 @@
         report.html  junit.xml          for all runs together
         findings.json  reassignment.json    for an imported cluster
         scenario.yaml  result.json  events.jsonl  operations.jsonl  metrics.csv
+        why.json                        the findings of --why
         messages.jsonl                  the network messages of a simulated run
         played.jsonl.gz                 the web UI's frames, so that it opens at once
 
@@ -45,6 +46,7 @@ from fencepost.scenario.run.runner import Run
 REPORT = "report.html"
 MESSAGES_FILE = "messages.jsonl"
 PLAYED_FILE = "played.jsonl.gz"
+WHY_FILE = "why.json"
 PLAIN_EVENTS_MAX = 200_000
 """A longer trace may be compressed. Scripts read the plain files of shorter ones, so the limit must not fall."""
 
@@ -116,7 +118,8 @@ class RunFolder:
         if self._has_targets:
             place = place / result.target
         place.mkdir(parents=True, exist_ok=True)
-        for name in (PLAYED_FILE, *(f"{each}{suffix}" for each in _JSON_LINES_FILES for suffix in ("", ".gz"))):
+        traces = (f"{name}{suffix}" for name in _JSON_LINES_FILES for suffix in ("", ".gz"))
+        for name in (PLAYED_FILE, WHY_FILE, *traces):
             (place / name).unlink(missing_ok=True)  # remove stale files of an earlier run
         self.newest = place
         resolved = resolved_document(plan, result.seed)
@@ -158,6 +161,12 @@ class RunFolder:
                 (self.place / name).unlink(missing_ok=True)
             else:
                 (self.place / name).write_text(json.dumps(document, indent=2) + "\n", encoding="utf-8")
+
+    def add_why(self, html: str, findings: Mapping[str, object]) -> None:
+        """Add the findings of `--why` to the newest run and to its page of the report."""
+        assert self.newest is not None
+        (self.newest / WHY_FILE).write_text(json.dumps(findings, indent=2) + "\n", encoding="utf-8")
+        self._pages[-1] = replace(self._pages[-1], why=html)
 
     def finish(self) -> None:
         """Write the report and the JUnit file for the added runs. Does nothing if there are none."""

@@ -14,7 +14,7 @@ from statistics import fmean
 from fencepost.scenario.why.harm import Harm, Measure
 
 SHARE_MIN = 0.1
-SECONDS_MIN = 0.2
+SECONDS_MIN = 0.1
 """Smaller differences are none. The seeds of a simulation can agree to the millisecond, so their spread is no floor."""
 
 RECURRENCE_SHARE = 0.25
@@ -32,7 +32,9 @@ class Baseline:
         """Whether a run has a harm of the original."""
         share = run.values.get(measure, 0) / self.runs[0].values[measure]
         is_just_below_threshold = measure.role == "producer" and share >= 0.5  # a group's can be its first join
-        return share >= RECURRENCE_SHARE and (measure in run.harmful or is_just_below_threshold)
+        return share >= RECURRENCE_SHARE and (
+            measure in run.harmful or measure.kind == "stall" or is_just_below_threshold
+        )
 
     def recurrences(self, measure: Measure) -> int:
         """Return how many of the runs as written have a harm."""

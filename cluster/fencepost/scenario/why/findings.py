@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from fencepost.analysis.cluster.wording import count, listed
+from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.why.changes import names_text
 from fencepost.scenario.why.comparison import values_of
@@ -107,12 +108,18 @@ def findings_of(experiment: Experiment) -> Findings:
 
 
 def _no_harm(run: Harm) -> str:
+    if not run.is_read_back:
+        return "No harm was measured, but the records could not be read back, so a loss would not show."
     waits = [seconds for measure, seconds in run.values.items() if measure.kind == "wait"]
     if not waits:
-        return "No client sent or received a record, so there is no harm to explain."
+        return "No record was lost, and no client had a wait to measure, so there is no harm to explain."
+    unread = "".join(
+        f" Group {shown(measure.subject)} started after {count(int(run.values[measure]))}, which it never read."
+        for measure in sorted(run.harmful)
+    )
     return (
         "This run had no harm to explain. No record was lost or repeated, no send failed, "
-        f"and the longest wait was {max(waits):.1f} s."
+        f"and the longest wait was {max(waits):.1f} s.{unread}"
     )
 
 
@@ -122,14 +129,14 @@ def _row(experiment: Experiment, tested: Tested) -> Row:
         _figure(measure, runs, is_reduced=measure in experiment.repeatable and baseline.is_reduced(measure, runs))
         for measure in experiment.studied
     )
-    harmful = {measure for run in runs for measure in run.harmful if measure.kind != "check"}
+    harmful = {measure for run in runs for measure in run.harmful if measure.kind not in ("check", "stall")}
     added = sorted(
         (measure for measure in harmful if baseline.is_increased(measure, runs)),
         key=lambda measure: (list(TITLES).index(measure.kind), -max(values_of(measure, runs)), measure),
     )
     new_harms = tuple(_figure(measure, runs) for measure in added)
     remarks = [
-        f"worse: {figure.title} {figure.text} (as written: {_figure(measure, baseline.runs).text})"
+        f"worse: {figure.title}: {figure.text} (as written: {_figure(measure, baseline.runs).text})"
         for measure, figure in zip(added[:_NEW_HARMS_MAX], new_harms, strict=False)
     ]
     if added[_NEW_HARMS_MAX:]:
@@ -163,7 +170,7 @@ def _conclusions(experiment: Experiment, changes: Sequence[Tested]) -> Iterator[
         len(tested.change.steps) < 2 and experiment.baseline.is_reduced(worst, tested.harms) for tested in changes
     )
     if not is_helped and experiment.is_finished:
-        yield f"No single change helps with {worst.title}."
+        yield f"No single change helps ({worst.title})."
     elif sets:
         yield f"No single change to the steps removes the harm ({worst.title})."
     if sets == [()]:

@@ -9,33 +9,39 @@ from typing import Literal, NamedTuple
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.report import RunResult
+from fencepost.analysis.report.harm import backlog
 from fencepost.base.plain_text import shown
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.planning.plan import Plan
 
 Kind = Literal[
-    "lost", "skipped", "aborted", "reordered", "failed", "wait", "stall", "pending", "duplicates", "repeated",
-    "unwritable", "check", "unread",
+    "lost", "dropped", "skipped", "aborted", "reordered", "failed", "wait", "stall", "pending", "missed", "duplicates",
+    "repeated", "unwritable", "inactive", "check", "unread",
 ]  # fmt: skip
 
 TITLES: Mapping[Kind, str] = {
     "lost": "records lost in {}",
+    "dropped": "records of {} that did not arrive",
     "skipped": "records that {} skipped",
     "aborted": "aborted records that {} read",
     "reordered": "records out of order",
-    "failed": "{}'s failed sends",
-    "wait": "{}'s longest wait",
-    "stall": "{}'s longest unusual wait",
-    "pending": "records still waiting for {}",
+    "failed": "failed sends of {}",
+    "wait": "longest wait of {}",
+    "stall": "longest unusual wait of {}",
+    "pending": "backlog of {} at the end",
+    "missed": "records that {} did not finish",
     "duplicates": "duplicates in {}",
     "repeated": "records that {} repeated",
     "unwritable": "time that {} was unwritable",
+    "inactive": "time without an active controller",
     "check": "check {} violated",
     "unread": "records that {} started after",
 }
 """The kinds of harm, the worst first."""
 
-_IN_SECONDS = ("wait", "stall", "unwritable")
+_IN_SECONDS = ("wait", "stall", "unwritable", "inactive")
+_INDIRECT = ("unwritable", "inactive", "check")
+"""Usually another view of what clients went through, so they are studied only if the clients show nothing."""
 _REORDERED = ("nonmonotonic-send", "int-nonmonotonic-send")
 _STUDIED_MAX = 3
 
@@ -49,7 +55,7 @@ class Measure(NamedTuple):
 
     @property
     def title(self) -> str:
-        """A column heading, such as `shop's longest wait`."""
+        """A column heading, such as `longest wait of shop`."""
         return TITLES[self.kind].format(shown(self.subject))
 
     @property
@@ -67,14 +73,14 @@ class Harm:
 
     values: Mapping[Measure, float]
     harmful: frozenset[Measure]
+    is_read_back: bool = True
 
     def studied(self) -> tuple[Measure, ...]:
         """Return the harms to explain, the worst first: the largest of each kind, then the next largest ones."""
         kinds = list(TITLES)
         found = sorted(self.harmful, key=lambda measure: (kinds.index(measure.kind), -self.values[measure], measure))
         found = [measure for measure in found if measure.kind != "unread"]  # the default of auto.offset.reset
-        # An outage or a failed check is only another view of what clients went through.
-        found = [measure for measure in found if measure.kind not in ("unwritable", "check")] or found
+        found = [measure for measure in found if measure.kind not in _INDIRECT] or found
         largest = {measure.kind: measure for measure in reversed(found)}
         return tuple(sorted(found, key=lambda measure: measure != largest[measure.kind]))[:_STUDIED_MAX]
 
@@ -84,8 +90,11 @@ def harm_of(plan: Plan, result: RunResult) -> Harm:
     counts = dict(_counts(result)) | dict(_violations(plan, result))
     times = {measure: (seconds, is_harmful) for measure, seconds, is_harmful in _times(result)}
     harmful = {measure for measure, number in counts.items() if number}
+    counts |= {Measure("missed", group.group): group.missed for group in result.groups if group.total}
+    harmful |= {Measure("missed", group.group) for group in result.groups if group.shortfall and not group.skipped}
     harmful |= {measure for measure, (_, is_harmful) in times.items() if is_harmful}
-    return Harm(counts | {measure: seconds for measure, (seconds, _) in times.items()}, frozenset(harmful))
+    values = counts | {measure: seconds for measure, (seconds, _) in times.items()}
+    return Harm(values, frozenset(harmful), result.is_read_back)
 
 
 def _counts(result: RunResult) -> Iterator[tuple[Measure, float]]:
@@ -106,9 +115,10 @@ def _counts(result: RunResult) -> Iterator[tuple[Measure, float]]:
             yield Measure("unread", group.group), group.before_subscription
     for delay in result.delays:
         if delay.records:
-            yield Measure("pending", delay.name, delay.kind), delay.pending if delay.unusual_s else 0
+            yield Measure("pending", delay.name, delay.kind), backlog(delay) if delay.unusual_s else 0
         if delay.kind == "producer":
             yield Measure("failed", delay.name), delay.failed
+            yield Measure("dropped", delay.name), 0 if delay.arrived is None else delay.records - delay.arrived
 
 
 def _violations(plan: Plan, result: RunResult) -> Iterator[tuple[Measure, float]]:
@@ -119,11 +129,15 @@ def _violations(plan: Plan, result: RunResult) -> Iterator[tuple[Measure, float]
 
 
 def _times(result: RunResult) -> Iterator[tuple[Measure, float, bool]]:
+    slower = {(client.kind, client.name) for client in result.clients if client.is_degraded and client.unit == "ms"}
     for delay in result.delays:
         if delay.longest_s is not None:
             # A short stall can hide behind a longer wait that is normal, such as a group's first join.
             is_hidden = 0 < delay.unusual_s < delay.longest_s
-            yield Measure("wait", delay.name, delay.kind), delay.longest_s, delay.unusual_s > 0 and not is_hidden
+            is_harmful = (delay.unusual_s > 0 and not is_hidden) or (delay.kind, delay.name) in slower
+            yield Measure("wait", delay.name, delay.kind), delay.longest_s, is_harmful
             yield Measure("stall", delay.name, delay.kind), delay.unusual_s, is_hidden
     for topic in result.topics:
         yield Measure("unwritable", topic.topic), topic.unwritable_s, topic.unwritable_s * US_PER_SECOND >= OUTAGE_US
+    inactive_s = sum(outage.duration_s for outage in result.outages if outage.kind == "controllers")
+    yield Measure("inactive"), inactive_s, inactive_s > 0

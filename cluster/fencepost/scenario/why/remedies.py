@@ -99,7 +99,7 @@ def _is_classic_member(client: Client) -> bool:
     return client.group is not None and not client.has_member_epochs
 
 
-_LOSS: tuple[Kind, ...] = ("lost", "skipped")
+_LOSS: tuple[Kind, ...] = ("lost", "dropped", "skipped")
 _LAG: tuple[Kind, ...] = ("wait", "stall", "pending")
 _WAIT: tuple[Kind, ...] = (*_LAG, "failed", "unwritable")
 
@@ -139,7 +139,7 @@ REMEDIES = (
     ),
     Remedy(
         "auto.offset.reset=earliest",
-        ("skipped",),
+        ("skipped", "missed", "check"),
         _clients(lambda client: client.group and client.offset_reset != "earliest", {"auto.offset.reset": "earliest"}),
     ),
     Remedy(

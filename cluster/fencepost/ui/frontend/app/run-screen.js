@@ -15,6 +15,7 @@ import { openDialog, openHelp } from "./help.js";
 import { navigation, subjectPicker } from "./navigation.js";
 import { playbackBar } from "./playback.js";
 import { isFramed, linkTo, queryOf } from "./url.js";
+import { openWhy } from "./why.js";
 
 /** @type {Headline} */ const LOADING = { text: "Loading the run…", detail: "" };
 const NARROW = 720;
@@ -124,6 +125,12 @@ function runActions(session) {
     "div.saves",
     {},
     other && button("Close comparison", () => session.compare(null), "link"),
+    canSave(session) &&
+      session.isChangeable &&
+      player.end &&
+      !player.isLive &&
+      !player.head.exercise &&
+      button("Why?", () => openWhy(changed ?? source, name), "link"),
     canSave(session) &&
       !embedded &&
       player.end &&
