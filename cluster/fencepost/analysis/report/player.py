@@ -57,6 +57,8 @@ _EMBEDDED = "<!-- embedded -->"
 _ICON = re.compile(r'<link rel="icon"[^>]*>\n')
 _STYLESHEET = re.compile(r'<link rel="stylesheet" href="static/([a-z]+\.css)">')
 _IMPORT = re.compile(r'(?<=from ")\.[\w./-]+\.js(?=";)')
+_FOR_READERS = re.compile(r"/\*\*.*?\*/|^ *//[^\n]*|^ +", re.DOTALL | re.MULTILINE)
+"""JSDoc, lines of comment and indentation, which are a quarter of the modules that every report and export embeds."""
 
 
 def encode_message(message: Mapping[str, Any]) -> str:
@@ -171,6 +173,7 @@ def import_map() -> str:
 def _data_url(name: str) -> str:
     folder = posixpath.dirname(name)
     source = _IMPORT.sub(lambda found: posixpath.normpath(posixpath.join(folder, found[0])), asset(name))
+    source = _FOR_READERS.sub("", source)
     return f"data:text/javascript;base64,{base64.b64encode(source.encode()).decode()}"
 
 

@@ -95,7 +95,7 @@ class Frames:
         for fold in folds:
             for kind, handler in fold.handlers.items():
                 self._folds[kind].append(handler)
-        self._handlers = {one.kind: self._on_event for one in event_classes()}
+        self._handlers = {event_class.kind: self._on_event for event_class in event_classes()}
         model.subscribe(self._handlers)
 
     def take(self, events: Iterable[Traced]) -> list[Frame]:

@@ -74,7 +74,7 @@ def _unavailable(now: PartitionStatus) -> Headline | None:
         return Headline(f"{now.partition} has no leader, so it cannot be written or read.", detail, "loss")
     if now.leader not in (*now.down, *now.paused):
         return None
-    others = [one for one in now.isr if one not in (*now.down, *now.paused)]
+    others = [broker for broker in now.isr if broker not in (*now.down, *now.paused)]
     is_at_risk = now.alone and now.leader in now.down
     if not now.can_elect:
         outlook = "No new leader can be elected, because there is no active controller."
@@ -132,17 +132,17 @@ def _at_risk(now: PartitionStatus) -> Headline | None:
 
 def _working(now: PartitionStatus) -> Headline:
     leads = f"{now.leader} leads {now.partition}"
-    if absent := [one for one in now.isr if one in (*now.down, *now.paused)]:
+    if absent := [broker for broker in now.isr if broker in (*now.down, *now.paused)]:
         return Headline(
             f"{leads}; {_are(absent)} not running, but still in the ISR.",
             "New records cannot be committed until the ISR shrinks.",
         )
-    if lagging := [one for one in now.replicas if one not in now.isr]:
+    if lagging := [broker for broker in now.replicas if broker not in now.isr]:
         have = "has" if len(now.isr) == 1 else "have"
         return Headline(
             f"{leads}; {_are(lagging)} not in sync.", f"A record is committed when {listed(now.isr)} {have} it."
         )
-    if followers := [one for one in now.isr if one != now.leader]:
+    if followers := [broker for broker in now.isr if broker != now.leader]:
         return Headline(
             f"{leads}; {_are(followers)} in sync.",
             "A record is committed when every in-sync replica has it. Only then can consumers read it.",

@@ -140,7 +140,7 @@ class ClientFold:
 
     def _on_faulted(self, traced: Traced, event: ClientFaulted) -> None:
         """Update the client's state. The target may be a program, whose client IDs differ from its name."""
-        for name in [one.name for one in self._cluster.observed.values() if event.client in one.owners] or [
+        for name in [client.name for client in self._cluster.observed.values() if event.client in client.owners] or [
             event.client
         ]:
             self._put(name, state=event.state)

@@ -10,7 +10,7 @@ fetched/orders-0/b1/7       the next offset that a broker's connection fetches
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from dataclasses import replace
 from operator import itemgetter
 from typing import Any
@@ -65,7 +65,8 @@ class ConnectionFold:
     def update(self, reports: Mapping[str, Sequence[OpenConnection]], is_running: Callable[[int], bool]) -> None:
         """Take the connections of the brokers that responded. `is_running` says whether a process still exists."""
         now_us = self._out.frame.time_us
-        current = [self._without_moved(connection) for report in reports.values() for connection in report]
+        existing = set(self._out.state.get("partitions", ()))
+        current = [self._without_moved(connection, existing) for report in reports.values() for connection in report]
         interrupted = [
             connection
             for connection in self._connections
@@ -89,15 +90,14 @@ class ConnectionFold:
         leader: str | None = self._out.state.get(f"partition/{partition}/leader")
         return leader
 
-    def _without_moved(self, connection: OpenConnection) -> OpenConnection:
-        """Forget the partitions that were deleted, and a last fetch from a broker that no longer leads."""
-        state = self._out.state
+    def _without_moved(self, connection: OpenConnection, existing: Container[str]) -> OpenConnection:
+        """Forget writes to partitions that were deleted, and a last fetch from a broker that no longer leads."""
         fetched = {
             partition: offset
             for partition, offset in connection.fetched.items()
             if connection.is_fetching or self._leader(partition) in (None, connection.broker)
         }
-        written = tuple(partition for partition in connection.written if partition in state.get("partitions", ()))
+        written = tuple(partition for partition in connection.written if partition in existing)
         return replace(connection, fetched=fetched, written=written)
 
     def _is_awaiting_leader(self, connection: OpenConnection, is_running: Callable[[int], bool]) -> bool:

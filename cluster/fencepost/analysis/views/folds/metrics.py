@@ -108,5 +108,5 @@ class MetricFold:
         self._described[name] = {"name": name, "unit": unit, "text": text, "normal": HEALTHY.get(name)}
         if name in CHARTED and CHARTED[name].group == RAFT:
             self._described[name]["scope"] = "metadata quorum"
-        order = dict.fromkeys([*HEALTHY, *(one for one in self._described if one not in CHARTED), *CHARTED])
-        self._out.put("metrics", [self._described[one] for one in order if one in self._described])
+        order = dict.fromkeys([*HEALTHY, *(name for name in self._described if name not in CHARTED), *CHARTED])
+        self._out.put("metrics", [self._described[name] for name in order if name in self._described])

@@ -105,7 +105,8 @@ class NodeFold:
             self._out.put(f"node/{node.name}/rack", rack)
         if "controller" in node.roles:
             timeouts = {
-                one: configs.integer(f"controller.quorum.{one}.timeout.ms") * 1000 for one in ("fetch", "election")
+                timer: configs.integer(f"controller.quorum.{timer}.timeout.ms") * 1000
+                for timer in ("fetch", "election")
             }
             self._out.put(f"controller/{node.name}/timeouts", timeouts)
             self._out.put(
@@ -114,7 +115,9 @@ class NodeFold:
 
     def _on_directory(self, traced: Traced, event: log_dirs.LogDirectoryChanged) -> None:
         known = self._cluster.directories.of_broker[traced.node]
-        self._out.put(f"node/{traced.node}/directories", [[path, each.is_online] for path, each in known.items()])
+        self._out.put(
+            f"node/{traced.node}/directories", [[path, directory.is_online] for path, directory in known.items()]
+        )
         self._out.topology_changed()
         if not event.is_online:
             self._out.mark("fault", f"{event.directory} of {traced.node} offline", node=traced.node)

@@ -343,7 +343,7 @@ class PartitionFold:
         voters = [node.is_up for node in self._cluster.nodes.values() if "controller" in node.roles]
         if self._cluster.voter_set is not None:
             observers = self._cluster.observers()
-            voters = [self._cluster.node(one).is_up and one not in observers for one in self._cluster.voters()]
+            voters = [self._cluster.node(voter).is_up and voter not in observers for voter in self._cluster.voters()]
         could_elect = self._can_elect
         self._can_elect = not voters or (
             self._cluster.active_controller() is not None and 2 * sum(voters) > len(voters)

@@ -67,7 +67,7 @@ class ProducerFold:
                 for partition in self._partitions.pop(key):  # a broker that restarts reuses its connection numbers
                     out.put(f"produced/{partition}/{writer.broker}/{writer.connection}", None)
         writers = [
-            {**one._asdict(), "partitions": sorted(self._partitions[one.broker, one.connection])}
-            for one in sorted(self._writers.values())
+            {**writer._asdict(), "partitions": sorted(self._partitions[writer.broker, writer.connection])}
+            for writer in sorted(self._writers.values())
         ]
         out.put("writers", writers or None)

@@ -125,7 +125,7 @@ class ProgressFold:
         if event.phase in ("faults", "test"):
             self._since_us = traced.time_us
         if event.phase in ("faults", "test", "read-back"):
-            for cursor in (one for cursors in self._reads.cursors.values() for one in cursors.values()):
+            for cursor in (read_cursor for cursors in self._reads.cursors.values() for read_cursor in cursors.values()):
                 if shown := self._shown.get(cursor):
                     shown.offsets.clear()
                     self._update(cursor, shown, WHOLE_LOG if event.phase == "read-back" else range(0))

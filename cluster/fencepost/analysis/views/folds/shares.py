@@ -149,7 +149,9 @@ class ShareFold:
     def _release(self, event: shares.ShareEvent, offsets: list[int]) -> None:
         partition = self._partition(event)
         released = [(offset, partition.locks.pop(offset)) for offset in sorted(offsets)]
-        for (_, lock), group in groupby(enumerate(released), key=lambda one: (one[1][0] - one[0], one[1][1])):
+        for (_, lock), group in groupby(
+            enumerate(released), key=lambda numbered: (numbered[1][0] - numbered[0], numbered[1][1])
+        ):
             run = [offset for _, (offset, _) in group]
             self._add_row(event, range(run[0], run[-1] + 1), "archived" if lock.is_last else "released", lock)
             if lock.is_last:

@@ -77,8 +77,8 @@ class TransactionFold:
         """Add the batches that a log had before the trace began. `known_from` is None if it could not be read."""
         out = self._out
         out.put(f"partition/{key}/known-from", -1 if known_from is None else known_from or None)
-        ids = {one.producer_id: name for name, one in out.cluster.transactions.items()}
-        clients = {one.producer_id: one.client for one in batches if one.client}
+        ids = {transaction.producer_id: name for name, transaction in out.cluster.transactions.items()}
+        clients = {batch.producer_id: batch.client for batch in batches if batch.client}
 
         def span_at(producer_id: int, first: int) -> _TransactionSpan:
             found = {"id": ids.get(producer_id, ""), "client": clients.get(producer_id, ""), "is_found": True}

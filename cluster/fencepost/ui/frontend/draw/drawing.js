@@ -23,6 +23,19 @@ export const cleanupLegend = (logs) => ({
   ...(logs.some((log) => (log.compacted?.from ?? 0) > log.start) && { "possibly removed": "uncertain" }),
 });
 
+/** An estimate of the space that a text element takes. @param {VNode} text @returns {Box} */
+function boxOf({ props, children }) {
+  const styles = String(props.class).split(" ");
+  const size = styles.includes("small") ? 12 : styles.some((style) => ["tiny", "cell-label"].includes(style)) ? 11 : 14;
+  const width = textWidth(children.join(""), styles.includes("bold") ? size * 1.1 : size);
+  const isCentered = styles.some((style) => ["middle", "name", "cell-label"].includes(style));
+  const x = Number(props.x) - (isCentered ? width / 2 : styles.includes("end") ? width : 0);
+  return { x, y: Number(props.y) - size * 0.9, width, height: size * 1.2 };
+}
+
+/** @param {Box} a @param {Box} b */
+const intersect = (a, b) => a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
+
 export class Drawing {
   /** Later layers are on top. @type {Record<string, VNode[]>} */
   layers = { back: [], links: [], cells: [], marks: [], messages: [], nodes: [], text: [], top: [] };
@@ -30,6 +43,7 @@ export class Drawing {
   anchors = new Map();
   /** In a comparison, collects the entries of the one legend below both panels. @type {Record<string, string> | null} */
   sharedLegend = null;
+  /** @type {{x: number, top: number, bottom: number, style: string}[]} */ #verticals = [];
 
   /**
    * The panels of a comparison have one `pool`, and are drawn twice, so that each sees the other's numbers.
@@ -168,24 +182,62 @@ export class Drawing {
     return y + 20;
   }
 
-  /** The lesson guide's marker. @param {string} anchor @param {string} text */
+  /** A vertical line that is interrupted wherever it would cross text. @param {number} x @param {number} top @param {number} bottom @param {string} style */
+  verticalLine(x, top, bottom, style) {
+    this.#verticals.push({ x, top, bottom, style });
+  }
+
+  #verticalPaths() {
+    if (!this.#verticals.length) return [];
+    const labels = this.layers.text.filter(({ props }) => !String(props.class).includes("cell-label")).map(boxOf);
+    return this.#verticals.flatMap(({ x, top, bottom, style }) => {
+      const line = { x: x - 1.5, y: top, width: 3, height: bottom - top };
+      const gaps = labels.filter((box) => intersect(box, line)).sort((a, b) => a.y - b.y);
+      let from = top;
+      return [...gaps, { y: bottom, height: 0 }].flatMap((gap) => {
+        const piece = gap.y - from > 3 ? [h("path", { d: `M${x} ${from}V${gap.y}`, class: style })] : [];
+        from = Math.max(from, gap.y + gap.height);
+        return piece;
+      });
+    });
+  }
+
+  /** The lesson guide's marker. It takes another side of its anchor if it would cover text. @param {string} anchor @param {string} text */
   callout(anchor, text) {
     const at = this.anchors.get(anchor);
     if (!at) return;
-    const sign = at.side ? 1 : -1;
-    const isRight = at.side === "right";
-    const x = isRight ? at.x + 34 : clamp(at.x, 26, this.width - 26);
-    const middle = isRight ? at.y : at.y + sign * 16;
-    const tip = isRight ? `M${at.x + 1} ${at.y}l7 5v-10Z` : `M${at.x} ${at.y + sign}l5 ${sign * 7}h-10Z`;
-    this.path(boxPath(x - 26, middle - 9, 52, 18) + tip, "callout", "top");
-    this.add("top", "text", { x, y: middle + 4, class: "name leads small" }, text);
+    const labels = this.layers.text.map(boxOf);
+    const centered = clamp(at.x, 26, this.width - 26);
+    const centers = {
+      above: { x: centered, y: at.y - 16 },
+      below: { x: centered, y: at.y + 16 },
+      right: { x: at.x + 34, y: at.y },
+      left: { x: at.x - 34, y: at.y },
+    };
+    /** @param {Point} center */
+    const isFree = ({ x, y }) =>
+      x >= 26 &&
+      x <= this.width - 12 &&
+      !labels.some((box) => intersect(box, { x: x - 26, y: y - 9, width: 52, height: 18 }));
+    const usual = centers[at.side ?? "above"];
+    const nearby = [16, -16, 32, -32].flatMap((down) =>
+      [centers.right, centers.left].map(({ x, y }) => ({ x, y: y + down })),
+    );
+    const { x, y } = [usual, ...Object.values(centers), ...nearby].find(isFree) ?? usual;
+    const isBeside = Math.abs(x - at.x) > 26;
+    const edge = isBeside
+      ? `${x - 26 * Math.sign(x - at.x)} ${y - 5}v10`
+      : `${at.x - 5} ${y - 9 * Math.sign(y - at.y)}h10`;
+    this.path(`${boxPath(x - 26, y - 9, 52, 18)}M${at.x} ${at.y}L${edge}Z`, "callout", "top");
+    this.add("top", "text", { x, y: y + 4, class: "name leads small" }, text);
   }
 
   group() {
+    const layers = { ...this.layers, marks: [...this.layers.marks, ...this.#verticalPaths()] };
     return h(
       "g",
       {},
-      Object.values(this.layers).map((children) => ({ tag: "g", props: {}, children })),
+      Object.values(layers).map((children) => ({ tag: "g", props: {}, children })),
     );
   }
 

@@ -188,21 +188,14 @@ export function drawReplicaLogs(d, partition, layout) {
   let free = 0;
   for (const offset of axis.offsets(0, Infinity)) {
     const x = axis.x(offset) + cell / 2;
-    const isAtPointer = Math.abs(x - axis.x(hw)) < textWidth(String(offset), 11) / 2 + 6;
-    if (x < free || isAtPointer || (cell < 30 && offset % 5 && !axis.windows.some((window) => window.first === offset)))
-      continue;
+    if (x < free || (cell < 30 && offset % 5 && !axis.windows.some((window) => window.first === offset))) continue;
     d.text(x, top - 23, offset, "tiny soft middle");
     free = x + textWidth(String(offset), 12) + 12;
   }
   for (const [row, replica] of replicas.entries()) drawLog(d, partition, replica, axis, top + row * pitch, layout);
 
   const reason = !partition.leader ? ", no leader" : waitsFor.length ? `, waiting for ${listed(waitsFor)}` : "";
-  /** Draws a line across each log, which leaves out the labels between them. @param {number} offset @param {string} style */
-  const drawLine = (offset, style) => {
-    for (const row of replicas.keys()) d.path(`M${axis.x(offset)} ${top + row * pitch - 1}v${height + 2}`, style);
-  };
-  drawLine(hw, "watermark");
-  d.path(`M${axis.x(hw) - 5} ${top - 34}h10l-5 7Z`, "solid");
+  d.verticalLine(axis.x(hw), top - 20, bottom + 3, "watermark");
   d.label(axis.x(hw), top - 38, `high watermark ${partition.log.isUnknown ? "unknown" : hw}${reason}`, "bold", 0.5);
   d.anchors.set("high-watermark", { x: axis.x(hw), y: top + height + 26 });
   if (partition.log.start) {
@@ -210,7 +203,7 @@ export function drawReplicaLogs(d, partition, layout) {
     d.label(axis.x(start) - 3, bottom + 30, `↑ log start ${start}: earlier records were deleted`, "small bold halo");
   }
   if (lastStable < hw) {
-    drawLine(lastStable, "watermark dashed");
+    d.verticalLine(axis.x(lastStable), top - 20, bottom + 3, "watermark dashed");
     d.label(axis.x(lastStable), bottom + 17, `last stable offset ${lastStable}`, "small bold halo", 1);
     d.anchors.set("last-stable-offset", { x: axis.x(lastStable), y: top + 2 });
   }

@@ -509,7 +509,7 @@ function clientTable(scene) {
     .map((client) => [
       [
         partyName(session, client),
-        client.software && h("span.soft", {}, ` ${client.software}`),
+        client.software && h("span.soft", { title: client.software }, ` ${client.software.split(" ")[0]}`),
         scene.marker?.anchor === client.name && h("span.step-marker", {}, scene.marker.text),
       ],
       client.role,

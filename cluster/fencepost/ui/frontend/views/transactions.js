@@ -340,8 +340,8 @@ export const transactionsView = {
     drawReader(d, scene, partition, axis, cells, "read_committed", row(1));
     drawReader(d, scene, partition, axis, cells, "read_uncommitted", row(2));
     const isClose = axis.x(hw) - Math.max(170, axis.x(lastStable)) < 160;
-    d.path(`M${axis.x(lastStable)} ${isClose ? 18 : 2}V${top + pitch + size + 2}`, "watermark dashed");
-    d.path(`M${axis.x(hw)} 2V${bottom}`, "watermark");
+    d.verticalLine(axis.x(lastStable), isClose ? 18 : 2, top + pitch + size + 2, "watermark dashed");
+    d.verticalLine(axis.x(hw), 2, bottom, "watermark");
     d.label(axis.x(lastStable) - 7, isClose ? 29 : 13, `last stable offset ${lastStable}`, "bold halo", 1);
     d.label(axis.x(hw) - 7, 13, `high watermark ${hw}`, "bold halo", 1);
     d.anchors.set("last-stable-offset", { x: axis.x(lastStable), y: top + pitch + 4 });
