@@ -226,6 +226,7 @@ def test_matrix_is_filtered_by_topic_failure_and_effect(saved):
         page = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"]).new_page()
         page.goto((saved[0] / "report.html").as_uri())
         assert page.locator("main h1").first.inner_text().startswith("3 of 6 topics do not survive")
+        assert page.locator("header.top:visible").count() == 1, "the runs are folded"
         names = page.locator("#matrix tbody th")
         assert sorted(names.all_text_contents()) == sorted([*TOPICS, "__transaction_state"])
         page.select_option("#matrix [name=failure]", label="b3")

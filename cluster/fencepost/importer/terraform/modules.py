@@ -26,8 +26,8 @@ from fencepost.tools.errors import usage
 VARIABLE_FILES = (".tfvars", ".tfvars.json")
 
 _UNREAD_FILES = (".tf.json", ".tofu", ".tofu.json")
-_WORK_MAX = 1_500_000
-"""Evaluations of one syntax node. That takes a few seconds, and is enough for about 20,000 topics."""
+_WORK_MAX = 1_000_000
+"""Evaluations of one syntax node. That takes a few seconds, and is enough for 10,000 instances of a module."""
 
 _INSTANCE_COST = 10
 
