@@ -83,6 +83,7 @@ def test_all_clear_comes_with_its_assumptions_and_the_settings_that_allow_a_loss
         "min.insync.replicas=1": ["__consumer_offsets", "u"],
     }
     text = text_of(survey)
+    assert "That assumes 3 replicas and a minimum of 1 in sync for __consumer_offsets." in text
     assert text.startswith("2 of 2 topics survive the loss of b1. Some of the input was not understood")
     for expected in ("unclean.leader.election.enable=true lets", "Assumed 3 dedicated controllers", "vendor.placement"):
         assert expected in text

@@ -196,6 +196,10 @@ def _other_coordinators(survey: Survey, weak: set[str]) -> Iterator[str]:
         )
         clients = listed([names[name] for name in known]).capitalize()
         yield f"{clients} survive {' and '.join(loss for loss, _ in losses)}, if their topics do."
+        for name in known:
+            if (topic := survey.cluster.topics[name]).is_derived:
+                replicas = count(len(topic.partitions[0]), "replica")
+                yield f"That assumes {replicas} and a minimum of {topic.min_isr} in sync for {name}."
 
 
 def _paragraph(survey: Survey, finding: Finding) -> Paragraph:
