@@ -1,35 +1,25 @@
-"""A partition has no outage while its topic is deleted. Clients that still use it have outages of their own."""
+"""A topic that was deleted for good has no outage. One that is created again was unavailable in between."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from itertools import groupby
 
-from fencepost.analysis.outages.periods import Period, Reason
+from fencepost.analysis.outages.periods import Period
 
 
-def while_topic_exists(periods: Iterable[Period]) -> list[Period]:
-    """Return a partition's periods without the times in which its topic was deleted."""
+def until_deletion(periods: Iterable[Period]) -> list[Period]:
+    """Return a partition's periods, which end with the deletion of its topic if that was final."""
     found = []
     for period in periods:
-        if not any(_is_deletion(reason) for _, reason in period.reasons):
+        if not _ends_in_deletion(period):
             found.append(period)
             continue
-        stretches = [tuple(reasons) for _, reasons in groupby(period.reasons, lambda timed: _is_deletion(timed[1]))]
-        for reasons, following in zip(stretches, [*stretches[1:], None], strict=True):
-            began_us, first_reason = reasons[0]
-            if _is_deletion(first_reason):
-                continue
-            if following is None:
-                found.append(
-                    Period(began_us, period.ended_us, period.is_open, reasons=reasons, recovery=period.recovery)
-                )
-            else:
-                deleted_us, deletion = following[0]
-                found.append(Period(began_us, deleted_us, reasons=reasons, recovery=deletion.text))
+        *earlier, (deleted_us, deletion) = period.reasons
+        if earlier:
+            found.append(Period(period.began_us, deleted_us, reasons=tuple(earlier), recovery=deletion.text))
     return found
 
 
-def _is_deletion(reason: Reason) -> bool:
+def _ends_in_deletion(period: Period) -> bool:
     """Every other reason for a partition's state names the nodes that are missing."""
-    return not reason.nodes
+    return period.is_open and bool(period.reasons) and not period.reasons[-1][1].nodes

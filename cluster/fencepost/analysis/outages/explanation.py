@@ -12,7 +12,7 @@ from functools import cached_property
 
 from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.outages.active_steps import Step, last_to_end, steps_of
-from fencepost.analysis.outages.deletions import while_topic_exists
+from fencepost.analysis.outages.deletions import until_deletion
 from fencepost.analysis.outages.obstacles import obstacle_of, obstacles
 from fencepost.analysis.outages.outage import (
     CLIENT_KINDS,
@@ -104,7 +104,7 @@ class Explanation:
     def problems_of(self, key: TopicPartition) -> list[tuple[Problem, Period]]:
         """Return a partition's interruptions. One without a leader is not listed as unwritable too."""
         offline = self.tracker.cluster.unreadable[key].periods(self.now_us)
-        problems: list[tuple[Problem, Period]] = [("unreadable", period) for period in while_topic_exists(offline)]
+        problems: list[tuple[Problem, Period]] = [("unreadable", period) for period in until_deletion(offline)]
         problems += [
             ("unwritable", period)
             for period in self._unwritable(key)

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from fencepost.analysis.outages.deletions import while_topic_exists
+from fencepost.analysis.outages.deletions import until_deletion
 from fencepost.analysis.outages.explanation import Explanation
 from fencepost.analysis.outages.outage import COORDINATOR_TOPICS
 from fencepost.analysis.outages.periods import Period, union
@@ -32,7 +32,7 @@ def downtimes(explanation: Explanation, end_us: int) -> Iterator[tuple[str, Down
     for key, track in tracker.cluster.unreadable.items():
         if key.topic not in COORDINATOR_TOPICS:
             for found, periods in ((writes, tracker.cluster.unwritable(key, now_us)), (reads, track.periods(now_us))):
-                found[key.topic] += [(period, key) for period in while_topic_exists(periods)]
+                found[key.topic] += [(period, key) for period in until_deletion(periods)]
     for _, outage in tracker.unserved_writes(now_us):
         assert outage.partition is not None
         writes[outage.partition.topic].append((outage, outage.partition))
