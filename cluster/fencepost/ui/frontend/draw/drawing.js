@@ -220,7 +220,7 @@ export class Drawing {
       x <= this.width - 12 &&
       !labels.some((box) => intersect(box, { x: x - 26, y: y - 9, width: 52, height: 18 }));
     const usual = centers[at.side ?? "above"];
-    const nearby = [16, -16, 32, -32].flatMap((down) =>
+    const nearby = (at.side === "below" ? [16, 32] : [16, -16, 32, -32]).flatMap((down) =>
       [centers.right, centers.left].map(({ x, y }) => ({ x, y: y + down })),
     );
     const { x, y } = [usual, ...Object.values(centers), ...nearby].find(isFree) ?? usual;
