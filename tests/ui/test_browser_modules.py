@@ -1,5 +1,10 @@
 """Which modules an exported site gets, and what it does without Node.js."""
 
+import subprocess
+import sys
+
+import pytest
+
 from fencepost.ui.browser_bytecode import Bytecode, bytecode
 from fencepost.ui.browser_modules import reachable_files
 
@@ -23,3 +28,10 @@ def test_site_keeps_its_source_code_with_a_warning_if_node_is_missing(tmp_path, 
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     assert bytecode({}, b"", b"") == Bytecode()
     assert "needs Node.js" in caplog.text
+
+
+@pytest.mark.live
+def test_discovered_workloads_load_without_grpc_which_the_browser_lacks():
+    program = "import sys; sys.modules['grpc'] = None\n"
+    program += "from fencepost.scenario.workloads.registry import workload_kinds; assert workload_kinds()"
+    subprocess.run([sys.executable, "-c", program], check=True)

@@ -11,7 +11,7 @@ from fencepost.lab.supervisor.samples import sample_topic
 
 if TYPE_CHECKING:
     from fencepost.lab.supervisor.server import Supervisor
-    from fencepost.scenario.workloads.samples import SampleClients
+    from fencepost.scenario.sample_clients import SampleClients
 
 _CREATE_TIMEOUT_S = 10
 
@@ -35,7 +35,7 @@ class SampleService:
         """Start the clients with the settings of a request. Raises LabError."""
         async with self._lock:
             if self._clients is None:
-                module = await asyncio.to_thread(import_module, "fencepost.scenario.workloads.samples")
+                module = await asyncio.to_thread(import_module, "fencepost.scenario.sample_clients")
                 self._clients = module.SampleClients(self._supervisor.target, self._supervisor.faults)
             assert self._clients is not None
             settings = self._clients.settings.changed(request)
