@@ -1,4 +1,4 @@
-"""Python and HTTP limit outages on real processes."""
+"""Python and HTTP limit outages and delays on real processes."""
 
 import time
 from contextlib import closing
@@ -29,7 +29,14 @@ def test_outages_of_watched_clients_are_limited(tmp_path, monkeypatch):
             producer.flush()
             time.sleep(1.5)  # the group's outage
             cluster.processed(consumer.poll(60))
-            for value in ("outage(shop)", "latency(shop, max)", "outage(group:billing)"):
+            values = (
+                "outage(shop)",
+                "delay(shop)",
+                "latency(shop, max)",
+                "outage(group:billing)",
+                "delay(group:billing)",
+            )
+            for value in values:
                 cluster.check(f"{value} < 10m")
                 with pytest.raises(fencepost.CheckFailed):
                     cluster.check(f"{value} < 1s")
@@ -38,6 +45,8 @@ def test_outages_of_watched_clients_are_limited(tmp_path, monkeypatch):
         unwatched.flush()
         with pytest.warns(fencepost.PartialPass, match="Only the time in brokers"):
             cluster.check("latency(other, max) < 10m")
+        with pytest.raises(fencepost.Inconclusive, match="Record its history"):
+            cluster.check("delay(other) < 10m")
 
 
 def test_outage_is_limited_over_http(api):  # noqa: F811
@@ -48,4 +57,5 @@ def test_outage_is_limited_over_http(api):  # noqa: F811
     api("POST", "wait", {"condition": "isr-full"})
     assert api("POST", "checks", {"checks": ["outage(b2) < 1s"]}, 409)["verdict"] == "different"
     api("POST", "checks", {"checks": ["outage(b2) < 10m", "outage(orders) < 10m"]})
-    assert api("POST", "checks", {"checks": ["outage(group:absent) < 10m"]}, 409)["verdict"] == "inconclusive"
+    for value in ("outage", "delay"):
+        assert api("POST", "checks", {"checks": [f"{value}(group:absent) < 10m"]}, 409)["verdict"] == "inconclusive"
