@@ -21,7 +21,7 @@ SMALL = {"config": {"offsets.topic.num.partitions": 1, "transaction.state.log.nu
 
 def drawn(kinds=(), *, can_crash=True, has_spare_broker=True):
     generator = ApplicationFaultGenerator(Random(1), kinds, has_spare_broker=has_spare_broker)
-    machine = Machine("billing", can_crash, ["invoices-0"], ["orders-0"], ["group:billing"])
+    machine = Machine("billing", can_crash, ["invoices-0"], ["orders-0"], ["group:billing"], "billing-writer")
     return [
         fault for number in range(1, 40) for moment in MOMENTS for fault in generator.faults(machine, moment, number)
     ]
@@ -45,6 +45,11 @@ def test_list_restricts_the_verbs(verb):
 def test_list_restricts_the_targets():
     assert targets(drawn(["clients"])) == {"billing"}
     assert targets(drawn(["coordinators", "kill"])) == {"coordinator(group:billing)"}
+
+
+def test_lost_responses_spare_the_producer_that_feeds_the_test():
+    writes = [fault.step for fault in drawn(["lose-reply"]) if fault.step["apis"] == ["Produce"]]
+    assert {tuple(step["clients"]) for step in writes} == {("billing-writer",)}
 
 
 def test_own_machine_and_a_broker_without_a_spare_stay_up():

@@ -63,6 +63,8 @@ class Machine:
     read: list[str] = field(default_factory=list)
     coordinators: list[str] = field(default_factory=list)
     """The keys of its groups and transactions, such as `group:billing`."""
+    producer: str = ""
+    """The client ID with which it last wrote."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +133,12 @@ class ApplicationFaultGenerator(FaultGenerator):
         """Aim at writes or at commits, with an error that clients retry."""
         machine = self._machine
         if machine.written and (not machine.coordinators or self.rng.random() < 0.6):
-            return {}
+            if verb == "fail":
+                return {}
+            if machine.producer:  # another producer, such as the one that feeds the test, would store its input twice
+                return {"clients": [machine.producer]}
+            if not machine.coordinators:
+                return {}
         if verb == "fail":
             return {"apis": list(_COMMIT_APIS), "error": "COORDINATOR_LOAD_IN_PROGRESS"}
         return {"apis": ["OffsetCommit", "EndTxn"]}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 
-from fencepost.base.trace.clients import RecordProcessed
+from fencepost.base.trace.clients import ProduceAppended, RecordProcessed
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.groups import GroupStateChanged, OffsetCommitted
 from fencepost.base.trace.histories import (
@@ -30,6 +30,7 @@ class Moments:
         self._hosts: dict[str, Machine] = {}  # by client instance
         self._topics: dict[tuple[str, int], str] = {}  # of the sends in flight
         self._owners: dict[tuple[str, str, int], Machine] = {}  # who last polled a group's partition
+        self._writers: dict[tuple[str, int], str] = {}  # the client ID of each partition's last write
         self._groups: dict[str, str] = {}  # by client instance
         self._last_commit_us: dict[str, int] = {}
 
@@ -46,6 +47,8 @@ class Moments:
             self._open(traced.node, event)
         elif traced.node in self._hosts:
             self._on_call(self._hosts[traced.node], traced)
+        elif isinstance(event, ProduceAppended):
+            self._writers[event.topic, event.partition] = event.client
         elif isinstance(event, RecordProcessed):
             self.reach(event.host, "processed")
         elif isinstance(event, OffsetCommitted):  # only the coordinator reports automatic commits
@@ -79,6 +82,7 @@ class Moments:
                 topic = self._topics.pop((traced.node, serial), "")
                 if topic and outcome == "acknowledged":
                     _add(machine.written, f"{topic}-{max(partition, 0)}")
+                    machine.producer = self._writers.get((topic, partition), "")
                     self.reach(machine.name, "write")
             case TransactionBegan():
                 self.reach(machine.name, "transaction")
