@@ -65,6 +65,7 @@ bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that 
 	$(BIN)/python -m tests.bench.experiments commands explore sizes up
 	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m tests.bench
 	$(BIN)/python -m tests.bench.production
+	$(BIN)/python -m tests.bench.seeds
 	$(BIN)/python -m tests.bench.service_suite
 	$(BIN)/python -m tests.bench.watched_poll
 	$(BIN)/python -m tests.bench.browser

@@ -1,0 +1,162 @@
+"""What a seed costs: in a simulated test, in a first pytest run, in shrinking, and in `run --why`.
+
+    python -m tests.bench.seeds [ROW ...]
+
+Figures are CPU seconds. With BASELINE, the same work runs on that installation too, and the ratio says how many times
+cheaper this one is. The baseline needs pytest.
+tests/mutants/explore_benchmark.py measures `explore`; its mutants patch one version, so each checkout runs its own.
+"""
+
+from __future__ import annotations
+
+import os
+import resource
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+from tests.bench.baseline import programs
+
+WHY_COST_MAX = 10
+
+BILLING = """
+import asyncio, time
+
+import fencepost
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+
+
+@fencepost.simulated(topics={"orders": 1, "invoices": 1}, seeds=1)
+async def test_billing(sim):
+    async def billing():
+        options = {"group_id": "billing", "auto_offset_reset": "earliest", "enable_auto_commit": False}
+        async with (
+            AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **options) as consumer,
+            AIOKafkaProducer(bootstrap_servers=sim.bootstrap) as producer,
+        ):
+            async for order in consumer:
+                await producer.send_and_wait("invoices", order.value, key=order.key)
+                await asyncio.sleep(1)
+                await consumer.commit()
+
+    service = asyncio.create_task(sim.client("billing", billing))
+    async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap) as shop:
+        await shop.send_and_wait("orders", b"tea", key=b"order-1")
+    await sim.wait("leo(invoices-0) == 1")
+    await sim.kill("billing", for_="5s")
+    await sim.verify(group="billing", input="orders", output="invoices")
+    service.cancel()
+
+
+if __name__ == "__main__":
+    test_billing(fencepost_seed=0)
+    began_s = time.process_time()
+    for seed in range(1, 11):
+        test_billing(fencepost_seed=seed)
+    print((time.process_time() - began_s) / 10)
+"""
+
+SHRINKING = """
+import sys, time
+
+from fencepost.scenario import Exploration, explored, fails_alike, read_document, try_document
+
+document = read_document(sys.argv[1])
+
+
+class Here:
+    jobs = 1
+
+    def first_alike(self, documents, seed, failure):
+        return next((number for number, each in enumerate(documents) if fails_alike(each, seed, failure)), None)
+
+
+trials = (try_document(explored(document, seed), seed, "") for seed in range(1, 200))
+failed = (trial for trial in trials if trial.verdict == "different")
+cost_s = 0
+for trial in (next(failed), next(failed)):
+    began_s = time.process_time()
+    Exploration(document, Here(), str).shrink(trial, trial.failure)
+    cost_s += time.process_time() - began_s
+print(cost_s / 2)
+"""
+
+LEGACY_BUG = """
+lab: v2
+name: legacy-bug
+duration: 8s
+cluster:
+  profile: fast
+  legacy: {high-watermark: isr}
+  topics: {orders: {replication-factor: 3, config: {min.insync.replicas: 2}}}
+clients:
+  p1: {produce: orders, rate: 20/s}
+  r1: {consume: orders, config: {auto.offset.reset: earliest}}
+"""
+
+
+def _run(command: Sequence[object], **environment: str) -> tuple[float, str]:
+    """Return the CPU time and the output of a command, which runs in a new folder that has the billing test."""
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "test_billing.py").write_text(BILLING)
+        before = resource.getrusage(resource.RUSAGE_CHILDREN)
+        variables = {**os.environ, "FENCEPOST_HOME": folder, **environment}
+        done = subprocess.run(list(map(str, command)), cwd=folder, env=variables, stdout=subprocess.PIPE, check=True)
+        after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime, done.stdout.decode()
+
+
+def billing_seed(program: Path) -> float:
+    return float(_run([program.with_name("python"), "test_billing.py"])[1])
+
+
+def first_pytest_run(program: Path) -> float:
+    """As after `pip install`, Python has compiled the modules. pytest has cached nothing."""
+    python = program.with_name("python")
+    with tempfile.TemporaryDirectory() as cache:
+        _run([python, "-c", "import pytest, test_billing; test_billing.test_billing()"], PYTHONPYCACHEPREFIX=cache)
+        _run([python, "-m", "pytest", "--assert=plain", "--collect-only"], PYTHONPYCACHEPREFIX=cache)
+        return _run([python, "-m", "pytest"], PYTHONPYCACHEPREFIX=cache)[0]
+
+
+def shrinking(program: Path) -> float:
+    return float(_run([program.with_name("python"), "-c", SHRINKING, LEGACY_BUG])[1])
+
+
+ROWS: dict[str, tuple[Callable[[Path], float], float]] = {
+    "billing seed": (billing_seed, 2.5),
+    "first pytest run": (first_pytest_run, 2),
+    "shrinking a failure": (shrinking, 1.3),
+}
+
+
+def why_cost(program: Path) -> tuple[float, float]:
+    """Return the cost of `--why` and of its run alone. The pool runs in this process, so that its time is counted."""
+    command = ["run", "demo", "--variant", "acks-1"]
+    script = (
+        "from fencepost.scenario.explore import process_pool; process_pool._IS_IN_PROCESS = True;"
+        "from fencepost.cli import main; main()"
+    )
+    return _run([program.with_name("python"), "-c", script, *command, "--why"])[0], _run([program, *command])[0]
+
+
+def main(*selected: str) -> None:
+    """Print the table in Markdown."""
+    installed = [Path(program) for program in programs()]
+    print("| CPU, s | this | compared with | ratio | target |\n| --- | ---: | ---: | ---: | ---: |")
+    for name, (measure, target) in ROWS.items():
+        if name.startswith(selected or ""):
+            ours, *theirs = map(measure, installed)
+            comparison = f"{theirs[0]:.2f} | {theirs[0] / ours:.2f}" if theirs else "|"
+            print(f"| {name} | {ours:.2f} | {comparison} | at least {target} |", flush=True)
+    if "why".startswith(selected or ""):
+        why_s, alone_s = why_cost(installed[0])
+        print(
+            f"| why, and its run alone | {why_s:.2f} | {alone_s:.2f} | {why_s / alone_s:.1f} | at most {WHY_COST_MAX} |"
+        )
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
