@@ -9,7 +9,7 @@ from pathlib import Path
 from fencepost.base import limits
 from fencepost.base.config.configs import DEFINITIONS, GROUP_DEFINITIONS, OWN_NAMES, PROFILES, TOPIC_DEFINITIONS
 from fencepost.base.config.types import Basis, ConfigDefinition
-from fencepost.server.broker import api_table
+from fencepost.server.broker import APIS
 from fencepost.server.broker.kafka_differences import kafka_differences
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/reference/kafka.md"
@@ -39,13 +39,21 @@ def page() -> str:
     """Return the expected content of the page."""
     differences = [(each.kafka, each.fencepost, each.why) for each in kafka_differences() if not each.risk]
     risks = [(each.kafka, each.fencepost, each.risk) for each in kafka_differences() if each.risk]
-    supported = [_supported(each) for each in _CONFIGS if each.basis is Basis.EFFECTIVE]
+    supported = [config for config in _CONFIGS if config.basis is Basis.EFFECTIVE]
+    own = [config for config in supported if config.name in OWN_NAMES]
+    kafkas = [config for config in supported if config not in own]
+    timeouts = [config for config in kafkas if _default(config, "fast") != _default(config, "kafka")]
+    per_topic = [config for config in kafkas if config.topic_name and config not in timeouts]
+    others = [config for config in kafkas if config not in timeouts and config not in per_topic]
     return _TEXT.format(
-        apis=api_table(),
+        apis=", ".join(f"{api.name} {api.oldest}-{api.newest}" for api in APIS),
         departures=_table(("Kafka", "Fencepost", "Why"), differences),
         risks=_table(("Kafka", "Fencepost", "Effect"), risks),
         limits=_table(("Limit", "Applies to"), _limits()),
-        supported=_table(("Broker config", "Topic or group config", "Default", "Description"), supported),
+        timeouts=_described(timeouts),
+        per_topic=_described(per_topic),
+        others=", ".join(_with_default(config) for config in others),
+        own=_described(own),
         ignored=_by_reason(Basis.IDLE),
         rejected=_by_reason(Basis.ABSENT),
         given=", ".join(_code(each.name) for each in _CONFIGS if each.basis is Basis.GIVEN),
@@ -56,22 +64,36 @@ def _code(text: str | None) -> str:
     return f"`{text}`" if text else ""
 
 
-def _supported(config: ConfigDefinition) -> tuple[str, ...]:
-    default, fast = (PROFILES[profile].get(config.name, config.default) for profile in ("kafka", "fast"))
-    return (
-        "" if config.is_topic_only else _code(config.name) + " †" * (config.name in OWN_NAMES),
-        _code(config.topic_name or config.group_name),
-        _code(default) + ("" if fast == default else f" (fast: {_code(fast)})"),
-        config.documentation,
-    )
+def _names(config: ConfigDefinition) -> str:
+    """Return a config's name, followed by that of its topic or group config if it differs."""
+    alias = config.topic_name or config.group_name
+    if config.is_topic_only or config.is_group_only or alias in (None, "", config.name):
+        return _code(config.name)
+    return f"{_code(config.name)} ({_code(alias)})"
+
+
+def _default(config: ConfigDefinition, profile: str) -> str:
+    return _code(PROFILES[profile].get(config.name, config.default))
+
+
+def _with_default(config: ConfigDefinition) -> str:
+    return _code(f"{config.name}={config.default}" if config.default else config.name)
+
+
+def _described(configs: list[ConfigDefinition]) -> str:
+    rows = []
+    for config in configs:
+        default, fast = _default(config, "kafka"), _default(config, "fast")
+        name = _names(config) + " (topics only)" * config.is_topic_only
+        rows.append((name, default if fast == default else f"{default} ({fast})", config.documentation))
+    return _table(("Config", "Default", "Description"), rows)
 
 
 def _by_reason(basis: Basis) -> str:
     names: dict[str, list[str]] = {}
-    for each in _CONFIGS:
-        if each.basis is basis:
-            alias = None if each.is_topic_only or each.is_group_only else each.topic_name or each.group_name
-            names.setdefault(each.documentation, []).append(_code(each.name) + (f" ({_code(alias)})" if alias else ""))
+    for config in _CONFIGS:
+        if config.basis is basis:
+            names.setdefault(config.documentation, []).append(_names(config))
     return _table(("Reason", "Configs"), [(why[0].upper() + why[1:], ", ".join(each)) for why, each in names.items()])
 
 

@@ -482,12 +482,18 @@ def kind_of(action: str) -> FaultKind:
 def markdown() -> str:
     """Return the documentation's tables: the verbs, their options, and the backends that lack some."""
     rows = ["| Example | Effect | Options | Healing |", "| --- | --- | --- | --- |"]
+    operator_steps = ["", "| Operator step, which healing does not undo | Effect |", "| --- | --- |"]
     for kind in CATALOGUE:
         text = kind.text + (f" ({kind.limits})" if kind.limits else "")
         options = ", ".join(f"`{name}`" for name in kind.options)
-        rows.append(f"| `{kind.example}` | {text} | {options} | {kind.undo or 'not undone'} |")
-    rows += ["", "| Option | Meaning | Default |", "| --- | --- | --- |"]
-    rows += [f"| `{option.name}` | {option.text} | {option.default} |" for option in OPTIONS.values()]
+        if kind.group == "operation":
+            operator_steps.append(f"| `{kind.example}` | {text} |")
+        else:
+            rows.append(f"| `{kind.example}` | {text} | {options} | {kind.undo or 'not undone'} |")
+    rows += [*operator_steps, "", "| Option | Meaning |", "| --- | --- |"]
+    for option in OPTIONS.values():
+        default = f" (default: {option.default})" if option.default else ""
+        rows.append(f"| `{option.name}` | {option.text}{default} |")
     reasons: dict[tuple[str, str], list[str]] = {}
     for kind in CATALOGUE:
         for reason in dict.fromkeys(kind.lacking.values()):

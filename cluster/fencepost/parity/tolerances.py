@@ -1,4 +1,16 @@
-"""Finds the differences between an outcome on Apache Kafka and a simulated one. These are all the tolerances."""
+"""Finds the differences between an outcome on Apache Kafka and a simulated one. These are all the tolerances.
+
+A second opinion allows 2.5 s for a time. For a count, it allows the records that a producer sends in that time, but at
+most a third of all. These have no tolerance:
+
+- The sequence of leaders, and each firing of a step with the nodes that it hit.
+- Whether any record is lost with acks=all, duplicated with idempotence, or blocked by an open transaction.
+- What a group did with the records of a step or of `records`, how many of those remain, and a copier's duplicates.
+
+The end of a run is a race. So a firing in the last 2.5 s of `duration` may be missing, and so may an outage of the
+cluster that begins then or later. A record may stay unread if it is acknowledged after `duration` and after the group's
+last read.
+"""
 
 from __future__ import annotations
 

@@ -7,19 +7,29 @@ import sys
 from pathlib import Path
 
 import pytest
+import yaml
 from tests.doubles.manual import DOCS, assert_shows, blocks, session
 
 from fencepost.analysis.report import terminal_text
+from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.operations.models import OPERATIONS
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
+OBVIOUS = ("topic", "partition", "controller", "group")
+
 
 def key_table() -> str:
-    rows = ["| Step | Key | Meaning |", "| --- | --- | --- |"]
+    """Return the keys of each step, except for obvious ones that its example shows."""
+    rows = ["| Step | Keys |", "| --- | --- |"]
     for verb, model in OPERATIONS.items():
-        for number, field in enumerate(model.model_fields.values()):
-            required = " (required)" if field.is_required() else ""
-            rows.append(f"| {'' if number else f'`{verb}`'} | `{field.alias}` | {field.description}{required} |")
+        shown = yaml.safe_load(BY_VERB[verb].example)[verb]
+        keys = [
+            f"`{field.alias}`: {field.description}{' (required)' if field.is_required() else ''}"
+            for field in model.model_fields.values()
+            if not (field.alias in OBVIOUS and field.alias in shown)
+        ]
+        if keys:
+            rows.append(f"| `{verb}` | {' <br>'.join(keys)} |")
     return "\n".join(rows)
 
 

@@ -34,7 +34,7 @@ from fencepost.base.kafka_releases import newest_version
 from fencepost.base.limits import CONNECTION_REPLIES_PENDING_MAX, CONNECTION_REQUESTS_PER_TURN, REQUEST_ELEMENTS_MAX
 from fencepost.protocol.wire import FrameBuffer, MalformedMessage, is_flexible, version_range
 from fencepost.protocol.wire.primitives import string, unsigned_varint
-from fencepost.server.broker import APIS, api_table
+from fencepost.server.broker import APIS
 from fencepost.server.broker.requests.deadlines import Deadlines
 
 PRODUCE, FETCH, METADATA, API_VERSIONS = 0, 1, 3, 18
@@ -379,7 +379,6 @@ def test_registry_has_the_versions_of_kafka_4_2() -> None:
         for version in range(api.oldest, api.newest + 1):
             assert is_flexible(api.key, version) == (version >= api.flexible_from), (api.name, version)
         assert api.name.lower() == api_key_map[api.key].replace("_", "")
-        assert f"| {api.key} | {api.name} | {api.oldest} to {api.newest} |" in api_table()
     assert [api.key for api in APIS] == sorted(api.key for api in APIS)
 
 

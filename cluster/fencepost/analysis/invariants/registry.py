@@ -145,12 +145,18 @@ def white_box_of(setting: Setting) -> tuple[str, ...]:
 
 
 def markdown() -> str:
-    """Return the table of docs/reference/invariants.md. A description is the first line of its module."""
-    rows = ["| Invariant | Requires that | Evidence | Checked |", "| --- | --- | --- | --- |"]
+    """Return the tables of docs/reference/invariants.md. A description is the first line of its module."""
+    on_request = ["| Checked on request | Requires that | Evidence |", "| --- | --- | --- |"]
+    always = ["| Checked in every run | Requires that |", "| --- | --- |"]
+    dynamic_quorum = ["| Checked with a dynamic quorum | Requires that |", "| --- | --- |"]
     for invariant in (*_NAMED, *_WHITE_BOX, *_OF_DYNAMIC_QUORUM):
         name, _, claim = (sys.modules[invariant.__module__].__doc__ or "").splitlines()[0].partition(": ")
         assert invariant.name == name, f"{invariant.__module__} does not begin with {invariant.name}"
-        checked = "in every run" if name in (*WHITE_BOX, ClientsRecover.name) else "on request"
-        checked = "with a dynamic quorum" if invariant in _OF_DYNAMIC_QUORUM else checked
-        rows.append(f"| `{name}` | {claim.rstrip('.')} | {invariant.subject.noun}s | {checked} |")
-    return "\n".join(rows)
+        row = f"| `{name}` | {claim.rstrip('.')} |"
+        if invariant in _OF_DYNAMIC_QUORUM:
+            dynamic_quorum.append(row)
+        elif name in (*WHITE_BOX, ClientsRecover.name):
+            always.append(row)
+        else:
+            on_request.append(f"{row} {invariant.subject.noun}s |")
+    return "\n".join([*on_request, "", *always, "", *dynamic_quorum])

@@ -2,7 +2,7 @@
 
 from fencepost.server.broker.context import BrokerContext, BrokerRuntime, ControllerPort
 from fencepost.server.broker.network.listener import KafkaListener
-from fencepost.server.broker.registry import APIS, Api, api_table
+from fencepost.server.broker.registry import APIS, Api
 from fencepost.server.broker.share.states import (
     serve_begin_state,
     serve_delete_state,
@@ -20,7 +20,6 @@ __all__ = [
     "ControllerPort",
     "KafkaListener",
     "PeerPort",
-    "api_table",
     "serve_add_partitions",
     "serve_begin_state",
     "serve_delete_state",

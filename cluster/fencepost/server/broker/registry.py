@@ -1,6 +1,6 @@
 """The supported Kafka APIs, with their versions and handlers.
 
-The ApiVersions response, the router and the documentation's table (`api_table`) are all derived from `APIS`. The
+The ApiVersions response, the router and the documentation's list are all derived from `APIS`. The
 versions are those of Kafka 4.2.
 """
 
@@ -216,10 +216,3 @@ def served_apis(release: str, is_kraft: bool = False) -> Mapping[int, Api]:
             begins_at_zero = has_old_versions(release) and api.key not in _WITH_RECORD_FORMATS
             served[api.key] = replace(api, oldest=0 if begins_at_zero else api.oldest, newest=newest)
     return served
-
-
-def api_table() -> str:
-    """Return the supported APIs as a Markdown table."""
-    rows = ["| key | API | versions |", "| ---: | --- | --- |"]
-    rows += [f"| {api.key} | {api.name} | {api.oldest} to {api.newest} |" for api in APIS]
-    return "\n".join(rows)

@@ -1,4 +1,12 @@
-"""Make sure that every container runs a new build, and that the user's own image names keep their images."""
+"""Make sure that every container runs a new build, and that the user's own image names keep their images.
+
+A reference to a built image's usual name, or to one of its `tags`, gets the new build, even if the service that builds
+it does not run. These are references:
+
+- `image` of a service or of a `pre_start` hook, and the source of a volume of type `image`.
+- `service:` and `docker-image://` in `additional_contexts`.
+- `FROM`, `COPY --from` and `RUN --mount` in a Dockerfile, also through an `ARG`. The build uses a changed copy.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Finds the reports that an abort may have undone, if no history shows which work was part of its transaction."""
+"""Finds the reports that an abort may have undone, if no history shows which work was part of its transaction.
+
+A record that was reported before the group's producer aborted is inconclusive, unless the next commit has the same
+output. A later report of that record decides only `worked-at-least-once`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Decides whether the histories of a group on real brokers have all of its polls, by what brokers sent to it."""
+"""Decides whether the histories of a group on real brokers have all of its polls, by what brokers sent to it.
+
+A member may be unwatched. So the histories are used only if their consumers polled every record that was reported as
+processed, and polled or moved past every record that the group fetched and committed. A partition from which they
+polled nothing is checked by its requests.
+"""
 
 from __future__ import annotations
 
