@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.clients.model import Send
 from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage, duration_text
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.trace.capacity import HANDLERS, INBOUND, OUTBOUND, CapacityAwaited, LoadMeasured
 from fencepost.base.trace.event import Traced
-from fencepost.base.trace.events import RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 
@@ -46,14 +47,16 @@ def load_at_healing(trace: Sequence[Traced], outages: Sequence[Outage], start_us
     for outage in outages:
         if outage.kind in CLIENT_KINDS and outage.start_s < heal_s <= outage.end_s:
             return f"{outage.kind} {outage.name} was still waiting"
-    waiting = {
-        (sent.node, sent.event.value) for sent in select(trace, RecordSent) if sent.time_us < heal_us - OUTAGE_US
-    }
-    for ended in select(trace, RecordAcknowledged, RecordFailed, RecordUnknown):
-        assert isinstance(ended.event, RecordAcknowledged | RecordFailed | RecordUnknown)
-        if ended.time_us >= heal_us and (ended.node, ended.event.value) in waiting:
-            return f"producer {ended.node} still had a backlog"
-    return ""
+    with_backlog: list[str] = []
+
+    def on_ended(send: Send) -> None:
+        if send.record is not None and send.queued_us < heal_us - OUTAGE_US and send.ended_us >= heal_us:
+            with_backlog.append(send.producer.name)
+
+    clients = Clients()
+    clients.on.ended.append(on_ended)
+    clients.follow(trace)
+    return f"producer {with_backlog[0]} still had a backlog" if with_backlog else ""
 
 
 def _saturated(trace: Sequence[Traced]) -> Iterator[Traced[CapacityAwaited]]:
