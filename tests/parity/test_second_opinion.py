@@ -141,6 +141,7 @@ def test_slow_start_explains_a_difference_only_if_it_reproduces_it():
         "  outage of orders-0",
         "  orders-0",
         "  time without a leader",
+        "  outage of group billing",
     }
 
 

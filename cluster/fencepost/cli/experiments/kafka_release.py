@@ -36,7 +36,7 @@ def kafka_directory(directory: Path | None, release: str | None, *, starts_kafka
 
 
 def version_overrides(directory: Path | None, plans: Sequence[Plan]) -> tuple[str, ...]:
-    """Return the `--set` that makes the other backends of a comparison behave like this installation, if they differ.
+    """Return the `--set` that gives the plans the version of this installation, if they have another.
 
     Raises LabError if there is no installation.
     """
@@ -47,5 +47,5 @@ def version_overrides(directory: Path | None, plans: Sequence[Plan]) -> tuple[st
     version = version_of_release(distribution.release)
     if all((plan.scenario.cluster.version or DEFAULT_VERSION) == version for plan in plans):
         return ()
-    typer.echo(f"Comparing with Apache Kafka {distribution.version}, so cluster/version is set to {version}.", err=True)
+    typer.echo(f"Note: this is Apache Kafka {distribution.version}, so cluster/version is set to {version}.", err=True)
     return (f"cluster/version={version}",)

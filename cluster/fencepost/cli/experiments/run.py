@@ -120,7 +120,8 @@ def run(
         plans = [with_consent(plan, backends, allow_exec=allow_exec, port=port) for plan in plans]
         starts_kafka = "kafka" in backends and not bootstrap
         kafka = kafka_directory(kafka, fetch_kafka, starts_kafka=starts_kafka)
-        if starts_kafka and has_backends and (as_kafka := version_overrides(kafka, plans)):
+        needs_version = has_backends or any(plan.scenario.cluster.version for plan in plans)
+        if starts_kafka and needs_version and (as_kafka := version_overrides(kafka, plans)):
             overrides += as_kafka
             plans = [replace(make_plan(document, plan.variant, overrides), execution=plan.execution) for plan in plans]
         request = RunRequest(
