@@ -126,5 +126,5 @@ def _zipped(files: Mapping[str, bytes], compression: int = zipfile.ZIP_DEFLATED)
         for folder in folders:  # namespace packages, such as `google`, need an entry
             archive.writestr(zipfile.ZipInfo(folder), b"")
         for name, data in files.items():
-            archive.writestr(zipfile.ZipInfo(name), data, compression)
+            archive.writestr(zipfile.ZipInfo(name), data, compression, compresslevel=9)
     return buffer.getvalue()
