@@ -1,6 +1,6 @@
 """The code of every cause that a result can have. Programs read them, so a code is never renamed.
 
-docs/reference/causes.md says what proves each one.
+docs/reference/causes.md explains each one.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Explain what a consumer skipped, repeated or read again by the event that moved its position."""
+"""Explain what a consumer skipped, repeated or read again by the event that moved its position.
+
+Only a loss in the group's own partition of `__consumer_offsets` explains a lost offset. A reason names
+`auto.offset.reset` only for a consumer that is built in or has a history.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Name the event that removed a record from a log, if Kafka permits that under the configuration of that moment."""
+"""Name the event that removed a record from a log, if Kafka permits that under the configuration of that moment.
+
+acks=0 explains a record only if it was not committed, and no later batch of its client was deleted. Retention must have
+been due. If disks were lost, but the new leader's own was spared, the cause is the unclean election.
+"""
 
 from __future__ import annotations
 

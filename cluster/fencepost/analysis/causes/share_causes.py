@@ -2,6 +2,8 @@
 
 For example, a member acquires offset 4 with a lock of 1 s, and works on it for 2 s. Another member acquires it after
 1.1 s, and both report it. Nothing released the first lock, so its expiry is the cause.
+
+A report of processing names no delivery. So the cause is unknown if it fits several whose locks ended differently.
 """
 
 from __future__ import annotations

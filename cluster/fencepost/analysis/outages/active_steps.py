@@ -1,4 +1,8 @@
-"""The steps of a run as periods: which were active during an outage, and which ended or fired while it lasted."""
+"""The steps of a run as periods: which were active during an outage, and which ended or fired while it lasted.
+
+An outage does not count as ended by a step for the end of a rolling restart, or for the return of a broker without
+which its partitions had resumed.
+"""
 
 from __future__ import annotations
 

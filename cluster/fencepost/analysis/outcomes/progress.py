@@ -1,4 +1,16 @@
-"""The outcome of each committed record for a group that consumes its partition. Checks and the web UI share this."""
+"""The outcome of each committed record for a group that consumes its partition. Checks and the web UI share this.
+
+A record that compaction has replaced has no outcome, unless the group had received it and committed past it. If the
+topic is newer than the group's member, records before the group's first position make a check inconclusive.
+
+Besides the cases that `Outcomes` lists, a record is unknown if:
+
+- The group has no member left, and the outcome depends on its next one. Its committed offset is older than a
+  truncation, or a member sought past the record and ended before it committed.
+- A group without a committed offset assigns partitions to itself, and its next consumer has looked up the end of the
+  log but received nothing. It may have reset its position, or only measured the lag.
+- A truncation reused an offset that a member had fetched, and a report of processing may be for either record.
+"""
 
 from __future__ import annotations
 

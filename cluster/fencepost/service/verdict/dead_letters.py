@@ -1,4 +1,12 @@
-"""The checker for `dead-letter`. A dead letter settles an input, but it does not show that the service works."""
+"""The checker for `dead-letter`. A dead letter settles an input, but it does not show that the service works.
+
+A dead letter is for the inputs in one location, which may also be its copy of the input. In an error text, only the
+first ID counts. A loss is inconclusive if a dead letter has no input's ID, or may only quote the lost one. If every
+dead letter also names an input that has its output, that is a warning until the user sets `dead-letter-id`.
+
+If the topic is only a proposed dead-letter topic, and the inputs after the faults have both a record there and all
+their output, the result is inconclusive.
+"""
 
 from __future__ import annotations
 

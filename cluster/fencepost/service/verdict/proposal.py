@@ -2,6 +2,9 @@
 
 A proposal is used only if the run fits it: every input that the service processed has the outputs that it requires.
 Otherwise nothing shows whether the service filters, deduplicates, overwrites or loses records, so the user must say.
+
+Without a proposal, only inputs that the service never fetched count as lost. Under a proposed `one-of`, a schedule is
+inconclusive if the main destination gets nothing after the faults, because an alternative may be a dead-letter topic.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The checker for `require`: each output has some fields, and others equal those of its input."""
+"""The checker for `require`: each output has some fields, and others equal those of its input.
+
+`equal` also accepts the field of the matching record in another input topic, unless that record has outputs of its own
+and neither shares the input's key nor refers to it. The default destination includes its alternatives in `one-of`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The outcome of each record in its log, from the brokers' trace and what is on their disks."""
+"""The outcome of each record in its log, from the brokers' trace and what is on their disks.
+
+A deleted record counts as stored again if a new leader still has it, as can happen after a power loss.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,11 @@
 
 An acknowledgement is the application's own statement that it has finished a record. If the group also reports its
 processing, a record that was accepted without a report counts as skipped.
+
+Repeating an aborted or lost record is in no count, but still fails `worked-at-most-once`. After a truncation, new
+records can lie below the last known start offset. They are pending until a leader loads that offset again, and
+`worked-at-least-once` is inconclusive. So it is for a record that was deleted while it was locked, unless that was
+reported as processed, because brokers ignore an acknowledgement below the start offset.
 """
 
 from __future__ import annotations
