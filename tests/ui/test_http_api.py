@@ -149,7 +149,7 @@ def test_curl_example_passes(environment) -> None:
 def test_junit_example_passes(environment, tmp_path: Path) -> None:
     artifacts = ("org.junit.platform:junit-platform-console-standalone:1.11.4", "kafka-clients")
     *java, jars = java_command("kafka-junit", artifacts, "4.2.0")
-    (tmp_path / "OrdersTest.java").write_text(EXAMPLES["java"])
+    shutil.copy(Path(__file__).with_name("examples") / "OrdersTest.java", tmp_path)
     run(environment, "javac", "-cp", jars, "OrdersTest.java", cwd=tmp_path)
     launcher = ["org.junit.platform.console.ConsoleLauncher", "execute", "-c", "OrdersTest"]
     assert "1 tests successful" in run(environment, *java, f"{jars}{os.pathsep}{tmp_path}", *launcher)
@@ -163,7 +163,7 @@ def test_node_example_passes(environment, tmp_path: Path) -> None:
 
 @pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
 def test_go_example_passes(environment, tmp_path: Path) -> None:
-    (tmp_path / "orders_test.go").write_text(EXAMPLES["go"])
+    shutil.copy(Path(__file__).with_name("examples") / "orders_test.go", tmp_path)
     for name in ("go.mod", "go.sum"):
         shutil.copy(Path(__file__).parents[1] / "clients" / "go" / name, tmp_path)
     assert "--- PASS" in run(environment, "go", "test", "-v", "-vet=off", cwd=tmp_path)

@@ -41,7 +41,8 @@ def java_example(page):
 def test_clients_and_the_http_api_work_through_random_ports(tmp_path):
     engine_with_image().close()
     *java, jars = java_command("kafka-testcontainers", ARTIFACTS, "4.2.0")
-    test = java_example("http.md").replace("System.getenv", "Main.values.get")
+    example = Path(__file__).parents[3] / "ui/examples/OrdersTest.java"
+    test = example.read_text().replace("System.getenv", "Main.values.get")
     (tmp_path / "Main.java").write_text(IMPORTS + test + MAIN % java_example("containers.md"))
     for command in (["javac", "-cp", jars, "Main.java"], [*java, f"{jars}{os.pathsep}.", "Main"]):
         done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)

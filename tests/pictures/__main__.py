@@ -1,0 +1,14 @@
+"""Regenerate docs/pictures from the product: `python -m tests.pictures`. The screenshots need Chromium."""
+
+import asyncio
+import os
+import tempfile
+
+from tests.doubles.manual import DOCS
+from tests.pictures import browser, terminal
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as home:
+        os.environ["FENCEPOST_HOME"] = home
+        asyncio.run(terminal.draw_all(DOCS / "pictures"))
+        browser.draw_all(DOCS / "pictures")

@@ -1,0 +1,113 @@
+"""Runs the commands of docs/replication.md, and saves a frame of `fencepost top` for each of its pictures."""
+
+import asyncio
+import io
+import re
+import shlex
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+from rich.console import Console
+from rich.terminal_theme import TerminalTheme
+from tests.doubles.manual import DOCS
+
+from fencepost.cli.top.keys import Keys
+from fencepost.cli.top.lines import plain
+from fencepost.cli.top.screen import Choices, frame
+from fencepost.cli.top.terminal import render
+from fencepost.cli.top.watch import ClusterWatch
+
+SHOWS = {
+    "replicas": r"high watermark \d\d  3 in sync",
+    "isr": r"2 in sync(?s:.*)out of sync, \d\d behind",
+    "high-watermark": r"leader .*│\d+ \d+ \d+",
+    "acks": r"only copy of \d+–\d+(?s:.*)acks=1",
+    "min-insync-replicas": r"acks=all fails",
+    "election": r"epoch 1 (?s:.*)killed.*out of sync, \d\d behind",
+    "divergence": r"not on the leader",
+    "truncation": r"3 in sync(?s:.*)truncated \d+–\d+(?s:.*)lost:",
+}
+"""What a frame must show before it becomes the picture of that name."""
+
+_STEP = re.compile(r"^\$ fencepost (?P<command>.*)|\(pictures/(?P<picture>[\w-]+)\.svg\)", re.MULTILINE)
+_WIDTH, _HEIGHT = 80, 24
+_TIMEOUT_S = 60.0
+_COLORS = [(0, 0, 0), (255, 123, 114), (126, 231, 135), (242, 204, 96), *[(230, 237, 243)] * 4]
+_THEME = TerminalTheme((22, 27, 34), (230, 237, 243), _COLORS)
+
+# Rich's own template loads a font from the internet, and draws a window around the text.
+_SVG = """<svg viewBox="-12 -10 {terminal_width} {terminal_height}" width="760" xmlns="http://www.w3.org/2000/svg">
+<style>
+text {{ font: {char_height}px "DejaVu Sans Mono", Menlo, Consolas, monospace; }}
+{styles}
+</style>
+<rect x="-12" y="-10" width="100%" height="100%" rx="8" fill="#161b22"/>
+{backgrounds}
+{matrix}
+</svg>
+"""
+
+
+async def draw_all(folder: Path) -> None:
+    """Write the pictures, and the README's whole screen after the election. The cluster is in `FENCEPOST_HOME`."""
+    up, *steps, down = _STEP.finditer((DOCS / "replication.md").read_text())
+    await _run(f"{up['command']} --port 0")
+    watch = ClusterWatch("default")
+    following = asyncio.create_task(watch.follow_cluster())
+    try:
+        for step in steps:
+            if name := step["picture"]:
+                lines = await _frame_that_shows(watch, SHOWS[name])
+                _save(_headline_and_logs(lines), folder / f"{name}.svg")
+                if name == "election":
+                    _save(_screen_with_keys(watch), folder / "failover.svg")
+            else:
+                await _run(step["command"])
+                if step["command"] == "heal":
+                    await _frame_that_shows(watch, r"no fault active(?s:.*)3 in sync")
+    finally:
+        following.cancel()
+        await _run(down["command"])
+
+
+async def _run(command):
+    arguments = [sys.executable, "-m", "fencepost", *shlex.split(command)]
+    done = await asyncio.to_thread(subprocess.run, arguments, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+
+
+async def _frame_that_shows(watch, pattern):
+    deadline_s = time.monotonic() + _TIMEOUT_S
+    while True:
+        await watch.refresh_samples()
+        watch.count_records(time.monotonic())
+        lines = frame(watch, Choices(), _WIDTH, _HEIGHT)
+        text = "\n".join(map(plain, lines))
+        if re.search(pattern, text):
+            return lines
+        assert time.monotonic() < deadline_s, f"no frame matched {pattern}; the last was\n{text}"
+        await asyncio.sleep(0.2)
+
+
+def _headline_and_logs(lines):
+    """Leave out the title, and everything from the sample record or the list of nodes on."""
+    end = next(index for index, line in enumerate(lines) if plain(line).startswith(("  record ", "brokers")))
+    return lines[2:end]
+
+
+def _screen_with_keys(watch):
+    choices = Choices()
+    keys = Keys(watch, choices, lambda: None)
+    keys.select_leader()
+    choices.footer = keys.footer(_WIDTH)
+    return frame(watch, choices, _WIDTH, _HEIGHT)
+
+
+def _save(lines, path):
+    console = Console(record=True, width=_WIDTH, file=io.StringIO())
+    console.print(render([*lines, []], console))
+    svg = console.export_svg(theme=_THEME, code_format=_SVG, unique_id="t")
+    svg = re.sub(r' clip-path="[^"]*"', "", svg)
+    path.write_text(re.sub(r'(viewBox="-12 -10 )[\d.]+', r"\g<1>1000", svg))
