@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo collect test thorough lowest check parity upstream bench explore oracle pinned soak lessons lessons-on-kafka format proto coverage lock docs clean
+.PHONY: demo collect test thorough lowest check parity upstream bench explore oracle pinned soak lessons lessons-on-kafka format proto coverage lock docs pictures clean
 
 demo: $(READY) ## Kill a leader under load: on real processes, then in the simulator with acks=all and acks=1
 	$(BIN)/fencepost run demo --on local
@@ -113,6 +113,9 @@ coverage: $(READY) ## Branch coverage of the quick tests that start no cluster p
 
 docs: $(READY) ## Build the manual in build/site; fails on a broken link
 	$(BIN)/mkdocs build --config-file docs/site/mkdocs.yml
+
+pictures: $(READY) ## Regenerate docs/pictures from a running cluster and the web UI; needs Chromium
+	$(BIN)/python -m tests.pictures
 
 lock: ## Update the lock file after a change to pyproject.toml; UPGRADE=--upgrade takes the newest versions
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --no-header --no-annotate $(UPGRADE) \

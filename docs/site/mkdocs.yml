@@ -9,7 +9,7 @@ theme: {name: mkdocs, highlightjs: false, color_mode: auto}
 validation: {omitted_files: warn, absolute_links: warn, unrecognized_links: warn, anchors: warn}
 nav:
   - Home: index.md
-  - Clusters:
+  - Run a local cluster:
       - cluster.md
       - web-ui.md
       - containers.md
@@ -17,15 +17,15 @@ nav:
       - tools.md
       - schema-registry.md
       - metrics.md
-  - Testing:
+      - troubleshooting.md
+  - Experiment on your application:
       - testing-a-service.md
       - compose.md
       - python.md
       - junit.md
       - http.md
       - checks.md
-      - history.md
-  - Experiments:
+  - Experiment on a cluster:
       - tutorial.md
       - scenarios.md
       - faults.md
@@ -34,13 +34,13 @@ nav:
       - incidents.md
       - external-clusters.md
       - kafka.md
-  - Learning:
+  - Learn Kafka:
+      - replication.md
       - lessons.md
       - tour.md
-      - verdict-tour.md
-  - Project:
-      - troubleshooting.md
+  - Change Fencepost:
       - architecture.md
+      - verdict-tour.md
       - contributing.md
       - performance.md
   - Reference:

@@ -23,14 +23,15 @@ SHOWS = {
     "replicas": r"high watermark \d\d  3 in sync",
     "isr": r"2 in sync(?s:.*)out of sync, \d\d behind",
     "high-watermark": r"leader .*│\d+ \d+ \d+",
-    "acks": r"only copy of \d+–\d+(?s:.*)acks=1",
-    "min-insync-replicas": r"acks=all fails",
-    "election": r"epoch 1 (?s:.*)killed.*out of sync, \d\d behind",
+    "acks": r"leader .*│\d+(?: \d+){5}(?s:.*)writes orders, acks=1",
+    "election": r"epoch 1 (?s:.*)out of sync, [3-9]\d behind(?!(?s:.*)(?:reconnecting|disconnected))",
+    "min-insync-replicas": r"acks=all fails(?s:.*)NOT_ENOUGH_REPLICAS",
     "divergence": r"not on the leader",
     "truncation": r"3 in sync(?s:.*)truncated \d+–\d+(?s:.*)lost:",
 }
 """What a frame must show before it becomes the picture of that name."""
 
+_ABOUT_THE_PRODUCER = ("acks", "min-insync-replicas")
 _STEP = re.compile(r"^\$ fencepost (?P<command>.*)|\(pictures/(?P<picture>[\w-]+)\.svg\)", re.MULTILINE)
 _WIDTH, _HEIGHT = 80, 24
 _TIMEOUT_S = 60.0
@@ -38,7 +39,7 @@ _COLORS = [(0, 0, 0), (255, 123, 114), (126, 231, 135), (242, 204, 96), *[(230, 
 _THEME = TerminalTheme((22, 27, 34), (230, 237, 243), _COLORS)
 
 # Rich's own template loads a font from the internet, and draws a window around the text.
-_SVG = """<svg viewBox="-12 -10 {terminal_width} {terminal_height}" width="760" xmlns="http://www.w3.org/2000/svg">
+_SVG = """<svg viewBox="-12 -10 1000 {terminal_height}" width="760" xmlns="http://www.w3.org/2000/svg">
 <style>
 text {{ font: {char_height}px "DejaVu Sans Mono", Menlo, Consolas, monospace; }}
 {styles}
@@ -60,7 +61,7 @@ async def draw_all(folder: Path) -> None:
         for step in steps:
             if name := step["picture"]:
                 lines = await _frame_that_shows(watch, SHOWS[name])
-                _save(_headline_and_logs(lines), folder / f"{name}.svg")
+                _save(_excerpt(lines, has_producer=name in _ABOUT_THE_PRODUCER), folder / f"{name}.svg")
                 if name == "election":
                     _save(_screen_with_keys(watch), folder / "failover.svg")
             else:
@@ -91,10 +92,13 @@ async def _frame_that_shows(watch, pattern):
         await asyncio.sleep(0.2)
 
 
-def _headline_and_logs(lines):
-    """Leave out the title, and everything from the sample record or the list of nodes on."""
+def _excerpt(lines, *, has_producer):
+    """Return the headline and the logs of a frame."""
     end = next(index for index, line in enumerate(lines) if plain(line).startswith(("  record ", "brokers")))
-    return lines[2:end]
+    excerpt = lines[2:end] if lines[end - 1] else lines[2 : end - 1]
+    if has_producer:
+        excerpt += [[], *(line for line in lines if "writes orders" in plain(line))]
+    return excerpt
 
 
 def _screen_with_keys(watch):
@@ -109,5 +113,4 @@ def _save(lines, path):
     console = Console(record=True, width=_WIDTH, file=io.StringIO())
     console.print(render([*lines, []], console))
     svg = console.export_svg(theme=_THEME, code_format=_SVG, unique_id="t")
-    svg = re.sub(r' clip-path="[^"]*"', "", svg)
-    path.write_text(re.sub(r'(viewBox="-12 -10 )[\d.]+', r"\g<1>1000", svg))
+    path.write_text(re.sub(r' clip-path="[^"]*"', "", svg), encoding="utf-8")

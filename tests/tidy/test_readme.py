@@ -9,11 +9,13 @@ from pathlib import Path
 import generate_cli_page
 from generate_kafka_page import PAGE, page
 
+from fencepost import analysis
 from fencepost.analysis.invariants.registry import markdown
 from fencepost.scenario.language.keys.scenario import Client
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
+ARCHITECTURE = (ROOT / "docs/architecture.md").read_text()
 LANGUAGE = (ROOT / "docs/reference/scenarios.md").read_text()
 PAGES = sorted((ROOT / "docs").rglob("*.md"))
 
@@ -29,13 +31,28 @@ def test_the_table_of_scenarios_has_every_scenario() -> None:
 
 def test_the_architecture_shows_the_layers_that_import_linter_enforces() -> None:
     """That contract is exhaustive, so it has every package."""
-    architecture = (ROOT / "docs" / "architecture.md").read_text()
-    picture = architecture.split("## Packages")[1].split("```text")[1].split("```")[0]
+    picture = ARCHITECTURE.split("## Packages")[1].split("```text")[1].split("```")[0]
     shown = [line.split("  ")[0] for line in picture.strip().splitlines()]
     contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]["contracts"]
     (packages,) = (contract for contract in contracts if contract["id"] == "packages")
     assert packages["exhaustive"]
     assert ["__main__", *shown] == packages["layers"]
+
+
+def test_the_architecture_puts_each_package_in_one_tier() -> None:
+    rows = re.findall(r"^\| (?:The cluster|Experiments|Products) \| (`.*?) \|", ARCHITECTURE, re.MULTILINE)
+    packages = [path.parent.name for path in (ROOT / "cluster/fencepost").glob("*/__init__.py")]
+    assert sorted(re.findall(r"\w+", " ".join(rows))) == sorted(packages)
+
+
+def test_the_architecture_has_the_questions_of_the_analysis() -> None:
+    shown = re.findall(r"^\| `analysis/(\w+)/` \| (.*\?) \|", ARCHITECTURE, re.MULTILINE)
+    assert shown and shown == re.findall(r"^ +(\w+) +(.*\?)$", analysis.__doc__, re.MULTILINE)
+
+
+def test_every_picture_is_shown() -> None:
+    shown = re.findall(r"pictures/([\w.-]+)\)", README + "".join(page.read_text() for page in PAGES))
+    assert set(shown) == {path.name for path in (ROOT / "docs/pictures").iterdir()}
 
 
 def test_the_manual_lists_every_invariant_and_every_client_key() -> None:
@@ -85,7 +102,7 @@ def test_every_option_in_the_command_reference_has_a_description() -> None:
 
 def test_the_paths_in_the_developer_guides_exist() -> None:
     text = "".join((ROOT / "docs" / name).read_text() for name in ("architecture.md", "contributing.md"))
-    paths = re.findall(r"`((?!build/)\w+/[\w/.]*)`", text)
+    paths = re.findall(r"`((?!build/)\w+/[\w/.-]*)`", text)
     assert paths
     assert [
         path for path in paths if not (ROOT / path).exists() and not (ROOT / "cluster/fencepost" / path).exists()

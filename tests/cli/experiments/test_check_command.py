@@ -92,7 +92,7 @@ def test_invalid_history_is_rejected_with_its_location(shell: Shell, text: str |
 
 
 def test_documented_example_matches_the_output(shell: Shell) -> None:
-    page = (ROOT / "docs" / "history.md").read_text()
+    page = (ROOT / "docs/reference/history.md").read_text()
     shown = page.split("$ cat history.jsonl\n")[1].split("```")[0]
     history, verdict = shown.split("$ fencepost check history.jsonl\n")
     file = shell.home / "history.jsonl"

@@ -45,7 +45,7 @@ def _existing_history(file: Path) -> Path:
         )
     raise LabError(
         f"{file} cannot be read: there is no such file.",
-        "Name a client's history file (docs/history.md), or the folder of a saved run.",
+        "Name a client's history file (docs/reference/history.md), or the folder of a saved run.",
         USAGE,
     )
 
@@ -56,7 +56,7 @@ def check(
         typer.Argument(
             metavar="HISTORY",
             callback=_existing_history,
-            help="A JSON Lines file (docs/history.md), or a saved run's folder.",
+            help="A JSON Lines file (docs/reference/history.md), or a saved run's folder.",
         ),
     ],
     *,

@@ -1,4 +1,4 @@
-"""Read and write client histories, one JSON object per line. docs/history.md describes the format."""
+"""Read and write client histories, one JSON object per line. docs/reference/history.md describes the format."""
 
 from __future__ import annotations
 
