@@ -5,10 +5,10 @@ import os
 import tempfile
 
 from tests.doubles.manual import DOCS
-from tests.pictures import browser, terminal
+from tests.pictures import screenshots, top_frames
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as home:
         os.environ["FENCEPOST_HOME"] = home
-        asyncio.run(terminal.draw_all(DOCS / "pictures"))
-        browser.draw_all(DOCS / "pictures")
+        asyncio.run(top_frames.draw_all(DOCS / "pictures"))
+        screenshots.draw_all(DOCS / "pictures")

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 from tests.doubles.manual import DOCS
-from tests.pictures.terminal import draw_all
+from tests.pictures.top_frames import draw_all
 
 
 @pytest.mark.live
