@@ -57,7 +57,6 @@ nav:
       - reference/results.md
       - reference/causes.md
       - reference/python.md
-      - reference/random-faults.md
       - reference/http.md
       - reference/service-tests.md
       - reference/compose.md

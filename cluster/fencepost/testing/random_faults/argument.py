@@ -54,7 +54,7 @@ def _read_fault(given: Mapping[str, Any]) -> TimedFault:
     trigger = _TRIGGER.fullmatch(str(given.get("on")))
     try:
         if trigger is None or trigger["moment"] not in MOMENTS or not step.keys().isdisjoint(_STEP_ONLY):
-            raise ValueError(f'its only trigger is "on", as in {_EXAMPLE}. The moments are {", ".join(MOMENTS)}')
+            raise ValueError(f'its only trigger is "on", as in {_EXAMPLE}. The events are {", ".join(MOMENTS)}')
         if step.keys().isdisjoint(BY_VERB):
             raise ValueError("it has no verb, such as kill: `fencepost faults --catalogue` lists them")
         FullStep.model_validate({"id": "fault", "at": "0s", **step})
