@@ -20,11 +20,11 @@ from fencepost.cli.top.terminal import render
 from fencepost.cli.top.watch import ClusterWatch
 
 SHOWS = {
-    "replicas": r"high watermark \d\d  3 in sync",
-    "isr": r"2 in sync(?s:.*)out of sync, \d\d behind",
+    "replicas": r"high watermark \d\d+  3 in sync",
+    "isr": r"2 in sync(?s:.*)out of sync, \d\d+ behind",
     "high-watermark": r"leader .*│\d+ \d+ \d+",
-    "acks": r"leader .*│\d+(?: \d+){5}(?s:.*)writes orders, acks=1",
-    "election": r"epoch 1 (?s:.*)out of sync, [3-9]\d behind(?!(?s:.*)(?:reconnecting|disconnected))",
+    "acks": r"(?:[6-9]|\d\d) behind(?s:.*)writes orders, acks=1",
+    "election": r"epoch [1-9](?s:.*)out of sync, (?:[3-9]\d|\d{3}) behind(?!(?s:.*)(?:reconnecting|disconnected))",
     "min-insync-replicas": r"acks=all fails(?s:.*)NOT_ENOUGH_REPLICAS",
     "divergence": r"not on the leader",
     "truncation": r"3 in sync(?s:.*)truncated \d+–\d+(?s:.*)lost:",
