@@ -142,6 +142,21 @@ def test_top_level_type_has_the_bytes_of_confluents_serializer(registry, tmp_pat
     assert in_web_console.encode(in_web_console.decode(theirs)) == theirs
 
 
+@pytest.mark.parametrize(
+    ("kind", "schema"), [("avro", "null"), ("avro", ["null", "string"]), ("json", {"type": "null", "title": "Value"})]
+)
+def test_top_level_null_is_a_tombstone_as_with_confluents_serializer(registry, tmp_path, kind, schema):
+    (store, client), text = registry, json.dumps(schema)
+    store.restore(SchemaStore().to_json())
+    write = AvroSerializer(client, text) if kind == "avro" else JSONSerializer(text, client)
+    assert write(None, SerializationContext("orders", MessageField.VALUE)) is None
+    (tmp_path / "schema").write_text(text)
+    url = client.config()["url"]
+    assert make_encoder(Serialization(kind, tmp_path / "schema", registry=url), "orders-value")("null") is None
+    assert RegisteredSchemas(url).by_id(1).encode("null") is None
+    assert make_encoder(Serialization(kind, tmp_path / "schema"), "")("null") is not None
+
+
 def test_avro_bytes_without_a_registry_keep_their_length(tmp_path):
     (tmp_path / "schema").write_text('"bytes"')
     assert make_encoder(Serialization("avro", tmp_path / "schema"), "")('"hi"') == b"\x04hi"

@@ -11,7 +11,7 @@ from fencepost.lab.errors import LabError
 from fencepost.tools.errors import failure
 from fencepost.tools.schemas.readable_protobuf import ReadableProtobuf
 from fencepost.tools.schemas.registry_client import SchemaRegistry
-from fencepost.tools.schemas.serialization import FRAME, MAGIC, Schema, load_schema
+from fencepost.tools.schemas.serialization import FRAME, MAGIC, Schema, is_tombstone, load_schema
 
 if TYPE_CHECKING:
     from google.protobuf.descriptor import Descriptor
@@ -37,9 +37,10 @@ class RegisteredSchema:
             return content[FRAME.size :].decode()
         return _codec(self, None).decode(content[FRAME.size :], framed=True)
 
-    def encode(self, text: str, message: str | None = None) -> bytes:
+    def encode(self, text: str, message: str | None = None) -> bytes | None:
         """The inverse of `decode`. `message` selects a Protobuf message type."""
-        return FRAME.pack(MAGIC, self.schema_id) + _codec(self, message).encode(text, framed=True)
+        payload = _codec(self, message).encode(text, framed=True)
+        return None if is_tombstone(self.format, text) else FRAME.pack(MAGIC, self.schema_id) + payload
 
     def message_of(self, content: bytes) -> str | None:
         """Return the Protobuf message type of a key or value."""

@@ -13,7 +13,7 @@ from fencepost.tools.errors import failure, usage
 from fencepost.tools.schemas.registry_client import SchemaRegistry
 from fencepost.tools.schemas.schema_files import read_schema
 
-Encoder = Callable[[str], bytes]
+Encoder = Callable[[str], bytes | None]
 Decoder = Callable[[bytes], bytes]
 
 FORMATS = ("string", "json", "avro", "protobuf")
@@ -70,13 +70,19 @@ def make_encoder(chosen: Serialization, subject: str) -> Encoder:
         schema_id = SchemaRegistry(chosen.registry).register(subject, kind, schema.text, imports)
         frame = FRAME.pack(MAGIC, schema_id)
 
-    def encode(text: str) -> bytes:
+    def encode(text: str) -> bytes | None:
         try:
-            return frame + schema.encode(text, framed=bool(frame))
+            payload = schema.encode(text, framed=bool(frame))
         except (ValueError, RecursionError) as error:
             raise failure(f"{_shortened(text)} is not valid {chosen.format}: {error}", _remedy(chosen, text)) from error
+        return None if frame and is_tombstone(chosen.format, text) else frame + payload
 
     return encode
+
+
+def is_tombstone(name: str, text: str) -> bool:
+    """Whether a valid value is a top-level null, for which Confluent's serializers write neither ID nor payload."""
+    return name in ("avro", "json") and text.strip() == "null"
 
 
 def _remedy(chosen: Serialization, text: str) -> str:
