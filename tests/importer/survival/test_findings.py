@@ -195,7 +195,7 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_cures_them(saved
         "tmp.a (b1, b3), tmp.b (b1)",
         "strict (b2, b3, b4) Fix: set min.insync.replicas=2.",
         "payments (rack a: partition 2)",
-        "The other 2 topics recover",
+        "For the other 2 topics, the longest measured interruption of writes was",
         "With the fixes, all simulated topics survive",
         "PASS: ",
     ]

@@ -267,12 +267,12 @@ def _other_topics(survey: Survey, weak: set[str]) -> Iterator[str]:
     others = _user_topics(survey.cluster.topics) - weak - unknown
     if losses and others:
         longest_s = max(column.topics[name].unwritable_s for column in losses for name in others)
-        article = "The other" if _user_topics(weak) or unknown else "The"
+        article = "the other" if _user_topics(weak) or unknown else "the"
         subject = f"{article} {'topic' if len(others) == 1 else _topics(len(others))}"
         if longest_s:
-            yield f"{subject} {noun_for(len(others), 'recovers', 'recover')} within {ceil(longest_s)} s."
+            yield f"For {subject}, the longest measured interruption of writes was {ceil(longest_s)} s."
         else:
-            yield f"{subject} {noun_for(len(others), 'stays', 'stay')} available."
+            yield f"For {subject}, no interruption of writes was measured."
     has_loss = any(
         each.loses_records for column in (*checked, *survey.of_kind("disk")) for each in column.topics.values()
     )
@@ -290,7 +290,7 @@ def _other_topics(survey: Survey, weak: set[str]) -> Iterator[str]:
         impacts = (each for own in column.observation.by_topic.values() for each in own)
         longest_s = max((each.unwritable_s for each in impacts if not each.harms), default=0)
         outcome = f"takes down {count(harmed, 'simulated topic') if harmed else 'no simulated topic'}"
-        outcome += f". Partitions that recover take up to {ceil(longest_s)} s" if longest_s else ""
+        outcome += f". Writes to other partitions were interrupted for up to {ceil(longest_s)} s" if longest_s else ""
         yield f"Losing {column.name} {outcome}. The real disk may hold other replicas."
 
 
