@@ -57,7 +57,7 @@ def test_compose_services_are_imported(imported):
     assert (cluster["brokers"], cluster["controllers"], cluster["combined"]) == ([{"id": "b7"}, {"id": "b0"}], 1, True)
     assert cluster["config"] == {"min.insync.replicas": 2}
     assert "keys" in document["clients"]["write-prices"]
-    assert "not Kafka nodes): console" in notes
+    assert "run no broker and change no topic: console" in notes
     assert "may create topics or start a broker): setup" in notes
 
 

@@ -129,7 +129,7 @@ def complete_topics(inventory: Inventory, config: Mapping[str, str]) -> None:
     if not inventory.user_topics:
         inventory.topic("example")
         inventory.notes.assume("Added the topic example with the brokers' defaults, because the input has no topics")
-    _check_size(inventory, defaults)
+    _check_size(inventory, config)
     brokers = [UsableBroker(NodeId(number), node.rack, False) for number, node in inventory.brokers.items()]
     for name, topic in inventory.topics.items():
         if topic.replicas:
@@ -157,8 +157,14 @@ def _counts(topic: ImportedTopic, defaults: Configs) -> tuple[int, int]:
     )
 
 
-def _check_size(inventory: Inventory, defaults: Configs) -> None:
+def _check_size(inventory: Inventory, config: Mapping[str, str]) -> None:
+    defaults = Configs(config)
     counts = [_counts(topic, defaults) for topic in inventory.topics.values()]
+    counts += [
+        (defaults.integer(f"{prefix}.num.partitions"), defaults.integer(f"{prefix}.replication.factor"))
+        for name, prefix in INTERNAL_TOPICS.items()
+        if name not in inventory.topics and f"{prefix}.num.partitions" in config
+    ]
     remedy = "Check the counts, or select topics with --topic."
     if sum(partitions for partitions, _ in counts) > PARTITIONS_MAX:
         raise too_large("its topics have", PARTITIONS_MAX, "partitions", remedy)

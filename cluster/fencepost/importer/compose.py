@@ -19,6 +19,7 @@ _NODE_KEYS = {"process.roles", "listeners", "advertised.listeners", "advertised.
 _CLUSTER_ID_VARIABLES = ("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID")
 _KAFKA_IMAGE = re.compile(r"(?:^|/)(?:kafka|kafka-native|cp-kafka|cp-server)(?:[:@]|$)")
 _SETUP = re.compile(r"topic|kafka-(?:configs|reassign|server-start)|kafka.(?:init|setup)|(?:init|setup).kafka")
+_PROPERTIES_FILES = ("server.properties", "kafka.properties")
 _KNOWN_KEYS = known_keys(
     "image build command entrypoint environment env_file volumes tmpfs configs deploy scale profiles stop_signal "
     "stop_grace_period container_name hostname domainname ports expose networks network_mode links external_links "
@@ -44,7 +45,7 @@ def read_compose(inventory: Inventory, files: Sequence[ComposeFile]) -> bool:
         elif _has_kafka_image(service) or _SETUP.search(f"{service.name} {service.command}"):
             inventory.notes.cannot_apply("services whose command may create topics or start a broker", service.name)
         else:
-            inventory.notes.omit("services that are not Kafka nodes", service.name)
+            inventory.notes.assume("Assumed that these services run no broker and change no topic", service.name)
     return found
 
 
@@ -83,6 +84,7 @@ def _add_service(inventory: Inventory, service: Service) -> None:
     if version := image.kafka_version(service.image):
         inventory.set_release(version)
     config = _server_properties(inventory, service, image, environment)
+    _note_unread_mounts(inventory, service, image, config)
     for _ in range(service.replicas):
         node = add_node(inventory, config, service.source)
         node.is_ephemeral = _is_ephemeral(inventory, service, image, config)
@@ -95,15 +97,30 @@ def _server_properties(
     config, ignored = image.properties(environment)
     for variable in ignored:
         inventory.notes.omit("variables that the image ignores", variable)
-    for target in service.mounts:
-        if target.name in ("server.properties", "kafka.properties") and str(target) != image.properties_file:
-            inventory.notes.cannot_apply("mounted properties; give the file instead if the node reads it", service.name)
     mounted = _mounted_properties(service, image)
     if mounted is not None and image.file_disables_variables:
         for name in config:
             inventory.notes.omit("variables that the image ignores, because server.properties is mounted", name)
         return mounted
     return {**image.defaults, **(mounted or {}), **config} or dict(image.fallback)
+
+
+def _note_unread_mounts(inventory: Inventory, service: Service, image: Image, config: Mapping[str, str]) -> None:
+    """Account for the mounts that hold neither the node's logs nor the properties that were read."""
+    paths = [*_log_directories(image, config).split(","), config.get("metadata.log.dir", ""), image.properties_file]
+    used = {found[0] for path in paths if path and (found := service.mount_of(path.strip()))}
+    for target, mount in service.mounts.items():
+        if target in used or mount.is_tmpfs:
+            continue
+        source = mount.source
+        if any(target.name == name or (source and (source / name).is_file()) for name in _PROPERTIES_FILES):
+            inventory.notes.cannot_apply("mounted properties; give the file instead if the node reads it", service.name)
+        else:
+            inventory.notes.assume("Assumed that these mounts do not configure a node", str(target))
+
+
+def _log_directories(image: Image, config: Mapping[str, str]) -> str:
+    return config.get("log.dirs") or config.get("log.dir") or image.log_dir
 
 
 def _mounted_properties(service: Service, image: Image) -> dict[str, str] | None:
@@ -124,7 +141,7 @@ def _mounted_properties(service: Service, image: Image) -> dict[str, str] | None
 
 
 def _is_ephemeral(inventory: Inventory, service: Service, image: Image, config: Mapping[str, str]) -> bool:
-    directories = config.get("log.dirs") or config.get("log.dir") or image.log_dir
+    directories = _log_directories(image, config)
     metadata = config.get("metadata.log.dir")
     if metadata and "controller" in (roles := config.get("process.roles", "")):  # a broker can fetch its metadata again
         directories = f"{directories},{metadata}" if "broker" in roles else metadata

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from fencepost.importer.limits import NODES_MAX, too_large
 from fencepost.importer.notes import Notes
-from fencepost.importer.survival.classes import INTERNAL_TOPICS
+from fencepost.importer.survival.classes import FAILURE_CONFIGS, INTERNAL_TOPICS
 from fencepost.importer.yaml_values import count
 from fencepost.tools.errors import usage
 
@@ -159,6 +159,7 @@ class Inventory:
     def declare_topic(self, name: str, partitions: object, replication_factor: object) -> ImportedTopic:
         """Return a topic with the counts that a definition gives it. 0 or -1 is the default. Raises LabError."""
         topic = self.topic(name)
+        earlier = (topic.partitions, topic.replication_factor)
         topic.partitions, topic.replication_factor = (
             0 if str(value) == "-1" else count(value, f"The {what} of {name}", most)
             for value, what, most in (
@@ -166,7 +167,19 @@ class Inventory:
                 (replication_factor, "replication factor", 1000),
             )
         )
+        if not topic.replicas and earlier not in ((0, 0), (topic.partitions, topic.replication_factor)):
+            self.notes.cannot_apply("topics that are defined with different counts; the last ones are used", name)
         return topic
+
+    def configure_topic(self, name: str, config: Mapping[str, str]) -> None:
+        """Add the configs that a topic does not have yet. A topic with replicas already has all of its real ones."""
+        topic = self.topic(name)
+        for key in FAILURE_CONFIGS:
+            is_known = key in topic.config or bool(topic.replicas)
+            if key in config and is_known and topic.config.get(key) != config[key]:
+                reason = "configs on which the sources disagree; the first value that is set is used"
+                self.notes.cannot_apply(reason, f"{key} of {name}")
+        topic.config = {**config, **topic.config}
 
     def add_partition(self, name: str, index: int, replicas: Sequence[int], isr: Sequence[int]) -> None:
         """Record where a partition is placed. Raises LabError if another source disagrees."""

@@ -25,6 +25,8 @@ def read_topic_description(inventory: Inventory, text: str, source: str) -> None
                 _read_row(inventory, line[row.start() :], counts)
             elif counts and _FRAGMENT.search(line):
                 raise ValueError("part of a wrapped row")
+            elif line.strip() and not line.startswith("#"):  # such as an error that cut the output short
+                inventory.notes.cannot_apply(f"lines of {source} that describe no topic", str(number))
         except (KeyError, ValueError):
             raise usage(f"{source}, line {number}, is truncated, wrapped or malformed.", _REMEDY) from None
     for name, count in counts.items():
@@ -43,7 +45,8 @@ def _read_row(inventory: Inventory, row: str, counts: dict[str, int]) -> None:
         topic = inventory.topic(name)
         counts[name] = topic.partitions = int(fields["PartitionCount"])
         topic.replication_factor = int(fields.get("ReplicationFactor", 0))
-        topic.config |= dict(pair.split("=", 1) for pair in _CONFIG_SEPARATOR.split(fields["Configs"]) if pair)
+        pairs = _CONFIG_SEPARATOR.split(fields["Configs"])
+        inventory.configure_topic(name, dict(pair.split("=", 1) for pair in pairs if pair))
         return
     counts.setdefault(name, 0)
     if fields.get("Elr", "N/A") == "N/A" and ELR_FEATURE not in inventory.features:  # releases before 4.0

@@ -23,11 +23,21 @@ class Replacement:
     value: object
 
 
+class _RepeatedKeyError(yaml.MarkedYAMLError):
+    """Files that were joined without `---` form one document, in which the last of them would replace the others."""
+
+
 class _TagTolerantLoader(yaml.SafeLoader):
     """Reads Compose's `!reset` and `!override`, and ignores other application tags."""
 
     def construct_document(self, node: yaml.Node) -> Any:
         check_aliases(node)
+        seen = set()
+        for key, _ in node.value if isinstance(node, yaml.MappingNode) else ():
+            if isinstance(key, yaml.ScalarNode) and key.value != "<<":
+                if key.value in seen:
+                    raise _RepeatedKeyError(problem_mark=key.start_mark)
+                seen.add(key.value)
         return super().construct_document(node)
 
 
@@ -72,6 +82,9 @@ def load_documents(text: str, source: str) -> list[Any]:
     except (yaml.YAMLError, RecursionError, ValueError) as error:
         mark = getattr(error, "problem_mark", None)
         where = source if mark is None else f"{source}, line {mark.line + 1},"
+        if isinstance(error, _RepeatedKeyError):
+            remedy = "Separate documents with a line of ---, or give each file on its own."
+            raise usage(f"{where} repeats a top-level key.", remedy) from None
         raise usage(f"{where} is not valid YAML.", "Fix the syntax. If it is a template, render it first.") from None
 
 

@@ -161,7 +161,7 @@ def _add_topic(
     spec = resource.spec
     name = config_text(spec.get("name")) or resource.name
     topic = inventory.declare_topic(name, spec.get("partitionCount", 0), spec.get("replicas", 0))
-    topic.config = config_map(spec.get("configs"), f"spec.configs of {resource.title}") | topic.config
+    inventory.configure_topic(name, config_map(spec.get("configs"), f"spec.configs of {resource.title}"))
     rest_class = config_text(mapping(spec, "kafkaRestClassRef").get("name"))
     references = {**rest_classes.get(rest_class or "default", Resource({})).spec, **spec}
     cluster = config_text(mapping(references, "kafkaClusterRef").get("name"))

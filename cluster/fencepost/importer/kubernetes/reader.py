@@ -8,6 +8,7 @@ from fencepost.importer.inventory import Inventory
 from fencepost.importer.kubernetes import confluent, strimzi
 from fencepost.importer.kubernetes.helm import read_workloads
 from fencepost.importer.kubernetes.resource import Resource
+from fencepost.importer.notes import known_keys
 from fencepost.tools.errors import usage
 
 _IRRELEVANT_GROUPS = (
@@ -16,14 +17,25 @@ _IRRELEVANT_GROUPS = (
 )
 _IRRELEVANT_KINDS: Mapping[str, str] = {
     "": "ConfigMap Endpoints Namespace PersistentVolumeClaim Secret Service ServiceAccount",
-    strimzi.GROUP: "KafkaBridge KafkaConnect KafkaConnector KafkaMirrorMaker KafkaMirrorMaker2 KafkaUser",
-    confluent.GROUP: "ConfluentRolebinding Connect Connector ControlCenter KafkaRestProxy KsqlDB Schema SchemaRegistry",
+    strimzi.GROUP: "KafkaBridge KafkaMirrorMaker KafkaUser",
+    confluent.GROUP: "ConfluentRolebinding KafkaRestProxy Schema",
 }
-"""By API group, the kinds that neither run brokers nor define or move the imported topics."""
+"""By API group, the kinds that neither run brokers nor define or move topics."""
+
+_KINDS_WITH_OWN_TOPICS: Mapping[str, str] = {
+    strimzi.GROUP: "KafkaConnect KafkaConnector KafkaMirrorMaker2",
+    confluent.GROUP: "Connect Connector ControlCenter KsqlDB SchemaRegistry",
+}
+_TOP_LEVEL_KEYS = known_keys("apiVersion kind metadata spec status")
 
 
 def read_resources(inventory: Inventory, given: Sequence[Resource]) -> None:
     """Add one cluster from the resources of all files. Raises LabError."""
+    for resource in filter(_is_of_operator, given):
+        inventory.require_same_cluster("namespaces", {resource.metadata("namespace")} - {""}, resource.title)
+        inventory.notes.check_keys(f"a {resource.kind}, outside its spec", resource.body, _TOP_LEVEL_KEYS)
+        if resource.is_unreconciled:
+            inventory.notes.cannot_apply("a status which shows that the cluster differs from the spec", resource.title)
     resources = _distinct(given)
     of_strimzi = [resource for resource in resources if strimzi.reads(resource)]
     of_confluent = [resource for resource in resources if confluent.reads(resource)]
@@ -33,8 +45,6 @@ def read_resources(inventory: Inventory, given: Sequence[Resource]) -> None:
             "Import one cluster at a time.",
         )
     read = [*of_strimzi, *of_confluent]
-    for resource in read:
-        inventory.require_same_cluster("namespaces", {resource.metadata("namespace")} - {""}, resource.title)
     has_cluster = any(resource.kind == "Kafka" for resource in read)
     if has_cluster and inventory.has_described_nodes and not inventory.is_running:
         raise usage("The Kafka resource and another file both describe nodes.", "Import one cluster at a time.")
@@ -49,17 +59,25 @@ def read_resources(inventory: Inventory, given: Sequence[Resource]) -> None:
         group = resource.group or ""
         if group in _IRRELEVANT_GROUPS or resource.kind in _IRRELEVANT_KINDS.get(group, "").split():
             inventory.notes.omit("other kinds of resource", resource.kind)
+        elif resource.kind in _KINDS_WITH_OWN_TOPICS.get(group, "").split():
+            inventory.notes.assume("Assumed that the input lists any topics that these create", resource.title)
         else:
             inventory.notes.cannot_apply(f"resources of {group or 'Kubernetes'}", resource.title)
+
+
+def _is_of_operator(resource: Resource) -> bool:
+    return strimzi.reads(resource) or confluent.reads(resource)
 
 
 def _distinct(resources: Sequence[Resource]) -> list[Resource]:
     """Drop repetitions. Raises LabError for two versions of a resource that is read, such as a base and its patch."""
     first: dict[object, Resource] = {}
     for resource in resources:
-        identity = (resource.group, resource.kind, resource.metadata("namespace"), resource.name or resource)
+        # An operator's resources share one namespace, which a base leaves to its patch.
+        namespace = "" if _is_of_operator(resource) else resource.metadata("namespace")
+        identity = (resource.group, resource.kind, namespace, resource.name or resource)
         earlier = first.setdefault(identity, resource)
-        is_read = strimzi.reads(resource) or confluent.reads(resource) or resource.kind in ("StatefulSet", "ConfigMap")
+        is_read = _is_of_operator(resource) or resource.kind in ("StatefulSet", "ConfigMap")
         is_same = all(earlier.body.get(key) == resource.body.get(key) for key in ("spec", "data"))
         if is_read and not is_same:
             raise usage(

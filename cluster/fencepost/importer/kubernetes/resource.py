@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from fencepost.importer.yaml_values import config_text, mapping
+from fencepost.importer.yaml_values import config_text, mapping, sequence
 
 
 @dataclass(frozen=True, eq=False)
@@ -40,6 +40,19 @@ class Resource:
     def spec(self) -> dict[str, Any]:
         """Its desired state."""
         return mapping(self.body, "spec")
+
+    @property
+    def is_unreconciled(self) -> bool:
+        """Whether its status shows that the operator has not applied its `spec`."""
+        status = mapping(self.body, "status")
+        conditions = {
+            (config_text(condition.get("type")), config_text(condition.get("status")).lower())
+            for condition in map(mapping, sequence(status.get("conditions")))
+        }
+        is_not_ready = bool(conditions & {("Ready", "false"), ("Ready", "unknown"), ("NotReady", "true")})
+        is_changing = bool(status.get("replicasChange")) or status.get("phase", "RUNNING") != "RUNNING"
+        is_not_created = self.kind == "KafkaTopic" and status.get("state", "CREATED") != "CREATED"
+        return is_not_ready or is_changing or is_not_created
 
     def metadata(self, *path: str) -> str:
         """Return a value of its metadata, such as a label or an annotation, or an empty string."""

@@ -186,7 +186,9 @@ def _add_topics(inventory: Inventory, resources: Sequence[Resource]) -> None:
         name = config_text(spec.get("topicName")) or resource.name
         if name in names:
             inventory.notes.omit("Strimzi uses only the oldest resource of a topic", resource.name)
+            if not resource.metadata("creationTimestamp"):
+                inventory.notes.assume("Assumed that the first resource of these topics is the oldest", name)
             continue
         names.add(name)
-        topic = inventory.declare_topic(name, spec.get("partitions", 0), spec.get("replicas", 0))
-        topic.config = config_map(spec.get("config"), f"spec.config of {resource.title}") | topic.config
+        inventory.declare_topic(name, spec.get("partitions", 0), spec.get("replicas", 0))
+        inventory.configure_topic(name, config_map(spec.get("config"), f"spec.config of {resource.title}"))

@@ -46,7 +46,7 @@ _KNOWN_KEYS = {
 
 _RELATED = re.compile(r"kafka|msk|confluent|helm_release|_manifest|null_resource|terraform_data|cloudformation")
 _ACCESS_CONTROL = re.compile(r"acl|user|scram|policy|role|api_key|service_account|quota")
-"""Of the thousands of other types, the related ones can run Kafka or change it, unless they only control access."""
+"""The findings list every other type. These patterns only choose between "not understood" and "assumed"."""
 
 
 def read_terraform(
@@ -85,7 +85,7 @@ def _note_unread(inventory: Inventory, resource: Resource) -> None:
         if _RELATED.search(resource.type) and not _ACCESS_CONTROL.search(resource.type):
             notes.cannot_apply("Terraform resources", resource.type)
         else:
-            notes.omit("other kinds of resource", resource.type)
+            notes.assume("Assumed that these Terraform resources change no topic or broker", resource.type)
     elif resource.provider is not None:  # a state has many computed attributes, and the values that really apply
         known = f"{_META_ARGUMENTS} {_KNOWN_KEYS[resource.type]}".split()
         for key in resource.values:
@@ -215,7 +215,7 @@ def _by_name(topics: Sequence[Resource]) -> dict[str, Resource]:
 def _add_topic(inventory: Inventory, name: str, resource: Resource) -> None:
     partitions_key, config_key = _TOPICS[resource.type]
     factor = 0 if _text(resource, "replication_factor") == "-1" else _count(resource, "replication_factor", 1000)
-    topic = inventory.declare_topic(name, _count(resource, partitions_key, 1_000_000), factor)
+    inventory.declare_topic(name, _count(resource, partitions_key, 1_000_000), factor)
     subject, config = f"{config_key} of {resource.address}", _lookup(resource, config_key) or {}
     if isinstance(config, Unresolved):
         raise unresolved_error(subject, config)
@@ -223,11 +223,13 @@ def _add_topic(inventory: Inventory, name: str, resource: Resource) -> None:
         config = next(iter(load_documents(config, subject)), None)
     if not isinstance(config, Mapping):
         raise usage(f"{subject} is not a map.", "Check the file with `terraform validate`.")
+    resolved = {}
     for key, value in config.items():
         if isinstance(value, Unresolved) and key not in FAILURE_CONFIGS and key in TOPIC_DEFINITIONS:
             inventory.notes.omit("Terraform values that cannot be resolved", f"{key} of {name}")
         elif value is not None:
-            topic.config.setdefault(key, _scalar(value, f"{key} of {resource.address}"))
+            resolved[key] = _scalar(value, f"{key} of {resource.address}")
+    inventory.configure_topic(name, resolved)
 
 
 def _lookup(resource: Resource, *path: str) -> Any:
