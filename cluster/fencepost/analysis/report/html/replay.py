@@ -1,4 +1,8 @@
-"""The part of a report that follows every event: frames, metrics, snapshots and the clients' points."""
+"""The part of a report that follows every event: frames, metrics, snapshots and the clients' points.
+
+In a simulated run, it subscribes to the same `TraceModel` as the checks. On real processes, it is built after the run,
+because it would delay the workloads, which share the event loop.
+"""
 
 from __future__ import annotations
 
