@@ -52,7 +52,7 @@ public abstract class FaultMethods {
     }
 
     public static final class StartOptions extends Options<StartOptions> {
-        /** Kafka release as which a broker starts, such as 4.1: its APIs, not its bugs. */
+        /** Kafka release as which a broker starts, such as 4.4: its APIs, not its bugs. */
         public StartOptions version(String value) { return put(own, "version", value); }
     }
 
@@ -67,7 +67,7 @@ public abstract class FaultMethods {
     public static final class RestartOptions extends Options<RestartOptions> {
         /** Kill a node that has not shut down after this time, as Kubernetes does. */
         public RestartOptions grace(Duration value) { return put(own, "grace", Api.text(value)); }
-        /** Kafka release as which a broker starts, such as 4.1: its APIs, not its bugs. */
+        /** Kafka release as which a broker starts, such as 4.4: its APIs, not its bugs. */
         public RestartOptions version(String value) { return put(own, "version", value); }
     }
 
@@ -127,7 +127,7 @@ public abstract class FaultMethods {
         public RollingRestartOptions down(Duration value) { return put(own, "down", Api.text(value)); }
         /** Kill a node that has not shut down after this time, as Kubernetes does. */
         public RollingRestartOptions grace(Duration value) { return put(own, "grace", Api.text(value)); }
-        /** Kafka release as which a broker starts, such as 4.1: its APIs, not its bugs. */
+        /** Kafka release as which a broker starts, such as 4.4: its APIs, not its bugs. */
         public RollingRestartOptions version(String value) { return put(own, "version", value); }
         /** Wait up to this long for each broker to be back in sync, or else stop the roll. */
         public RollingRestartOptions rejoin(Duration value) { return put(own, "rejoin", Api.text(value)); }
