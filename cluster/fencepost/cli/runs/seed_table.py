@@ -8,14 +8,11 @@ import json
 from collections import Counter
 from collections.abc import Sequence
 from statistics import median
-from typing import TYPE_CHECKING
 
 from fencepost.analysis.report.layout import aligned
 from fencepost.base.json_objects import JsonFields
 from fencepost.base.plain_text import spreadsheet_text
-
-if TYPE_CHECKING:
-    from fencepost.scenario.explore.seed_statistics import SeedFigures
+from fencepost.scenario.explore.seed_statistics import SeedFigures
 
 _HEADINGS = {
     "acked": "ACKNOWLEDGED",
