@@ -105,6 +105,8 @@ async def test_handled_exceptions_and_broken_connections_do_not_fail(sim: Sim) -
         AIOKafkaProducer(acks="all", **options) as producer,
         AIOKafkaConsumer("orders", group_id="g", auto_offset_reset="earliest", **options) as consumer,
     ):
+        # aiokafka repeats a lookup of its first position at the old leader, without refreshing its metadata.
+        await consumer.position(*consumer.assignment())
         async with sim.kill("brokers"):
             await asyncio.sleep(5)
         await producer.send_and_wait("orders", b"tea")

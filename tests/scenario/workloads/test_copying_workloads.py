@@ -14,6 +14,7 @@ from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.run import runner
 from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
 from fencepost.scenario.workloads.transactional_copy import TransactionalCopy
+from fencepost.scenario.workloads.transactional_producers import TransactionalProducer
 from fencepost.server.broker.transactions.coordinator import TransactionCoordinator
 
 SCENARIO = """
@@ -51,6 +52,7 @@ def test_transaction_interrupted_at_end_of_run_has_unknown_outcome(
     client: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(runner, "FINISH_S", 0.01)
+    monkeypatch.setattr(TransactionalProducer, "extra_recovery_s", 0.0)
     text = scenario("5s", "40ms").replace("transact: orders, to: copies", client)
     run = run_in_simulation(make_plan(read_document(text)), 1, "")
     resolved = [traced.event for traced in run.trace if isinstance(traced.event, TransactionResolved)]
