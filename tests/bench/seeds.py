@@ -3,7 +3,7 @@
     python -m tests.bench.seeds [ROW ...]
 
 Figures are CPU seconds. With BASELINE, the same work runs on that installation too, and the ratio says how many times
-cheaper this one is. The baseline needs pytest.
+cheaper this one is. Both must be the `.venv` of a checkout, whose mutants give the failure to shrink.
 tests/mutants/explore_benchmark.py measures `explore`; its mutants patch one version, so each checkout runs its own.
 """
 
@@ -59,41 +59,30 @@ if __name__ == "__main__":
 """
 
 SHRINKING = """
-import sys, time
+import logging, sys, time
 
-from fencepost.scenario import Exploration, explored, fails_alike, read_document, try_document
+import pytest
 
-document = read_document(sys.argv[1])
+sys.path.insert(0, sys.argv[1])
+from explore_benchmark import MUTANTS, run_seed, scenario_for
+
+from fencepost.scenario import Exploration, fails_alike
 
 
 class Here:
     jobs = 1
 
     def first_alike(self, documents, seed, failure):
-        return next((number for number, each in enumerate(documents) if fails_alike(each, seed, failure)), None)
+        return next((number for number, document in enumerate(documents) if fails_alike(document, seed, failure)), None)
 
 
-trials = (try_document(explored(document, seed), seed, "") for seed in range(1, 200))
-failed = (trial for trial in trials if trial.verdict == "different")
-cost_s = 0
-for trial in (next(failed), next(failed)):
-    began_s = time.process_time()
-    Exploration(document, Here(), str).shrink(trial, trial.failure)
-    cost_s += time.process_time() - began_s
-print(cost_s / 2)
-"""
-
-LEGACY_BUG = """
-lab: v2
-name: legacy-bug
-duration: 8s
-cluster:
-  profile: fast
-  legacy: {high-watermark: isr}
-  topics: {orders: {replication-factor: 3, config: {min.insync.replicas: 2}}}
-clients:
-  p1: {produce: orders, rate: 20/s}
-  r1: {consume: orders, config: {auto.offset.reset: earliest}}
+logging.disable()
+mutant = next(mutant for mutant in MUTANTS if mutant.name == "commit-what-the-leader-has")
+mutant.plant(pytest.MonkeyPatch())
+trial = run_seed(mutant.feature, 1)
+began_s = time.process_time()
+Exploration(scenario_for(mutant.feature), Here(), str).shrink(trial, trial.failure)
+print(time.process_time() - began_s)
 """
 
 
@@ -122,7 +111,8 @@ def first_pytest_run(program: Path) -> float:
 
 
 def shrinking(program: Path) -> float:
-    return float(_run([program.with_name("python"), "-c", SHRINKING, LEGACY_BUG])[1])
+    mutants = program.parents[2] / "tests" / "mutants"
+    return float(_run([program.with_name("python"), "-c", SHRINKING, mutants])[1])
 
 
 ROWS: dict[str, tuple[Callable[[Path], float], float]] = {
