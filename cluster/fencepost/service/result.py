@@ -24,6 +24,8 @@ COUNT_OR_VERSION: CauseCode = "count-or-version"
 _POSSIBLE_FAILURES: dict[tuple[Kind, CauseCode], str] = {
     ("dropped", "not-resent"): "may have lost records",
     ("value", COUNT_OR_VERSION): "may have counted records twice",
+    ("match", "id-location"): "may have lost records",
+    ("match", "unknown"): "may have counted records twice",  # a total that dead letters may hide
 }
 """By kind and cause, the warnings that do not count as a pass."""
 

@@ -87,10 +87,56 @@ def test_input_with_its_own_output_lends_its_fields_to_the_one_with_its_key(chec
     ],
     ids=["two shapes", "pairs", "sliding window"],
 )
-def test_contract_that_holds_only_by_an_uncertain_location_warns_unless_it_is_stated(check, outputs, stated):
+def test_contract_that_holds_only_by_an_uncertain_location_is_no_pass_unless_it_is_stated(check, outputs, stated):
     result = check(COPIES, lambda _: outputs)
-    assert (result.status, result.findings[0].cause.code) == ("warn", "id-location")
+    assert (result.findings[0].cause.code, result.possible_failure) == ("id-location", "may have lost records")
     assert check(f"{COPIES}output-id: {stated}", lambda _: outputs).status == "pass"
+
+
+def poll_of(number):
+    start = (number - FIRST_ID) // 6 * 6
+    return IDS[start : start + 6]
+
+
+MENTIONS = {
+    "summary": (COPIES, lambda ids: [*(output({"order": n}) for n in ids), output({"seen": IDS})]),
+    "poll": (COPIES, lambda ids: [output({"order": n, "poll": poll_of(n)}) for n in ids]),
+    "previous": (COPIES, lambda ids: [output({"previous": n - 1, "order": n}) for n in ids]),
+    "array": (COPIES, lambda ids: [output([n, n - 1]) for n in ids]),
+    "second output": (
+        "expect: {out: 2}\n",
+        lambda ids: [
+            *(output({"order": n, "line": 1}) for n in IDS),
+            *(output({"order": n, "line": 2} if n in ids else {"skipped": n}) for n in IDS),
+        ],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", MENTIONS)
+@pytest.mark.parametrize("dropped", [IDS[0], IDS[7]])
+def test_dropped_input_that_other_records_mention_is_no_pass(check, name, dropped):
+    settings, service = MENTIONS[name]
+    assert check(settings, lambda _: service(IDS), required=30).status == "pass"
+    broken = check(settings, lambda _: service([number for number in IDS if number != dropped]), required=30)
+    assert broken.status == "fail" or broken.possible_failure
+
+
+@pytest.mark.parametrize("name", ["poll", "array"])
+def test_mentions_of_unfinished_inputs_are_no_duplicates(check, name):
+    settings, service = MENTIONS[name]
+    assert check(f"{settings}guarantee: exactly-once", lambda _: service(IDS[:33]), required=30).status == "pass"
+
+
+def test_two_kinds_of_output_for_every_input_pass(check):
+    outputs = [output({side: number}) for number in IDS for side in ("debit", "credit")]
+    assert check("expect: {out: 2}", lambda _: outputs).status == "pass"
+
+
+def test_total_that_dead_letters_may_hide_is_no_pass(check):
+    dead_letters = [output({"visit": number}, topic="dead") for number in DROPPED]
+    settings = "output: out\ndead-letter: dead\ntotals: {output: count, in: out}"
+    assert check(settings, lambda _: [output({"count": COUNT}), *dead_letters], healed_us=2).possible_failure
 
 
 def test_stated_location_overrides_the_best_one(check):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 
 from fencepost.base.plain_text import shown
@@ -37,7 +37,7 @@ def location_warnings(assessment: Assessment) -> Iterator[ServiceFinding]:
         elif counted_topics.isdisjoint({route.destination, ANYWHERE}):
             continue
         elif rival := matcher.rivals.get(route):
-            evidence = f"Most IDs are in {shown(str(location))} of several outputs in {name}."
+            evidence = f"Outputs in {name} were matched by {shown(str(location))}."
             evidence += f" By {shown(str(rival))}, some inputs have no output."
             yield _warning(evidence, f"set {output_id} to the location that identifies the input.")
         elif verify.output_id is not None:
@@ -47,19 +47,31 @@ def location_warnings(assessment: Assessment) -> Iterator[ServiceFinding]:
             yield _warning(evidence, f"set {output_id} to the field that counts, or to `value` if all do.")
         elif elsewhere := _only_elsewhere(assessment, route):
             inputs = counted(len(elsewhere), "input")
-            evidence = f"Of the outputs in {name}, those of {inputs} have no ID in {shown(str(location))}."
+            evidence = f"Of the outputs in {name}, some for {inputs} have no ID in {shown(str(location))}."
             evidence += f" They were matched by another field, as in {_quoted(elsewhere[0])}"
             yield _warning(evidence, f"set {output_id} to the field that counts, or to `value` if all do.")
 
 
 def _only_elsewhere(assessment: Assessment, route: Route) -> list[ServiceRecord]:
-    """Return an output of each input that has none with its ID in the chosen location."""
-    found = []
+    """Return an output of each input that has fewer than the others with its ID in the chosen location.
+
+    If every input has two kinds of output, such as a debit and a credit, none has fewer.
+    """
+    located_counts: dict[TrackedInput, int] = {}
+    elsewhere: dict[TrackedInput, ServiceRecord] = {}
     for entry in assessment.comparison.checked():
-        outputs = entry.outputs_to(route.destination) if entry.record.topic == route.input_topic else []
-        if outputs and not any(entry.number in assessment.matcher.located(output) for output in outputs):
-            found.append(outputs[0])
-    return found
+        for output in entry.outputs_to(route.destination) if entry.record.topic == route.input_topic else ():
+            is_located = entry.number in assessment.matcher.located(output)
+            located_counts[entry] = located_counts.get(entry, 0) + is_located
+            if not is_located:
+                elsewhere.setdefault(entry, output)
+    usual = max(counts := Counter(located_counts.values()), key=counts.__getitem__, default=1)
+
+    def needed(entry: TrackedInput) -> int:
+        due = assessment.tracker.due(entry)
+        return max(1, min(usual, due.get(route.destination, due.get(ANYWHERE, 1))))
+
+    return [output for entry, output in elsewhere.items() if located_counts[entry] < needed(entry)]
 
 
 def _dead_letter_warning(assessment: Assessment, route: Route, location: Location) -> Iterator[ServiceFinding]:

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.id_fields import FieldFinder, IdField
@@ -25,16 +25,18 @@ from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedI
 _PASSES = 2
 """The best location in one destination can depend on the choice in another, so each is considered twice."""
 
+_ITEMS: Final = ("first item", "last item")
+
 
 class Location(NamedTuple):
-    """A field, and the part of it that counts if it is a text with several IDs."""
+    """A field, and the part of it that counts if it is a text or a list with several IDs."""
 
     field: str
-    part: Literal["all", "first", "last", "copy"] = "all"
+    part: Literal["all", "first", "last", "copy", "first item", "last item"] = "all"
 
     def __str__(self) -> str:
         prefixes = {"all": "", "first": "the first ID in ", "last": "the last ID in ", "copy": "the input's copy in "}
-        return prefixes[self.part] + self.field
+        return prefixes.get(self.part, f"the {self.part} of ") + self.field
 
     @property
     def is_inputs_own(self) -> bool:
@@ -46,8 +48,8 @@ class Location(NamedTuple):
         numbers: list[int] = []
         for name, ids, _, copied in fields:
             if self.field in (name, SEVERAL_FIELDS.field):
-                numbers += {"all": ids, "first": ids[:1], "last": ids[-1:], "copy": copied}[self.part]
-        return tuple(dict.fromkeys(numbers))
+                numbers += {"first": ids[:1], "last": ids[-1:], "copy": copied}.get(self.part, ids)
+        return tuple(dict.fromkeys({"first item": numbers[:1], "last item": numbers[-1:]}.get(self.part, numbers)))
 
 
 SEVERAL_FIELDS = Location("several fields")
@@ -62,10 +64,25 @@ class Route(NamedTuple):
 
 
 class Misfit(NamedTuple):
-    """How many inputs lack output under some locations, and how many have more than the contract requires."""
+    """How far the outputs are from the contract under some locations.
 
+    `missing` counts the inputs without output, and `overdue` those of them that the run waited for. `surplus` counts
+    the outputs that the contract does not require, or that have no ID in the location.
+    """
+
+    overdue: int
     missing: int
     surplus: int
+
+    @property
+    def total(self) -> int:
+        """The number of inputs and outputs that do not fit."""
+        return self.missing + self.surplus
+
+    def is_rival_of(self, other: Misfit) -> bool:
+        """Whether this fits the outputs as well as another, although it shows a loss that the other does not."""
+        is_tie = (self.missing, self.surplus) == (other.missing, other.surplus)
+        return self.overdue > other.overdue and (is_tie or self.total < other.total)
 
 
 class OutputMatcher:
@@ -80,7 +97,7 @@ class OutputMatcher:
     ) -> None:
         self.locations: dict[Route, Location] = {}
         self.rivals: dict[Route, Location] = {}
-        """A location that fits the outputs better than the chosen one, but by which some inputs lack output."""
+        """A location that fits the outputs as well as the chosen one, but by which some inputs lack output."""
 
         self._verify = verify
         self._tracker = tracker
@@ -190,17 +207,17 @@ class OutputMatcher:
         for location in (*locations, *guesses):
             self._use(route, location, records)
             self._tracker.match_again(numbers_of)
-            misfits[location] = self._misfit(route)
+            misfits[location] = self._misfit(route, sum(not location.numbers(fields) for fields in records))
         # Mentions always leave fewer inputs without output. Unlike the items of a batch, they also repeat IDs.
-        closest = min(misfits, key=lambda location: sum(misfits[location]))
-        best = min(locations, key=misfits.__getitem__)
-        is_part_of_best = closest.field == best.field  # the text is not a list after all
+        closest = min(misfits, key=lambda location: misfits[location].total)
+        best = min(locations, key=lambda location: (misfits[location].overdue, misfits[location].total))
+        is_part_of_best = closest.field == best.field and closest.part not in _ITEMS  # the text is no list after all
         if closest in guesses or is_part_of_best:
             best = closest
         self._use(route, best, records)
         self.rivals.pop(route, None)
-        if misfits[closest].missing > misfits[best].missing and sum(misfits[closest]) < sum(misfits[best]):
-            self.rivals[route] = closest
+        if rivals := [location for location in (closest, *locations) if misfits[location].is_rival_of(misfits[best])]:
+            self.rivals[route] = rivals[0]
 
     def _use(self, route: Route, location: Location, records: Iterable[Sequence[IdField]]) -> None:
         self.locations[route] = location
@@ -221,6 +238,9 @@ class OutputMatcher:
         locations = dict.fromkeys(
             location for fields in records for field in fields for location in _locations_in(field, is_dead_letter)
         )
+        if not is_dead_letter and self._verify.output_id is None:  # a list may be a row with one ID and a mention
+            lists = [location for location in locations if location.field.endswith("*")]
+            locations |= {Location(field, part): None for field, _ in lists for part in _ITEMS}
         in_prose = {field.name for fields in records for field in fields if field.numbers[1:] and not field.is_bare}
         matches = {location: tuple(map(location.numbers, records)) for location in (*locations, SEVERAL_FIELDS)}
 
@@ -240,9 +260,10 @@ class OutputMatcher:
         kept = list(distinct.values())
         return [location for location in kept if location in proven], [guess for guess in guesses if guess in kept]
 
-    def _misfit(self, route: Route) -> Misfit:
+    def _misfit(self, route: Route, unlocated: int) -> Misfit:
         tracker, destination = self._tracker, route.destination
-        missing = surplus = 0
+        lacking: list[int] = []
+        surplus = 0 if destination in tracker.dead_letter_topics else unlocated
         for entry in tracker.inputs:
             if not entry.copies or entry.record.topic != route.input_topic:
                 continue
@@ -250,15 +271,14 @@ class OutputMatcher:
             is_dead_lettered = bool(tracker.dead_letters(entry))
             if destination in tracker.dead_letter_topics:
                 allowed = int(bool(tracker.incomplete(entry)) or not tracker.outputs_of(entry, ANYWHERE))
-                missing += tracker.lacks_output(entry)
+                is_lacking = tracker.lacks_output(entry)
             elif destination in due:
-                allowed = due[destination]
-                missing += tracker.lacks_output(entry)
+                allowed, is_lacking = due[destination], tracker.lacks_output(entry)
             else:  # the contract does not count the outputs in this destination alone
-                allowed = 1
-                missing += not count and not is_dead_lettered
+                allowed, is_lacking = 1, not count and not is_dead_lettered
+            lacking += [entry.number] if is_lacking else []
             surplus += count > allowed and not self._was_repeated(entry)
-        return Misfit(missing, surplus)
+        return Misfit(sum(number < tracker.required for number in lacking), len(lacking), surplus)
 
 
 def _is_in_value(field: IdField) -> bool:

@@ -320,7 +320,7 @@ class _TotalChecker(_Checker):
             evidence = f"{self.subject(key)} ends with {self._value(self.outputs.get(key, ())):f}, but without the"
             evidence += f" dead-lettered ones, its inputs add up to {expected:f}."
             summary = f"{counted(len(keys), 'total')} that dead letters may hide"
-            yield ServiceFinding("value", "warn", len(keys), summary, _HIDDEN_BY_DEAD_LETTERS, evidence)
+            yield ServiceFinding("match", "warn", len(keys), summary, _HIDDEN_BY_DEAD_LETTERS, evidence)
 
     def _fits(
         self,
