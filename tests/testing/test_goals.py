@@ -191,6 +191,31 @@ def test_dead_letters_after_the_faults_are_no_recovery(dead_letters, expected):
     assert any("may not have recovered" in str(warning.message) for warning in caught) == (expected == "passed")
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("has_fault", "dead_letters", "expected"),
+    [(True, 3, "still works"), (False, 12, "still works"), (False, 3, "passed")],
+)
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+def test_backlog_that_ends_in_dead_letters_is_no_pass(has_fault, dead_letters, expected):
+    @once
+    async def test(sim):
+        await feed(sim, range(2 + dead_letters))
+        if has_fault:
+            await sim.slow("app -> brokers", latency="1ms", for_="100ms", optional=True)
+            await asyncio.sleep(1)
+        async with (
+            AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **BILLING) as consumer,
+            AIOKafkaProducer(bootstrap_servers=sim.bootstrap) as producer,
+        ):
+            for number in range(2 + dead_letters):
+                await producer.send_and_wait("invoices" if number < 2 else "dead", (await consumer.getone()).value)
+            await consumer.commit()
+        await sim.verify(**GOAL | DEAD, timeout="500ms")
+
+    assert expected in outcome(test)
+
+
 def test_goal_replays_the_trace_once_however_long_it_waits(monkeypatch):
     replays = []
     real = in_simulation.evaluate_trace

@@ -158,6 +158,10 @@ class _GoalCheck:
             return _unknown(goal, f"no evidence: nothing has reached {goal.verify.main_output}")
         if result.inconclusive:
             return replace(_unknown(goal, result.inconclusive), findings=result.findings)
+        if doubt := result.possible_failure:
+            return replace(_unknown(goal, f"the application {doubt}: {result.summary}"), findings=result.findings)
+        if doubt := _why_dead_letters_may_not_end(assessment):
+            return replace(_unknown(goal, doubt), findings=result.findings)
         return replace(self._holds(_remarks(result), _caveats(result, assessment)), findings=result.findings)
 
     def _obstacle(self) -> GoalOutcome | None:
@@ -283,18 +287,40 @@ def _caveats(result: ServiceResult, assessment: Assessment) -> list[str]:
     return caveats
 
 
-def _trailing_dead_letters(assessment: Assessment) -> list[TrackedInput]:
-    """Return the dead-lettered inputs with which a partition ends, if there are several or a fault came before them."""
+def _final_dead_letters(assessment: Assessment) -> list[list[TrackedInput]]:
+    """Return the dead-lettered inputs with which each partition ends."""
     by_partition: dict[object, list[TrackedInput]] = {}
     for entry in assessment.comparison.checked():
         if assessment.tracker.dead_letters(entry):
             by_partition.setdefault(entry.source, []).append(entry)
         elif entry.outputs or assessment.has_only_values:
             by_partition.pop(entry.source, None)
-    longest = max(by_partition.values(), key=len, default=[])
-    faults_end_us = max(
-        (fault.end_us or assessment.activity.ended_us for fault in assessment.activity.faults), default=None
+    return list(by_partition.values())
+
+
+def _faults_end_us(assessment: Assessment) -> int | None:
+    return max((fault.end_us or assessment.activity.ended_us for fault in assessment.activity.faults), default=None)
+
+
+def _why_dead_letters_may_not_end(assessment: Assessment) -> str:
+    """Describe an application that ends with only dead letters, although no fault is active.
+
+    It may have got that input before the faults, as a backlog. Invalid input would look the same.
+    """
+    healed_us = _faults_end_us(assessment)
+    entries = (entry for run in _final_dead_letters(assessment) for entry in run)
+    last = [entry for entry in entries if (entry.output_us or 0) > (healed_us or 0)]
+    if len(last) < (FINAL_RECORDS if healed_us is None else WORKING_RECORDS):
+        return ""
+    return (
+        f"the last {count(len(last), 'input')} went to a dead-letter topic with no fault active, so nothing shows "
+        "that the application still works. End the test with valid input in each partition"
     )
+
+
+def _trailing_dead_letters(assessment: Assessment) -> list[TrackedInput]:
+    """Return the dead-lettered inputs with which a partition ends, if there are several or a fault came before them."""
+    longest, faults_end_us = max(_final_dead_letters(assessment), key=len, default=[]), _faults_end_us(assessment)
     is_after_faults = bool(longest) and faults_end_us is not None and longest[-1].sent_us > faults_end_us
     return longest if is_after_faults or len(longest) >= WORKING_RECORDS else []
 
