@@ -17,7 +17,7 @@ import fencepost.server.node.node  # noqa: F401
 from fencepost.base.trace.programs import TRACE_RECORDS
 from fencepost.runtime.collector import collection_postponed
 from fencepost.testing.random_faults.argument import FaultChoice, FaultsArgument, read_faults
-from fencepost.testing.random_faults.hits import FaultTally
+from fencepost.testing.random_faults.hits import FaultTally, spared_application
 from fencepost.testing.random_faults.shrinking import shrunk_failure
 from fencepost.testing.sim import Sim
 from fencepost.testing.simulated_run import SimulatedRun
@@ -68,20 +68,40 @@ def _cluster_parameter(parameters: Sequence[inspect.Parameter]) -> inspect.Param
     return next(iter(named or annotated or own), None)
 
 
+def _lack_of_hits(
+    tally: FaultTally, seeds: Sequence[int], new_run: Callable[[int, FaultChoice], SimulatedRun], choice: FaultChoice
+) -> BaseException | None:
+    """Return the error for faults that hit nothing on any seed.
+
+    This process may have run only some of the seeds, as under pytest-xdist, so it tries the others until one has a hit.
+    """
+    own_hits = tally.last
+    for seed in seeds:
+        if seed not in tally.seeds and tally.lack_of_hits() is not None:
+            run = new_run(seed, choice)
+            run.execute()  # that seed's own test reports a failure
+            assert run.faults is not None
+            tally.add(seed, run.faults.firings.values())
+    tally.last = own_hits
+    return tally.lack_of_hits()
+
+
 def _run_seed(
-    setup: Setup, new_run: Callable[[FaultChoice | None], SimulatedRun], seed: int, choice: FaultChoice | None
+    setup: Setup, new_run: Callable[[int, FaultChoice | None], SimulatedRun], seed: int, choice: FaultChoice | None
 ) -> None:
     """Raise the failure of one seed. The last seed is also inconclusive if the faults hit nothing on any."""
     __tracebackhide__ = True
-    run = new_run(choice)
+    run = new_run(seed, choice)
     error = run.execute()
     if choice is not None and run.faults is not None:
         tally = setup.tallies.setdefault(setup.case, FaultTally(choice))
-        tally.add(run.faults.firings.values())
+        tally.add(seed, run.faults.firings.values())
         if error is not None:
-            run, error = shrunk_failure(run, error, new_run, choice)
-        elif seed == setup.numbers()[-1]:
-            error = tally.lack_of_hits()
+            run, error = shrunk_failure(run, error, functools.partial(new_run, seed), choice)
+        else:
+            error = spared_application(run.faults, choice)
+        if error is None and seed == setup.numbers()[-1]:
+            error = _lack_of_hits(tally, setup.numbers(), new_run, choice)
     run.write_requested_reports()
     if error is not None:
         setup.failed_run = run
@@ -145,7 +165,7 @@ def simulated(
                 setup.tallies.pop(setup.case, None)
             for seed in setup.numbers() if fencepost_seed is None else (fencepost_seed,):
                 with collection_postponed():
-                    _run_seed(setup, functools.partial(SimulatedRun, call, document, seed), seed, choice)
+                    _run_seed(setup, functools.partial(SimulatedRun, call, document), seed, choice)
 
         # pytest takes the fixtures from the signature, and the test's location from __wrapped__.
         del parameters[position]

@@ -6,10 +6,11 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from fencepost.analysis.cluster.wording import count
+from fencepost.base.plain_text import shown
 from fencepost.scenario.explore.application_faults import TimedFault
-from fencepost.testing.expectations import Inconclusive
+from fencepost.testing.expectations import Inconclusive, PartialPass, warn
 from fencepost.testing.random_faults.argument import FaultChoice, fault_text, verb_of
-from fencepost.testing.random_faults.player import Firing
+from fencepost.testing.random_faults.player import FaultPlayer, Firing
 
 SeedHits = list[tuple[str, bool]]
 """The verb of each fault of one seed, and whether it hit."""
@@ -21,26 +22,26 @@ class FaultTally:
     def __init__(self, choice: FaultChoice) -> None:
         self._choice = choice
         self._hit: list[TimedFault] = []
-        self._last: SeedHits = []
-        self._seeds = 0
+        self.last: SeedHits = []
+        self.seeds: set[int] = set()
 
-    def add(self, firings: Iterable[Firing]) -> None:
+    def add(self, seed: int, firings: Iterable[Firing]) -> None:
         """Count one seed."""
-        self._seeds += 1
-        self._last = []
+        self.seeds.add(seed)
+        self.last = []
         for firing in firings:
-            self._last.append((verb_of(firing.fault), firing.has_hit))
+            self.last.append((verb_of(firing.fault), firing.has_hit))
             if firing.has_hit:
                 self._hit.append(firing.fault)
 
     def take_last(self) -> SeedHits:
         """Return the faults of the latest seed, once."""
-        last, self._last = self._last, []
+        last, self.last = self.last, []
         return last
 
     def lack_of_hits(self) -> Inconclusive | None:
         """Return the error for random faults of which none has hit, or for a listed fault that has not."""
-        seeds = count(self._seeds, "seed")
+        seeds = count(len(self.seeds), "seed")
         if missed := [fault for fault in self._choice.listed or () if fault not in self._hit]:
             return Inconclusive(
                 f"In {seeds}, this fault hit nothing: {', '.join(map(fault_text, missed))}. "
@@ -53,6 +54,22 @@ class FaultTally:
             "aiokafka client polls, sends or commits. Only a machine of sim.client(...) can be killed, stopped or "
             "paused, and a broker goes down only if the topics have more replicas than min.insync.replicas."
         )
+
+
+def spared_application(player: FaultPlayer, choice: FaultChoice) -> Inconclusive | None:
+    """Return the error for a run whose random faults were all aimed at other machines than the verified group's.
+
+    If the group got faults, but could not crash, this only warns.
+    """
+    __tracebackhide__ = True
+    if choice.listed is not None or not (group := player.group_on_own_machine):
+        return None
+    place, remedy = f"Group {shown(group)} runs on the test's own machine", "Start it with sim.client(...)."
+    if player.has_client_machine:
+        return Inconclusive(f"{place}, so the faults were aimed only at the machines of sim.client. {remedy}")
+    if not choice.kinds:
+        warn(f"{place}, so it was never killed, stopped or paused. {remedy}", PartialPass, stacklevel=1)
+    return None
 
 
 def hits_text(seeds: Sequence[SeedHits]) -> str:

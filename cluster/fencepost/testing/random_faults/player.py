@@ -59,6 +59,19 @@ class FaultPlayer:
         self._tasks: list[asyncio.Task[None]] = []
         self._is_armed = self._is_awaited = self._is_broker_down = False
         self._last_moment_us = 0
+        self._verified_group = ""
+
+    @property
+    def has_client_machine(self) -> bool:
+        """Whether a machine of `sim.client` has started a Kafka client. The test's own then gets no random faults."""
+        return any(machine.can_crash for machine in self._moments.machines.values())
+
+    @property
+    def group_on_own_machine(self) -> str:
+        """The group that `verify` waited for, if all its consumers ran on the test's machine. Otherwise empty."""
+        key = f"group:{self._verified_group}"
+        hosts = [machine for machine in self._moments.machines.values() if key in machine.coordinators]
+        return self._verified_group if hosts and not any(machine.can_crash for machine in hosts) else ""
 
     def patches(self) -> Iterator[Patch]:
         """Yield the replacements of the calls that commit, whose start has no trace event."""
@@ -107,8 +120,7 @@ class FaultPlayer:
                 self._tasks.append(asyncio.get_running_loop().create_task(fire, context=self._context.copy()))
 
     def _draw(self, machine: Machine, moment: str, number: int) -> list[TimedFault]:
-        has_own_machine = any(other.can_crash for other in self._moments.machines.values())
-        is_test_driver = has_own_machine and not machine.can_crash
+        is_test_driver = self.has_client_machine and not machine.can_crash
         drawn = sum(
             self._moments.machines[firing.fault.machine].can_crash == machine.can_crash
             for firing in self.firings.values()
@@ -149,7 +161,7 @@ class FaultPlayer:
         """Let the faults go on while a group works, then end them all. Raises what their injection raised."""
         if not self._is_armed:
             return
-        lab, self._is_awaited = self._lab, True
+        lab, self._is_awaited, self._verified_group = self._lab, True, str(group)
         began_us = lab.now_us()
         while lab.now_us() - began_us < _FAULTS_S_MAX * US_PER_SECOND:
             await lab.sleep("1s")
