@@ -45,3 +45,9 @@ def test_missing_or_ambiguous_template_is_a_usage_error(tmp_path, files, problem
     with pytest.raises(LabError, match=problem) as raised:
         service_of(tmp_path, files)
     assert raised.value.exit_code == USAGE
+
+
+def test_template_in_utf_16_is_a_usage_error(tmp_path):
+    (tmp_path / "app.conf").write_text("{bootstrap}", encoding="utf-16")
+    with pytest.raises(LabError, match="UTF-16"):
+        service_of(tmp_path, "app.conf")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import shutil
 from collections.abc import Mapping
 from pathlib import Path
@@ -16,10 +17,14 @@ def read_templates(program: Program) -> dict[Path, str]:
     templates = {}
     for path in program.config_paths:
         try:
-            templates[path] = path.read_bytes().decode(errors="surrogateescape")
+            content = path.read_bytes()
         except OSError as error:
             cause = f"The template of a config file cannot be read: {path}: {error.strerror}."
             raise LabError(cause, "Name an existing file. Fencepost writes a copy of it to {dir}.", USAGE) from None
+        if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+            cause = f"The template {path} is in UTF-16, in which no placeholder would be replaced."
+            raise LabError(cause, "Save it as UTF-8.", USAGE)
+        templates[path] = content.decode(errors="surrogateescape")
     return templates
 
 
