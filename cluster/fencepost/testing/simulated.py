@@ -93,13 +93,13 @@ def _run_seed(
     __tracebackhide__ = True
     run = new_run(seed, choice)
     error = run.execute()
-    if choice is not None and run.faults is not None:
+    if choice is not None and (player := run.faults) is not None:
         tally = setup.tallies.setdefault(setup.case, FaultTally(choice))
-        tally.add(seed, run.faults.firings.values())
+        tally.add(seed, player.firings.values())
         if error is not None:
             run, error = shrunk_failure(run, error, functools.partial(new_run, seed), choice)
         else:
-            error = spared_application(run.faults, choice)
+            error = spared_application(player, choice)
         if error is None and seed == setup.numbers()[-1]:
             error = _lack_of_hits(tally, setup.numbers(), new_run, choice)
     run.write_requested_reports()
