@@ -106,6 +106,13 @@ def test_printed_figure_is_compared_even_if_the_traces_agree(figures, difference
     assert not any("agree with Apache Kafka" in line for line in lines)
 
 
+def test_agreement_names_the_counts_that_are_only_within_the_tolerance():
+    plan, simulated = run("clients/p1={produce: orders, rate: 10/s, count: 6, acks: 1}")
+    *_, note, conclusion = lines_for(plan, simulated, replace(simulated, result=replace(simulated.result, lost=1)))
+    assert "lost records are not equal" in note
+    assert "agree with Apache Kafka" in conclusion
+
+
 def test_rerun_has_kafkas_placement_also_of_internal_and_added_partitions():
     def placement(done):
         events = (one.event for one in select(done.trace, PartitionMetadataApplied))

@@ -9,13 +9,21 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report import RunResult, differences
 from fencepost.analysis.report.comparison import check_differences, comparison_table
 from fencepost.base.trace.events import base_step
 from fencepost.parity.outages import outage_differences, outages_of
 from fencepost.parity.outcome import StepHit, firings, other_counts, outcome_of, step_outcomes, step_times_s
 from fencepost.parity.rerun import rerun
-from fencepost.parity.tolerances import TOLERANCE_S, Finding, count_findings, figure_findings, outcome_findings
+from fencepost.parity.tolerances import (
+    TOLERANCE_S,
+    Finding,
+    count_findings,
+    figure_findings,
+    outcome_findings,
+    unequal_figures,
+)
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.target_support import ignored_on_kafka
 from fencepost.scenario.run.runner import Run
@@ -111,6 +119,11 @@ def opinion_text(plan: Plan, results: Mapping[str, RunResult], opinion: SecondOp
     lines += [f"Note: {warning}." for warning in ignored_on_kafka(plan)]
     if unseen := [check.id for check in results["kafka"].checks if check.unseen]:
         lines.append(f"Not compared, because Kafka does not show them: {', '.join(unseen)}.")
+    if not opinion.persistent and (unequal := unequal_figures(results["kafka"], opinion.closest)):
+        lines.append(
+            f"Note: the counts of {listed(unequal)} records are not equal. The comparison tolerates as many records "
+            f"as the producers send in {TOLERANCE_S} s, up to a third of all."
+        )
     if opinion.persistent:
         lines += [f"These differ from Apache Kafka in all {opinion.attempts} such runs:", *_listed(opinion.persistent)]
         lines += [f"Note: {warning}." for warning in opinion.closest.warnings]

@@ -148,6 +148,12 @@ def figure_findings(plan: Plan, kafka: RunResult, simulated: RunResult) -> Itera
         yield Finding("time without a leader", text)
 
 
+def unequal_figures(kafka: RunResult, simulated: RunResult) -> list[str]:
+    """Return the names of the counts of records that differ at all, even within the tolerance."""
+    ours = _record_figures(simulated)
+    return [name for name, theirs in _record_figures(kafka).items() if theirs != ours[name]]
+
+
 def _record_figures(result: RunResult) -> dict[str, int]:
     return {
         "acknowledged": result.acked,
