@@ -2,6 +2,12 @@
 
 An input is *certain* if the service has consumed it, and did not dead-letter it. Any other input may or may not have
 taken effect.
+
+- A total that is right only if dead-lettered inputs counted does not pass. If only some of them did, and no dependency
+  was failing, it is inconclusive. So is `latest` if every delete is dead-lettered.
+- A wrong total does not show whether input was lost or repeated if its key has amounts of both signs, or if an
+  uncertain input outweighs the difference.
+- Under at-most-once, values that lack input are inconclusive if none of them changed after the faults.
 """
 
 from __future__ import annotations
