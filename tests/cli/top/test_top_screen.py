@@ -139,6 +139,16 @@ def test_two_clients_with_one_id_have_their_own_lines_and_rates():
     assert [line.split()[-1] for line in story.screen().splitlines() if "rdkafka" in line] == ["2/s", "10/s"]
 
 
+def test_producer_with_acks_0_has_a_rate_although_nothing_is_acknowledged():
+    story = Story()
+    writer = {"client": "rdkafka", "role": "producer", "partitions": ["orders-0"], "acks": "0", "group": ""}
+    story.watch.state["connected"] = [{**writer, "counters": ["a"], "positions": {}, "problem": ""}]
+    story.watch.count_records(0.0)
+    story.watch.state |= {"a": 8}
+    story.watch.count_records(4.0)
+    assert [line.split()[-1] for line in story.screen().splitlines() if "rdkafka" in line] == ["2/s"]
+
+
 def test_lost_quorum_is_stated():
     story = Story()
     story.metadata(0, (1, 2, 3))

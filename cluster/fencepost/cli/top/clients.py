@@ -103,7 +103,8 @@ def _sample_client(sample: Mapping[str, Any], entry: Mapping[str, Any] | None) -
 
 def _counted_by_id(client: _Client) -> _Client:
     """Use the totals of a client ID that only one client has. Unlike those of connections, they survive a failover."""
-    if client.name == _NO_ID:
+    is_never_acknowledged = client.acks == "0"
+    if client.name == _NO_ID or is_never_acknowledged:
         return client
     return client._replace(counters=[f"client/{client.name}/{'acked' if client.is_producer else 'read'}"])
 
