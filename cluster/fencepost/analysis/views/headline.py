@@ -12,7 +12,7 @@ from fencepost.analysis.cluster.wording import count, listed
 LossCause = Literal["unreplicated", "disk", "election", "marker"]
 
 _LOSS_CAUSES: dict[LossCause, str] = {
-    "unreplicated": "They were acknowledged before the followers had them (acks=1), and then the leader changed.",
+    "unreplicated": "They were acknowledged before the followers had them (acks=1), and the new leader lacks them.",
     "disk": "The leader had stored them, but restarted without them: they were not synced, or its disk lost them.",
     "election": "They were committed, but a replica that did not have them was elected leader.",
     "marker": "Their transaction was committed, but its commit marker was lost, so read_committed skips them.",
