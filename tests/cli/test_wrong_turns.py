@@ -41,6 +41,7 @@ def fencepost(tmp_path, monkeypatch, capsys):
         ("console-producer --acks all", "--request-required-acks"),
         ("console-producer --linger-ms 5", "--timeout"),
         ("break slow 'b1 -> b2'", "fencepost break slow 'b1 -> b2' --latency 300ms"),
+        ("break slow b1 '->' b2", "fencepost break slow 'b1 -> b2' --latency 300ms"),
         ("break slow shop --name x", "fencepost break slow 'shop -> brokers' --latency 300ms --name x"),
         ("break fail b1", "fencepost break fail b1 --error NOT_LEADER_OR_FOLLOWER"),
         ("topic rm", "fencepost topic rm orders"),

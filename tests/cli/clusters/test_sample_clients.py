@@ -61,6 +61,8 @@ def test_killed_sample_stays_down_until_it_is_healed(shell: Shell) -> None:
     start_samples(NAME, topic="killed", rate=20)
     assert shell.run_json("break", "kill", "shop")["targets"] == ["shop"]
     assert change_samples(NAME, acks="1")[0]["state"] == "killed"
+    changed = shell.run("sample", "set", "--rate", "20")
+    assert "once shop runs again. It is killed now." in changed.stdout + changed.stderr
     assert "shop is not running" in shell.run("break", "pause", "shop").stderr
     shell.run_json("heal")
     before = log_end("killed")

@@ -77,3 +77,6 @@ def _report(rows: list[dict[str, Any]], as_json: bool) -> None:
     else:
         producer, *consumers = rows
         say(samples.describe(producer["topic"], producer["acks"], producer["rate"], has_group=bool(consumers)))
+        for row in rows:
+            if row["state"] != "running":
+                say(f"That applies once {row['name']} runs again. It is {row['state']} now.")

@@ -198,6 +198,8 @@ def _require_complete(kind: FaultKind, given: dict[str, Any]) -> None:
         cause = f"{' '.join(words)!r} is not a link: {kind.verb} needs an arrow, such as b1 -> b2."
         raise LabError(cause, f"For example: {_completed(kind, [link])}{named}", USAGE)
     if kind.needs and all(given[name.replace("-", "_")] is None for name in kind.needs):
+        if kind.takes == "link":  # the shell needs the arrow in quotes
+            words = [" ".join(word.strip() for word in words)]
         cause = f"{kind.verb} needs {' or '.join(flag_of(OPTIONS[name]) for name in kind.needs)}."
         raise LabError(cause, f"For example: {_completed(kind, words)}{named}", USAGE)
 
