@@ -105,7 +105,9 @@ class ProduceOutcomes:
         queue = self._unacknowledged.get((batch.topic, batch.partition))
         if not queue:
             return
-        matches = (index for index, one in enumerate(queue) if one.is_partly_retried or compare(one.batch, batch))
+        matches = (
+            index for index, attempt in enumerate(queue) if attempt.is_partly_retried or compare(attempt.batch, batch)
+        )
         index = next(matches, len(queue))
         remaining = batch.count
         while remaining and index < len(queue):  # the retry may merge several batches, or split one
@@ -182,6 +184,10 @@ class ObservedClient(Struct):
 
     @property
     def _rejected(self) -> int:
+        """Neither source is complete, and they overlap, so the larger count is the best lower bound.
+
+        Brokers miss the sends that never left a client. Histories miss the instances of this ID that are not watched.
+        """
         return max(self.outcomes.rejected.total(), self.send_errors["failed"])
 
     @property

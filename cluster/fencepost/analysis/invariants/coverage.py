@@ -50,7 +50,10 @@ def producers_without_records(evidence: Evidence) -> Iterator[str]:
 
 
 def idle_groups(evidence: Evidence) -> Iterator[str]:
-    """Describe each group that subscribed, and has received no record."""
+    """Describe each group that has done nothing that a check could be about.
+
+    Such a group has finished no record, was assigned no partition, or had its requests rejected.
+    """
     done: Counter[str] = Counter()
     pending: Counter[str] = Counter()
     parts = consumption_in_scope(evidence)
@@ -61,15 +64,18 @@ def idle_groups(evidence: Evidence) -> Iterator[str]:
     active = {cursor.group for cursors in reads.cursors.values() for cursor in cursors.values() if cursor.is_active}
     for part in parts:
         group = part.records.group
-        if not done[group] and (pending[group] or (group in active and not part.is_built_in)):
+        is_active_application = group in active and not part.is_built_in
+        should_have_records = pending[group] > 0 or is_active_application
+        if should_have_records and not done[group]:
             yield f"group {shown(group)} has {part.records.verb} no record"
     if scope.topic:
         return
-    known = {part.records.group for part in evidence.consumption}
+    with_partitions = {part.records.group for part in evidence.consumption}
     for traced in select(evidence.trace, JoinRequested):
         event = traced.event
         is_user = traced.time_us >= evidence.since_us and _is_user(evidence, event.client)
-        if is_user and event.group not in known and scope.includes(clients=(event.client,), group=event.group):
+        is_unassigned = is_user and event.group not in with_partitions
+        if is_unassigned and scope.includes(clients=(event.client,), group=event.group):
             yield f"group {shown(event.group)} was assigned no partition"
     if not scope.group:
         consumers = {client for part in evidence.consumption for client in part.clients}

@@ -47,7 +47,11 @@ def not_recovered(assessment: Assessment, entries: Sequence[TrackedInput], stall
 
 
 def may_be_extra_output(assessment: Assessment, entries: Sequence[TrackedInput]) -> bool:
-    """Whether inputs have all their output, and only a proposal says that their further records are dead letters."""
+    """Whether the supposed dead letters of some inputs may be normal output.
+
+    That is so if the inputs have all their required output too, and the user has not stated that the topic holds dead
+    letters: Fencepost only proposed it.
+    """
     tracker, stated = assessment.tracker, assessment.verify.contract.dead_letter
     is_stated = any(letter.topic in stated for entry in entries for letter in tracker.dead_letters(entry))
     return not is_stated and not any(map(tracker.incomplete, entries))

@@ -183,7 +183,10 @@ class Histories:
         return facts.InputStored(self.run.at(entry.stored_us or entry.sent_us), entry.source, tuple(entry.offsets))
 
     def _reads(self, stage: Stage) -> Iterator[facts.InputFact]:
-        """Yield a stage's facts, and the first interruption of each kind after each fetch."""
+        """Yield a stage's fetches, commits and reset, and what interrupted the service between a fetch and its commit.
+
+        Of the interruptions after a fetch, only the first of each kind is listed.
+        """
         yield from stage.fetches
         yield from (fact for fact in dict.fromkeys([stage.commit, stage.last_commit, stage.reset]) if fact is not None)
         if (commit := stage.last_commit) is None:
@@ -193,18 +196,17 @@ class Histories:
         fetches_us = (fetch.time_us for fetch in self._fetches[stage.partition] if fetch.time_us > commit.time_us)
         continued_us = min(next(fetches_us, NEVER_US), following.time_us if following else NEVER_US)
 
-        def is_pending(interruption: facts.InputFact) -> bool:
+        def precedes_commit(interruption: facts.InputFact) -> bool:
+            """A rejoin that follows the commit counts too, if the consumer did nothing else in between."""
             if isinstance(interruption, facts.Rejoined):
-                return (
-                    interruption.group,
-                    stage.partition.topic,
-                ) in self._subscriptions and interruption.time_us < continued_us
+                reads_topic = (interruption.group, stage.partition.topic) in self._subscriptions
+                return reads_topic and interruption.time_us < continued_us
             return interruption.time_us <= commit.time_us
 
         for fetch in stage.fetches:
             first: dict[type, facts.InputFact] = {}
             for interruption in self._interruptions:
-                if fetch.time_us <= interruption.time_us and is_pending(interruption):
+                if fetch.time_us <= interruption.time_us and precedes_commit(interruption):
                     first.setdefault(type(interruption), interruption)
             yield from first.values()
 

@@ -45,17 +45,18 @@ def lost_or_late(
     stalled_us: int | None = None,
     has_waited_fully: bool = True,
 ) -> MissingOutput:
-    """Classify those of `inputs` that lack output.
+    """Classify those of `inputs` that lack output, by the three conditions at the top of this module.
 
     The wait ended at `ended_us`. Later output counts, but later commits do not: a stalled service may commit on
     shutdown. If the wait timed out, `stalled_us` is the time of the last progress.
     """
-    is_hidden = activity.has_open_transaction(healed_us, ended_us)
+    has_open_transaction = activity.has_open_transaction(healed_us, ended_us)
 
     def passed_us(entry: TrackedInput) -> int | None:
+        """Return when the service had moved past an input and the rest of its round, or None if that is not certain."""
         times_us = [_passed_us(tracker, activity, peer, ended_us) for peer in tracker.round_of(entry) if peer.copies]
         known_us = [time_us for time_us in times_us if time_us is not None and time_us <= ended_us]
-        return max(known_us) if not is_hidden and len(known_us) == len(times_us) else None
+        return max(known_us) if not has_open_transaction and len(known_us) == len(times_us) else None
 
     missing = {entry: passed_us(entry) for entry in inputs if tracker.lacks_output(entry)}
     passed = {entry: time_us for entry, time_us in missing.items() if time_us is not None}
@@ -75,8 +76,9 @@ def lost_or_late(
         (lost if is_abandoned or has_disappeared else late).append(entry)
     if stalled_us is None:
         return MissingOutput(lost, late, (), retry_topic)
-    on_shutdown = (entry for entry in inputs if entry not in missing and (entry.output_us or 0) > stalled_us)
-    stalled = [entry for entry in (*late, *on_shutdown) if tracker.expected(entry.number) and passed_us(entry) is None]
+    output_after_stall = [entry for entry in inputs if entry not in missing and (entry.output_us or 0) > stalled_us]
+    waiting_at_stall = (entry for entry in (*late, *output_after_stall) if tracker.expected(entry.number))
+    stalled = [entry for entry in waiting_at_stall if passed_us(entry) is None]
     return MissingOutput(lost, late, stalled, retry_topic)
 
 

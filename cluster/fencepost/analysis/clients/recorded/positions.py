@@ -174,11 +174,17 @@ class Positions:
         return self._jumps[-1]
 
     def _senders(self, step: Step) -> list[Client]:
-        """Return the members that a request can have come from."""
-        found = (member for member in self._members.values() if member.may_own(step.connection))
-        running = [member for member in found if not member.has_ended(step.time_us)]
-        traced_late = [member for member in running if not member.is_simulated][:1]
-        return [member for member in running if member.opened_us <= step.time_us] or traced_late
+        """Return the members that a request can have come from.
+
+        On real brokers, a history may begin after its client's first requests. So a request from before every history
+        belongs to the first member that fits it.
+        """
+        owners = (member for member in self._members.values() if member.may_own(step.connection))
+        running = [member for member in owners if not member.has_ended(step.time_us)]
+        if opened := [member for member in running if member.opened_us <= step.time_us]:
+            return opened
+        may_be_traced_late = [member for member in running if not member.is_simulated]
+        return may_be_traced_late[:1]
 
     def _is_of_a_member(self, connection: ObservedConnection) -> bool:
         """Whether no consumer outside the group can have a connection."""

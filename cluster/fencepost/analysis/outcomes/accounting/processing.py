@@ -167,9 +167,10 @@ def repeats_of_aborted(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, Proc
 
 
 def repeats_of_lost(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, ProcessedCopy]]:
-    """Yield each record that a group processed although the log lost it, with one from a retry or resend of its batch.
+    """Yield pairs of records that one group processed: one that the log lost, and one that was sent again in its place.
 
-    The log then has a single copy, so no check of duplicates shows that the work may have been done twice.
+    The second batch is a library's retry of the first, or begins with the same key and value. The log has a single
+    copy, so no check of duplicates shows that the work may have been done twice.
     """
     lost: dict[tuple[str, Attempt], ProcessedCopy] = {}
     kept: list[tuple[LedgerBatch, ProcessedCopy]] = []
@@ -182,6 +183,7 @@ def repeats_of_lost(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, Process
                 for attempt in (batch, *batch.possible_retries):
                     lost.setdefault((cursor.group, attempt), ProcessedCopy(cursor, report))
     for batch, copy in kept:
-        originals = (lost.get((copy.cursor.group, attempt)) for attempt in (batch, *batch.attempts, *batch.equals))
+        same_records = (batch, *batch.attempts, *batch.equals)
+        originals = (lost.get((copy.cursor.group, attempt)) for attempt in same_records)
         if original := next(filter(None, originals), None):
             yield original, copy

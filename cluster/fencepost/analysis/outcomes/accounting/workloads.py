@@ -37,7 +37,10 @@ _OUTCOME_TEXTS: dict[LogOutcome, str] = {"removed": "was deleted later", "blocke
 def compare_reports(
     evidence: Evidence, operations: list[HistoryOperation], versions: Versions, logs: LogAccounting
 ) -> Iterator[Finding]:
-    """Yield where the values that workloads sent and received disagree. The ledger has a missing one's outcome."""
+    """Yield where the values that workloads sent and received disagree.
+
+    The values show only that a record is missing. The ledger then says whether it was lost, removed or blocked.
+    """
     missing, others = Findings(), Findings()
     writes.lost_writes(versions, missing)
     if evidence.read_back or any(known.final_at for known in versions.values()):
@@ -138,12 +141,21 @@ def _is_order_across_deletion(evidence: Evidence, finding: Finding) -> bool:
 
 
 def count_workloads(evidence: Evidence, by_key: Versions, counts: Counts) -> None:
-    """Count the records that workloads sent."""
+    """Add the outcome of each record that a workload sent to its topic's counts.
+
+    A value that the read-back returned is stored. Any other has the outcome of its finding, or else that of `_unread`.
+    An extra copy of a value counts as another record.
+    """
+
+    def findings_of_workloads(anomaly: str) -> Iterator[Finding]:
+        """The findings with a batch come from the ledger, and are about other clients' records."""
+        return (finding for finding in evidence.findings.kept.get(anomaly, ()) if finding.batch is None)
+
     missing = {
         (finding.key, finding.value): outcome
         for anomaly, outcome in _OUTCOMES.items()
-        for finding in evidence.findings.kept.get(anomaly, ())
-        if finding.batch is None and finding.acknowledged
+        for finding in findings_of_workloads(anomaly)
+        if finding.acknowledged
     }
     for key, versions in by_key.items():
         partition = TopicPartition.parse(key)
@@ -152,10 +164,9 @@ def count_workloads(evidence: Evidence, by_key: Versions, counts: Counts) -> Non
         topic["stored"] += len(versions.senders) - len(unread)
         for value in unread:
             topic[missing.get((key, value)) or _unread(evidence, partition, versions.senders[value])] += 1
-    for finding in evidence.findings.kept.get("duplicate", ()):
-        if finding.batch is None:
-            is_read = finding.again_at in by_key[finding.key].final_at
-            counts[finding.partition.topic]["stored" if is_read else "removed"] += 1
+    for duplicate in findings_of_workloads("duplicate"):
+        is_read_back = duplicate.again_at in by_key[duplicate.key].final_at
+        counts[duplicate.partition.topic]["stored" if is_read_back else "removed"] += 1
 
 
 def _unread(evidence: Evidence, partition: TopicPartition, send: HistoryOperation) -> LogOutcome:
