@@ -6,7 +6,7 @@ from contextlib import suppress
 from random import Random
 
 import pytest
-from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from aiokafka.errors import KafkaError
 from tests.analysis.outages.test_outages import ONE_REPLICA, SHOP, WORKER, expecting, outage_of
 from tests.scenario.run.test_what_a_result_says import run
@@ -195,3 +195,120 @@ def test_reports_out_of_order_or_before_their_append_finish_only_their_own_recor
     backlog.sent.put(first + 3, 2, 40)
     assert delays.pending(committed_only=False, intact_from=0) == (2, 10)
     assert (delays.finished, waits.longest_us) == (3, 20)
+
+
+BILLING = {"group_id": "billing", "client_id": "worker", "auto_offset_reset": "earliest"}
+
+
+async def produce(sim, *topics):
+    async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop") as producer:
+        for topic in topics:
+            await producer.send_and_wait(topic, b"tea")
+
+
+@pytest.mark.thorough
+def test_group_limit_is_inconclusive_if_its_records_may_have_waited_in_a_producer_with_acks_0():
+    @once
+    async def test(sim):
+        async with (
+            AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **BILLING) as consumer,
+            AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop", acks=0) as producer,
+        ):
+            await sim.hold("clients -> brokers", apis=["Produce"], for_="3s")
+            await producer.send("orders", b"tea")
+            sim.processed(await consumer.getone())
+            sim.check("delay(group:billing) < 2s")
+
+    assert outcome(test).startswith("Inconclusive")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("value", ["outage", "delay"])
+def test_limit_is_inconclusive_while_a_new_group_cannot_look_up_its_start_in_one_partition(value):
+    @simulated(brokers=2, topics={"orders": 2}, seeds=1, profile="fast", config={"offsets.topic.num.partitions": 1})
+    async def test(sim):
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap) as producer:
+            for partition in range(2):
+                await producer.send_and_wait("orders", b"tea", partition=partition)
+        await sim.fail("b2", apis=["ListOffsets"], error="NOT_LEADER_OR_FOLLOWER")
+        async with AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **BILLING) as consumer:
+            sim.processed(await consumer.getone())
+            await asyncio.sleep(4)
+            sim.check(f"{value}(group:billing) < 3s")
+
+    assert "received no record of orders-" in outcome(test)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("group", [None, "billing"])
+def test_record_of_a_consumer_that_assigns_its_partitions_waits_until_it_is_processed(group):
+    @once
+    async def test(sim):
+        async with AIOKafkaConsumer(bootstrap_servers=sim.bootstrap, **BILLING | {"group_id": group}) as consumer:
+            consumer.assign([TopicPartition("orders", 0)])
+            await produce(sim, "orders", "orders")
+            first = await consumer.getone()
+            sim.processed(await consumer.getone())
+            await asyncio.sleep(3)
+            sim.processed(first)
+            sim.check("delay(worker) < 2s")
+
+    assert outcome(test).startswith("CheckFailed")
+
+
+@pytest.mark.thorough
+def test_report_of_a_consumer_on_another_machine_is_no_progress_of_a_group():
+    @once
+    async def test(sim):
+        async def audit():
+            async with AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, auto_offset_reset="earliest") as own:
+                async for record in own:
+                    sim.processed(record)
+
+        async with AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **BILLING) as consumer:
+            auditor = asyncio.create_task(sim.client("auditor", audit))
+            await produce(sim, "orders", "orders")
+            sim.processed(await consumer.getone())
+            await asyncio.sleep(3)
+            sim.check("delay(group:billing) < 2s")
+            auditor.cancel()
+
+    assert outcome(test).startswith("CheckFailed")
+
+
+def test_client_id_with_several_values_of_acks_has_no_count_of_arrivals():
+    @once
+    async def test(sim):
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop", acks=0) as producer:
+            await producer.send_and_wait("orders", b"tea")
+            await produce(sim, "orders")
+        sim.check("delay(shop) > 1m")
+
+    message = outcome(test)
+    assert "shop writes" in message and "arrived" not in message
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("options", [BILLING, {"client_id": "worker"}])
+def test_limit_is_inconclusive_if_a_consumer_never_polls_one_of_its_partitions(options):
+    @simulated(brokers=1, topics={"orders": 1, "refunds": 1}, seeds=1, profile="fast")
+    async def test(sim):
+        orders, refunds = TopicPartition("orders", 0), TopicPartition("refunds", 0)
+        async with AIOKafkaConsumer(bootstrap_servers=sim.bootstrap, **options) as consumer:
+            consumer.assign([orders, refunds])
+            await asyncio.sleep(1)
+            await produce(sim, "refunds", "orders")
+            await asyncio.sleep(0.1)
+            sim.processed(await consumer.getone(orders))
+            await asyncio.sleep(4)
+            sim.check("delay(worker) < 3s")
+
+    assert "received no record of refunds-0" in outcome(test)
+
+
+def test_readable_record_waits_for_its_group_until_it_is_lost():
+    steps = "steps: [{id: s, at: 1s, isolate: worker, for: 4500ms}, {id: w, at: 4s, wipe: b1}]"
+    result = run(SHOP + WORKER + steps + expecting("delay(worker) < 2900ms"), ONE_REPLICA)
+    assert result.lost and outcomes(result, 1) == ["violated"]
+    (rewind,) = [anomaly for anomaly in result.anomalies if anomaly.name == "nonmonotonic-poll"]
+    assert "no committed offset" not in rewind.reason, "that was the reason for its first position"

@@ -107,7 +107,12 @@ class ObservedCauses(ConsumerCauses):
         cursor = self._cursor(finding)
         changes = [change for change in self._own_moves(finding, cursor) if change.previous > change.offset]
         found = first_permission(self._moved(finding, cursor, change) for change in changes[:1])
-        return found or self._invalidated(finding, finding.previous + 1) or self._by_legacy(finding)
+        # That a group had no offset when it started explains its first position, and not a later return to it.
+        began_us = cursor.deliveries[0].time_us if cursor.deliveries else 0
+        cites_start = any(change.cause == "no-offset" and change.cause_us < began_us for change in changes[:1])
+        if found and not cites_start:
+            return found
+        return self._invalidated(finding, finding.previous + 1) or found or self._by_legacy(finding)
 
     def _cursor(self, finding: Finding) -> ReadCursor:
         if finding.consumer_group:

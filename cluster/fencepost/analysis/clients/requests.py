@@ -29,6 +29,8 @@ class Requests:
         self.clients: dict[str, Client] = {}
         self.arrived: Counter[str] = Counter()
         """By client ID: the records with acks=0 that a leader appended."""
+        self.awaiting_acks: set[str] = set()
+        """The client IDs that sent a request with other acks than 0."""
         self._recorded: defaultdict[str, list[Client]] = defaultdict(list)
         """The producers with a history, by client ID. Those that state none are listed under their machine."""
         self.handlers: Handlers = {
@@ -64,7 +66,9 @@ class Requests:
             return
         else:
             subject = self._recorded_subject(event.client)
-        if event.acks == 0 and event.base_offset >= 0:
+        if event.acks != 0:
+            self.awaiting_acks.add(subject or event.client)
+        elif event.base_offset >= 0:
             self.arrived[subject or event.client] += event.count
         if subject is None:
             self._report(traced.time_us, event)

@@ -91,7 +91,7 @@ class ConsumerOutages:
             for member, partitions in group.owned.items():
                 client = self._state.observed.get(group.clients.get(member, ""))
                 if client is not None and client.connections:
-                    self._assign(group.name, client.name, parse_partitions(partitions))
+                    self._assign(group.name, client.name, parse_partitions(partitions), is_new=False)
 
     def _new_readers(self, name: str, began_us: int, *, is_group: bool) -> _Readers:
         self._subjects.append(
@@ -281,7 +281,8 @@ class ConsumerOutages:
     def _on_assigned(self, traced: Traced, event: groups.GroupAssigned | groups.ConsumerAssigned) -> None:
         self._assign(event.group, event.client, parse_partitions(event.partitions))
 
-    def _assign(self, group: str, client: str, keys: Sequence[TopicPartition]) -> None:
+    def _assign(self, group: str, client: str, keys: Sequence[TopicPartition], *, is_new: bool = True) -> None:
+        """Add a member and its partitions. It has looked up its positions already unless the assignment `is_new`."""
         if client in self._workloads or client in OWN_CLIENTS:
             return
         committed, observed = self._committed(group), self._state.observed.get(client)
@@ -296,10 +297,13 @@ class ConsumerOutages:
                     self._unpositioned.add((group, key))
                     start = committed.get(key, reader.records(key).end_at(self._state.now_us))
                     reader.expect(key, start, reader.began_us)
+                    if is_new and self._backlog.is_traced and key not in committed and start > 0:
+                        reader.undecided_starts.add(key)
 
     def _start_at(self, group: str, key: TopicPartition, offset: int) -> None:
         if (group, key) in self._unpositioned:
             for reader in self._following(key, group):
+                reader.undecided_starts.discard(key)
                 if not reader.positions[key].offsets:
                     reader.positions[key].offset = offset
                     reader.positions[key].delays.start_at(offset)
@@ -324,34 +328,66 @@ class ConsumerOutages:
         reader.finish(fetch.partition, fetch.offsets, "", fetch.time_us)
 
     def _on_polled(self, poll: Delivery) -> None:
-        consumer, reader = poll.consumer, self._of_consumer(poll.consumer)["polled"]
-        reader.names |= consumer.names
-        reader.reads_committed |= not consumer.group  # its isolation level is unknown, so it may skip aborted records
-        reader.finish(poll.partition, poll.offsets, consumer.host, poll.time_us)
+        consumer, stages = poll.consumer, self._of_consumer(poll.consumer)
+        for reader in stages["polled"], stages["processed"]:
+            reader.names |= consumer.names
+            reader.reads_committed |= (
+                not consumer.group
+            )  # its isolation level is unknown, so it may skip aborted records
+            reader.expect(poll.partition, poll.offsets[0], reader.began_us)
+        stages["polled"].finish(poll.partition, poll.offsets, consumer.host, poll.time_us)
 
     def _on_processed(self, report: Delivery) -> None:
-        """A report without a group is for the only group that reads the partition."""
-        consumer, key = report.consumer, report.partition
-        names = (
-            {consumer.group}
-            if consumer.group
-            else {reader.name for reader in self._following(key) if reader.kind == "group"}
-        )
-        if len(names) == 1:
-            reader = self._of_group(names.pop())["processed"]
+        if (reader := self._reporter_of(report)) is not None:
             reader.is_unordered = True
-            reader.finish(key, report.offsets, consumer.host, report.time_us)
+            reader.finish(report.partition, report.offsets, report.consumer.host, report.time_us)
+
+    def _reporter_of(self, report: Delivery) -> Reader | None:
+        """Return the reader that a report of processing is for, or None if it may be for several.
+
+        Without a group, it is for the only group that reads the partition, or else for the only consumer. Readers on
+        the machine that made the report take precedence.
+        """
+        if report.consumer.group:
+            return self._of_group(report.consumer.group)["processed"]
+        readers = [stages["processed"] for stages in self._subjects if _may_have_received(stages, report)]
+        if report.consumer.host:
+            readers = [reader for reader in readers if report.consumer.host in reader.names] or readers
+        candidates = [reader for reader in readers if reader.kind == "group"] or readers
+        return candidates[0] if len(candidates) == 1 else None
 
     def _on_assignment_changed(self, traced: Traced, event: histories.AssignmentChanged) -> None:
         if (consumer := self._clients.histories.instances.get(traced.node)) is not None:
-            since_us = 0 if consumer.reset_policy == "earliest" and not consumer.group else traced.time_us
             for reader in self._of_consumer(consumer).values():
-                reader.wanted_us = dict.fromkeys(parse_partitions(event.partitions), since_us) | reader.wanted_us
+                for key in parse_partitions(event.partitions):
+                    reader.wanted_us.setdefault(key, self._wanted_since_us(consumer, reader, key))
+
+    def _wanted_since_us(self, consumer: Client, reader: Reader, key: TopicPartition) -> int:
+        """Return the time after which a partition's new records may be for a consumer, or 0 if older ones are too.
+
+        A history shows an assignment only at the next poll, so the consumer may have had it since it was opened.
+        """
+        committed = self._committed(consumer.group).get(key)
+        if committed is None:
+            wants_older_records = consumer.reset_policy == "earliest"
+        else:
+            wants_older_records = reader.records(key).since_us(committed) is not None
+        return 0 if wants_older_records else consumer.opened_us
 
     def _on_seek(self, traced: Traced, event: histories.SeekCalled) -> None:
         """Records that the application skips no longer wait for it."""
         key, consumer = partition_key(event.topic, event.partition), self._clients.histories.instances.get(traced.node)
         for reader in self._of_consumer(consumer).values() if consumer else ():
             offset = reader.records(key).end_at(traced.time_us) if event.offset == histories.LATEST else event.offset
+            if key in reader.positions and offset >= reader.positions[key].offset:
+                reader.undecided_starts.discard(key)
             if key in reader.positions and offset > reader.positions[key].offset:
                 reader.skip_to(key, offset, traced.time_us)
+
+
+def _may_have_received(stages: _Readers, report: Delivery) -> bool:
+    """Whether a group reads a reported record's partition, or a consumer without a group has polled that far."""
+    if stages["polled"].kind == "group":
+        return any(report.partition in reader.positions for reader in stages.values())
+    position = stages["polled"].positions.get(report.partition)
+    return position is not None and position.offset > report.offsets[-1]

@@ -55,7 +55,9 @@ class _Measurement:
             is_unacknowledged and not any(producer.has_offsets for producer in instances)
         )
         is_unusual = has_delay and waits.longest_us >= max(producer.usual_us for producer in instances)
-        has_arrivals = is_unacknowledged and self._tracker.backlog.is_traced
+        # A send also lacks an offset if its library reports only errors, and instances may differ in their acks.
+        has_only_acks_0 = is_unacknowledged and name not in self._tracker.clients.requests.awaiting_acks
+        has_arrivals = has_only_acks_0 and self._tracker.backlog.is_traced
         return Delay(
             name,
             "producer",
@@ -97,8 +99,14 @@ class _Measurement:
         )
 
     def _source(self, instances: Sequence[Reader]) -> Source:
-        if any(reader.witness == "fetched" or self._tracker.unrecorded_producers(reader) for reader in instances):
-            return "brokers"
+        tracker = self._tracker
+        for reader in instances:
+            if (
+                reader.witness == "fetched"
+                or tracker.unrecorded_producers(reader)
+                or tracker.unlocated_producers(reader)
+            ):
+                return "brokers"
         return "workload" if instances[0].is_built_in else "history"
 
     def _merged(self, finished: Iterable[WaitTimes], waiting: Sequence[Waiting]) -> WaitTimes:

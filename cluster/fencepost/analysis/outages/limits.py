@@ -56,6 +56,7 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int) -> 
     doubt = _lack_of_evidence(shown(name), producers, readers)
     if not doubt and not all(producer.counts_records for producer in producers):
         doubt = f"only the brokers' times are known for {shown(name)}. Record its history"
+    doubt = doubt or _unknown_send_times(tracker, readers)
     longest = Longest(length_us, doubt, caveat=_delay_caveat(tracker, shown(name), producers, readers))
     if doubt:
         return longest
@@ -108,6 +109,13 @@ def _lack_of_evidence(name: str, producers: Sequence[ProducerWaits], readers: Se
     return ""
 
 
+def _unknown_send_times(tracker: OutageTracker, readers: Sequence[Reader]) -> str:
+    """Return why the records for some readers may have waited in a recorded producer, or an empty string."""
+    if unlocated := [producer for reader in readers for producer in tracker.unlocated_producers(reader)]:
+        return f"{shown(unlocated[0].name)} reports no offsets, as with acks=0, so its records count from their arrival"
+    return ""
+
+
 def _with_late_reports(longest: Longest, name: str, producers: Sequence[ProducerWaits], now_us: int) -> Longest:
     """Add the time for which a producer that was not polled may have waited too."""
     unreported_us = max((producer.unreported_us(now_us) for producer in producers), default=0)
@@ -126,7 +134,7 @@ def _outage_caveat(
         return f"{name} reports no processing, so receiving a record counts as progress"
     if not readers and any(producer.topic and producer.name in tracker.faulted_clients for producer in producers):
         return f"{name} sent nothing while a step kept it from running, so that time does not count"
-    return ""
+    return _unknown_send_times(tracker, readers)
 
 
 def _delay_caveat(

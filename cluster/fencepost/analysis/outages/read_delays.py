@@ -80,6 +80,13 @@ class ReadDelays:
             self._add(self._backlog.sent.oldest_us(self._next, offset), now_us)
             self._advance(offset, now_us)
 
+    def lose(self, first: int, end: int, now_us: int) -> None:
+        """End the waits of the readable records in a range of offsets, which a new leader lacks."""
+        if self.has_start:
+            for passed in self._unfinished.within(first):
+                self._add(self._backlog.sent.oldest_us(passed.start, passed.stop), now_us)
+            self._add(self._backlog.sent.oldest_us(max(first, self._next), end), now_us)
+
     def truncate(self, end: int) -> None:
         """Wait again for the offsets that a new leader is going to reuse."""
         if end < self._next:

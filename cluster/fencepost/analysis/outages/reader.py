@@ -67,7 +67,9 @@ class Reader:
         self.assigned_us: dict[str, int] = {}
         """When each member first got a partition."""
         self.wanted_us: dict[TopicPartition, int] = {}
-        """For each partition that a history shows as assigned: from when on its records are certainly wanted."""
+        """For each partition that a history shows as assigned: from when on its records may be wanted."""
+        self.undecided_starts: set[TopicPartition] = set()
+        """The assigned partitions with earlier records, until it is seen whether the reader starts before those."""
         self.names: set[str] = set()
         """The names, machines and client IDs of the members."""
         self.is_built_in = self.is_shared = self.is_unordered = self.reads_committed = self.is_ambiguous = False
@@ -116,6 +118,7 @@ class Reader:
         self, key: TopicPartition, offsets: Sequence[int], member: str, now_us: int, *, is_released: bool = False
     ) -> None:
         """Record that a member has finished some records. A share consumer may have released its record instead."""
+        self.undecided_starts.discard(key)
         position, offset = self.positions.get(key) or self.expect(key, offsets[0], self.began_us), offsets[-1]
         if self.is_unordered or self.is_shared:
             for finished in offsets:
@@ -144,6 +147,7 @@ class Reader:
 
     def truncate(self, key: TopicPartition, end: int, now_us: int) -> None:
         """Record that a new leader's log ends at an offset."""
+        self.positions[key].delays.lose(end, self.records(key).end_at(now_us), now_us)
         self.positions[key].delays.truncate(end)
         if end < self.positions[key].offset:
             self._move(key, end, now_us)
@@ -210,7 +214,7 @@ class Reader:
 
     def unread(self) -> list[TopicPartition]:
         """Return the assigned partitions that have records for it, and in which its position was never seen."""
-        return [
+        return sorted(self.undecided_starts) + [
             key
             for key, since_us in self.wanted_us.items()
             if key not in self.positions and any(ready_us > since_us for ready_us in self.records(key).times_us[-1:])

@@ -220,6 +220,14 @@ class OutageTracker:
         ready_us = min(max(assigned_us, default=working_us), self.first_fault_us or reader.began_us + STARTUP_US)
         return min(max(0, ready_us - reader.began_us), STARTUP_US) if reader.kind == "group" else 0
 
+    def unlocated_producers(self, reader: Reader) -> list[ProducerWaits]:
+        """Return the recorded producers of a reader's topics that learn no offsets, as with acks=0.
+
+        Their records count from the append, because nothing says which call sent them.
+        """
+        recorded = (producer for producer in self.sends.producers.values() if producer.client.source == "history")
+        return [producer for producer in recorded if producer.is_unacknowledged and producer.topics & reader.topics]
+
     def unrecorded_producers(self, reader: Reader) -> list[ProducerWaits]:
         """Return the producers of a reader's topics that only brokers saw."""
         producers = self.sends.producers.values()
