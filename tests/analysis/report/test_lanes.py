@@ -14,6 +14,7 @@ from fencepost.analysis.report.harm import harms
 from fencepost.analysis.report.html.lane_chart import lane_chart
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.layout import columns_of
+from fencepost.analysis.report.result import HistoryEntry, RecordHistory
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.analysis.report.timeline import Interruption, Leadership, StateLane, StepLane, Timeline
 from fencepost.analysis.report.variants import compare, variants_text
@@ -166,3 +167,39 @@ def test_longest_wait_leads_the_summary():
 def test_wide_characters_in_a_name_keep_the_lanes_aligned():
     _, wide, narrow, _ = lane_lines(result_with(delay("注文" * 9, [5] * 10), delay(waits=[20] * 10)))
     assert columns_of(wide) == columns_of(narrow)
+
+
+def test_comparison_states_harm_that_all_variants_share():
+    failing = delay(failed=[1] * 10)
+    comparison = compare([variant("all", failing), variant("1", failing)])
+    assert comparison.headline == ["No run lost an acknowledged record.", "Each run had 10 failed sends."]
+    assert "Failed" in [figure.heading for figure in comparison.figures]
+
+
+def test_comparison_does_not_deny_a_loss_that_is_unknown():
+    undecided = variant("1", delay(), topics=(replace(crash().topics[0], lost=None),))
+    comparison = compare([variant("all", delay()), undecided])
+    assert comparison.figures[0].cells == ["0", "?"] and "not known" in comparison.headline[0]
+
+
+@pytest.mark.parametrize("lost", [0, 4])
+def test_long_result_fits_a_screen_and_a_lost_record_keeps_its_history(lost):
+    entries = tuple(HistoryEntry(time_s, "elected", "b1", "becomes leader") for time_s in range(4 if lost else 9))
+    clients = [delay(f"p{n}", [0.1] * n + [3**n] * (10 - n)) for n in range(5)]
+    steps = [StepLane(f"s{n}", "kill b1", ((n, n + 1),)) for n in range(5)]
+    result = result_with(*clients, steps=steps, lost=lost, history=RecordHistory("orders-0", (7,), "tea", entries))
+    text = terminal_text(result)
+    assert len(text.splitlines()) <= 22 and "81 s" in text
+    assert ("History of" in text) == bool(lost)
+    assert "History of" in terminal_text(result, verbose=True)
+
+
+def test_wide_characters_count_twice_in_a_sentence():
+    name = "請求処理グループ" * 3
+    text = terminal_text(result_with(delay(name, [5] * 10)))
+    assert name in text and max(map(columns_of, text.splitlines())) <= 80
+
+
+def test_sends_of_a_producer_that_exited_early_are_not_waiting_at_the_end():
+    assert harms(result_with(delay(waits=[3] + [None] * 9, pending=6)))[0].endswith(", and 6 had no outcome.")
+    assert harms(result_with(delay(waits=[3] * 10, pending=6)))[0].endswith(", and 6 were still waiting at the end.")

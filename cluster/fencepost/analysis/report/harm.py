@@ -36,6 +36,11 @@ def has_loss(result: RunResult) -> bool:
     return any(_losses(result))
 
 
+def is_loss_known(result: RunResult) -> bool:
+    """Whether the outcome of the acknowledged records of every topic is known."""
+    return result.is_read_back and not any(topic.acked and topic.lost is None for topic in result.topics)
+
+
 def has_harm(result: RunResult) -> bool:
     """Whether anything was lost, failed, repeated, interrupted, unusually late or slower than before."""
     return bool(harms(result) or result.outages)
@@ -60,7 +65,7 @@ def summary(result: RunResult) -> list[str]:
         return sentences if sentences and not result.sent else [*sentences, "No record was acknowledged."]
     if not result.is_read_back:
         return [*sentences, "The records could not be read back."]
-    if any(topic.acked and topic.lost is None for topic in result.topics):
+    if not is_loss_known(result):
         return [*sentences, "It is not known yet whether acknowledged records were lost."]
     if not sentences:
         return [f"None of {result.acked:,} acknowledged records was lost."]
@@ -82,11 +87,12 @@ def _losses(result: RunResult) -> Iterator[str]:
     for group in result.groups:
         if group.skipped:
             yield f"Group {shown(group.group)} skipped {_counted(group.skipped)}."
-        if _archived(group):
-            yield f"Group {shown(group.group)} gave up {_counted(_archived(group))} at the delivery limit."
+        if archived(group):
+            yield f"Group {shown(group.group)} gave up {_counted(archived(group))} at the delivery limit."
 
 
-def _archived(group: GroupRecords) -> int:
+def archived(group: GroupRecords) -> int:
+    """Return the records that a share group gave up at the delivery limit."""
     return group.archived if isinstance(group, ShareGroupRecords) else 0
 
 
@@ -132,8 +138,11 @@ def wait_sentence(delay: Delay) -> str:
     else:
         wait = f"records waited up to {length} for {'group ' if delay.kind == 'group' else ''}{name}"
     start = f"As brokers saw it, {wait}" if delay.source == "brokers" else wait[0].upper() + wait[1:]
-    ending = f", and {delay.pending:,} {_were(delay.pending)} still waiting at the end" if backlog(delay) else ""
-    return f"{start}{ending}."
+    if not backlog(delay):
+        return f"{start}."
+    may_have_exited_early = delay.kind == "producer" and delay.lane.waited_s[-1] is None
+    state = "had no outcome" if may_have_exited_early else f"{_were(delay.pending)} still waiting at the end"
+    return f"{start}, and {delay.pending:,} {state}."
 
 
 def backlog(delay: Delay) -> int:

@@ -57,7 +57,16 @@ ASCII_MARKS = dict(zip("·▂▄▆█━▲─╌┼░▓▒", ".:+%#=^-~|O@o"
 _FIGURES_HEADING = "LONGEST  FAILED"
 _LABEL_WIDTH_MAX = 21
 _DIFFERING_CELLS_MAX = 4
-_STEP_ROWS_MAX, _STATE_ROWS_MAX, _CLIENT_ROWS_MAX = 5, 3, 5
+
+
+class _RowLimits(NamedTuple):
+    steps: int | None = None
+    states: int | None = None
+    clients: int | None = None
+
+
+_USUAL_LIMITS = _RowLimits(steps=5, states=3, clients=5)
+_COMPACT_LIMITS = _RowLimits(steps=3, states=2, clients=3)
 
 
 class _Row(NamedTuple):
@@ -82,8 +91,11 @@ class _Axis(NamedTuple):
         return range(first, min(max(ceil(end_s / self.length_s * self.columns), first + 1), self.columns))
 
 
-def lane_lines(result: RunResult, *, verbose: bool = False) -> list[str]:
-    """Return the axis, the lanes and their legend. With `verbose`, only lanes that look alike share a row."""
+def lane_lines(result: RunResult, *, verbose: bool = False, is_compact: bool = False) -> list[str]:
+    """Return the axis, the lanes and their legend.
+
+    With `verbose`, only lanes that look alike share a row. With `is_compact`, more lanes do than usual.
+    """
     timeline = result.timeline
     labels = [step.name for step in timeline.steps] + [lane.name for lane in timeline.states]
     labels += [_label([delay]) for delay in result.delays]
@@ -92,11 +104,12 @@ def lane_lines(result: RunResult, *, verbose: bool = False) -> list[str]:
     is_crowded = len(timeline.states) > 1 or len(result.delays) > 2  # a shared row has a longer label
     label_width = min(max(*map(columns_of, labels), 17 if is_crowded else 0), _LABEL_WIDTH_MAX)
     axis = _Axis(timeline.length_s, WIDTH - label_width - len(_FIGURES_HEADING) - 6)
+    limits = _RowLimits() if verbose else _COMPACT_LIMITS if is_compact else _USUAL_LIMITS
     rows = [
-        *_state_rows(timeline.states, axis, None if verbose else _STATE_ROWS_MAX),
-        *_client_rows(result.delays, axis, None if verbose else _CLIENT_ROWS_MAX, label_width),
+        *_state_rows(timeline.states, axis, limits.states),
+        *_client_rows(result.delays, axis, limits.clients, label_width),
     ]
-    steps = _step_rows(timeline.steps, axis, None if verbose else _STEP_ROWS_MAX)
+    steps = _step_rows(timeline.steps, axis, limits.steps)
     has_failures = any(delay.failed for delay in result.delays)
     heading = _FIGURES_HEADING if has_failures else _FIGURES_HEADING.split(maxsplit=1)[0]
     scale = _Row("", "", "0 s" + wait_text(timeline.length_s).rjust(axis.columns - 3), heading)

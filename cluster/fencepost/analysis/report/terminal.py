@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import dropwhile
+from typing import NamedTuple
 
 from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.outage import OutageEvent
@@ -35,14 +36,51 @@ _EVENTS_SHOWN_MAX = 4
 _MISSING = (*harm.LOSSES, "lost-write", "removed", "group-skip", "share-skip", "share-archived")
 
 
+class _Layout(NamedTuple):
+    """What a result leaves to `--verbose`. No figure of harm is among it, and a lost record keeps its history."""
+
+    is_dense: bool = False
+    """No blank line follows the lanes, and a check that went as expected does not count its evidence."""
+    has_compact_lanes: bool = False
+    omits_history: bool = False
+    omits_events: bool = False
+
+
+_SHORTER_LAYOUTS = (
+    _Layout(is_dense=True),
+    _Layout(is_dense=True, has_compact_lanes=True),
+    _Layout(omits_history=True),
+    _Layout(is_dense=True, omits_history=True),
+    _Layout(is_dense=True, has_compact_lanes=True, omits_history=True),
+    _Layout(is_dense=True, has_compact_lanes=True, omits_history=True, omits_events=True),
+)
+
+
 def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
     """Return the report of one run, without a final newline and without `closing_line`.
 
-    Events and blank lines are added only while the result fits on a screen.
+    It has the first layout that fits on a screen. If none does, it is complete.
     """
+    complete = _text(result, _Layout(), verbose)
+    if verbose or _fits(complete) or not result.replay:  # a test's message has no --verbose
+        return complete
+    return next(filter(_fits, (_text(result, layout, verbose) for layout in _SHORTER_LAYOUTS)), complete)
+
+
+def _fits(text: str) -> bool:
+    return len(text.splitlines()) <= _LINES_MAX
+
+
+def _text(result: RunResult, layout: _Layout, verbose: bool) -> str:
+    """Return a result in one layout. Events and blank lines are added only while it fits on a screen."""
+    if layout.omits_history and not result.lost:
+        result = replace(result, history=None, story="")
+    if layout.is_dense:
+        checks = (replace(check, evidence_count=0) if check.is_as_expected else check for check in result.checks)
+        result = replace(result, checks=tuple(checks))
     head = [*wrapped(heading(result), 0), *wrapped(summary(result), 2, 2), *_change_lines(result, verbose)]
     head += wrapped(counts_line(result))
-    lanes = lane_lines(result, verbose=verbose)
+    lanes = lane_lines(result, verbose=verbose, is_compact=layout.has_compact_lanes)
     body = [*_anomaly_lines(result, verbose), *_history_lines(result, verbose), *_record_lines(result, verbose)]
     end = [*_check_lines(result, verbose), *_note_lines(result)]
     if verbose:
@@ -50,7 +88,12 @@ def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
     body += [line for obstacle in result.obstacles for line in wrapped(obstacle)]
     room = _LINES_MAX - sum(map(len, (head, lanes, body, end)))
     event_room = room - 3 if result.history else max(room - 3, 2)
-    events = [] if result.lost and result.history else _event_lines(_fitting(ranked_events(result), event_room))
+    has_loss_history = bool(result.lost and result.history)
+    events = (
+        [] if has_loss_history or layout.omits_events else _event_lines(_fitting(ranked_events(result), event_room))
+    )
+    if layout.is_dense:
+        return "\n".join([*head, *lanes, *events, *body, *end])
     return _joined([head, lanes, [*events, *body], end], blank_lines=room - len(events))
 
 

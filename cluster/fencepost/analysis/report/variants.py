@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.plurals import noun_for
-from fencepost.analysis.report.harm import NOTABLE_WAIT_S, wait_text
+from fencepost.analysis.report.harm import NOTABLE_WAIT_S, archived, is_loss_known, wait_text
 from fencepost.analysis.report.layout import WIDTH, aligned, shortened, wrapped
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.terminal import title
@@ -75,14 +75,15 @@ class Comparison(NamedTuple):
 
 
 def compare(results: Sequence[RunResult]) -> Comparison:
-    """Return the losses and the longest wait of each variant, and the other figures in which they differ."""
+    """Return each variant's losses and longest wait, and other harm to records, and the figures that differ."""
     damage = [
         _count("Skipped", results, lambda run: sum(group.skipped for group in run.groups), "skipped {}"),
+        _count("Archived", results, lambda run: sum(map(archived, run.groups)), "archived {}"),
         _count("Never arrived", results, _never_arrived, "had {} that never arrived"),
         _count("Failed", results, lambda run: sum(delay.failed for delay in run.delays), "had {}", "failed send"),
     ]
     noun = "acknowledged record" if any(any(figure.values) for figure in damage) else "record"
-    lost = _count("Lost", results, lambda run: run.lost if run.is_read_back else None, "lost {}", noun)
+    lost = _count("Lost", results, _lost, "lost {}", noun)
     waits = _waits(results)
     others = [
         *_outages(results),
@@ -93,7 +94,7 @@ def compare(results: Sequence[RunResult]) -> Comparison:
     ]
     figures = [
         lost,
-        *(figure for figure in damage if figure.differs),
+        *(figure for figure in damage if any(figure.values)),
         *waits.values(),
     ]
     figures += [figure for figure in others if figure.differs]
@@ -135,6 +136,10 @@ def _count(
         return template.format(f"{number:,.0f} {noun_for(int(number), noun)}" if number else f"no {noun}")
 
     return Figure(heading, [read(result) for result in results], predicate)
+
+
+def _lost(result: RunResult) -> int | None:
+    return result.lost if is_loss_known(result) or (result.is_read_back and result.lost) else None
 
 
 def _never_arrived(result: RunResult) -> int:
@@ -192,7 +197,8 @@ def _headline(labels: Sequence[str], figures: Sequence[Figure]) -> list[str]:
     """State the most serious figure that differs, and the next one in which another variant is the best."""
     differing = [figure for figure in figures if figure.differs]
     if not differing:
-        return [_sameness(figures[0])]
+        shared_harms = [figure for figure in figures[1:] if not figure.is_time and any(figure.values)]
+        return [_sameness(figure) for figure in (figures[0], *shared_harms)]
     first_best = _best(differing[0])
     trade_offs = [figure for figure in differing if figure.is_harm and _best(figure).isdisjoint(first_best)]
     return [_sentences(labels, figure) for figure in [differing[0], *trade_offs][:_HEADLINE_FIGURES_MAX]]
@@ -224,11 +230,12 @@ def _as_circumstance(label: str) -> str:
     return f"With {label}," if "=" in label else f"In variant {label},"
 
 
-def _sameness(lost: Figure) -> str:
-    number = lost.values[0]
-    if number is None or None in lost.values:
-        return "The records of some runs could not be read back."
-    return f"Each run {lost.predicate(number)}." if number else "No run lost an acknowledged record."
+def _sameness(figure: Figure) -> str:
+    """Describe a count that does not differ. Only that of lost records can be unknown or zero."""
+    number = figure.values[0]
+    if number is None or None in figure.values:
+        return "For some runs, it is not known whether acknowledged records were lost."
+    return f"Each run {figure.predicate(number)}." if number else "No run lost an acknowledged record."
 
 
 def variants_text(results: Sequence[RunResult]) -> str:
