@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from typing import Any
 
 from fencepost.analysis.cluster.wording import count, listed
+from fencepost.base.json_objects import JsonFields
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.why.changes import names_text
@@ -61,7 +62,16 @@ class Findings:
 
     def to_json(self) -> dict[str, Any]:
         """Return the object that `--json` prints."""
-        return asdict(self)
+        return _FIELDS.object_of(self)
+
+
+_FIELDS = JsonFields(
+    {
+        Findings: "heading as_written changes others smallest_sets remarks runs runs_max is_finished",
+        Row: "label kind patch seeds figures new_harms remarks",
+        Figure: "kind subject title values text is_reduced",
+    }
+)
 
 
 def helpful(experiment: Experiment) -> list[Tested]:
@@ -110,6 +120,8 @@ def findings_of(experiment: Experiment) -> Findings:
 def _no_harm(run: Harm) -> str:
     if not run.is_read_back:
         return "No harm was measured, but the records could not be read back, so a loss would not show."
+    if not run.is_loss_known:
+        return "No harm was measured, but it is not known whether acknowledged records were lost."
     waits = [seconds for measure, seconds in run.values.items() if measure.kind == "wait"]
     if not waits:
         return "No record was lost, and no client had a wait to measure, so there is no harm to explain."

@@ -9,7 +9,7 @@ from typing import Literal, NamedTuple
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.report import RunResult
-from fencepost.analysis.report.harm import backlog
+from fencepost.analysis.report.harm import backlog, is_loss_known
 from fencepost.base.plain_text import shown
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.planning.plan import Plan
@@ -74,6 +74,7 @@ class Harm:
     values: Mapping[Measure, float]
     harmful: frozenset[Measure]
     is_read_back: bool = True
+    is_loss_known: bool = True
 
     def studied(self) -> tuple[Measure, ...]:
         """Return the harms to explain, the worst first: the largest of each kind, then the next largest ones."""
@@ -94,7 +95,7 @@ def harm_of(plan: Plan, result: RunResult) -> Harm:
     harmful |= {Measure("missed", group.group) for group in result.groups if group.shortfall and not group.skipped}
     harmful |= {measure for measure, (_, is_harmful) in times.items() if is_harmful}
     values = counts | {measure: seconds for measure, (seconds, _) in times.items()}
-    return Harm(values, frozenset(harmful), result.is_read_back)
+    return Harm(values, frozenset(harmful), result.is_read_back, is_loss_known(result))
 
 
 def _counts(result: RunResult) -> Iterator[tuple[Measure, float]]:
