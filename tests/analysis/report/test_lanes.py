@@ -140,7 +140,8 @@ def variant(acks, *delays, **fields):
 
 def test_comparison_names_the_setting_that_differs():
     text = variants_text([variant("all", delay()), variant("1", delay(), lost=4)])
-    assert text.splitlines()[0] == "acks=all lost no record. acks=1 lost 4 records."
+    assert "acks=all lost no record. acks=1 lost 4 records." in text.splitlines()
+    assert text.startswith("TOPIC "), "scripts read the downtime of a single topic from this table too"
 
 
 def test_comparison_states_both_sides_of_a_trade_off():

@@ -239,7 +239,7 @@ def _sameness(figure: Figure) -> str:
 
 
 def variants_text(results: Sequence[RunResult]) -> str:
-    """Return the comparison for a terminal. If several topics were interrupted, it begins with a table of those."""
+    """Return the comparison for a terminal. If any topics were interrupted, it begins with a table of those."""
     comparison = compare(results)
     names = ["VARIANT", *comparison.names]
     tables = [[names, ["VERDICT", *(title(result).lower() for result in results)]]]
@@ -262,10 +262,9 @@ def _upper_case(heading: str) -> str:
 
 
 def _topic_lines(results: Sequence[RunResult]) -> list[str]:
-    """Return the time for which any partition of each topic was down, unless the comparison is about one topic."""
+    """Return the time for which any partition of each topic was down."""
     affected = {topic.topic for result in results for topic in result.topics if topic.lost or not topic.writable}
-    is_covered_by_figures = len(affected) == 1 and len(results) > 1
-    if not affected or is_covered_by_figures:
+    if not affected:
         return []
     rows: dict[str, list[list[str]]] = {}
     for result in results:
