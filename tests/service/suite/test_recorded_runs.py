@@ -138,6 +138,6 @@ def test_recheck_loads_neither_the_planner_nor_the_server_nor_the_analysis(tmp_p
     command = [sys.executable, "-X", "importtime", "-m", "fencepost", "test", "--recheck", str(saved)]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert (done.returncode, "fencepost.service.verdict.evaluation" in done.stderr) == (1, True)
-    analysis = ("fencepost.analysis.views", "fencepost.analysis.invariants", "fencepost.analysis.report")
+    analysis = [f"fencepost.analysis.{name}" for name in ("cluster", "outcomes", "views", "report")]
     slow = ("fencepost.scenario.language.planning.planner", "fencepost.server", *analysis)
     assert [name for name in slow if name in done.stderr] == []

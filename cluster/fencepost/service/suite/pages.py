@@ -5,8 +5,6 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING
 
-from fencepost.analysis.report.html import templates
-
 if TYPE_CHECKING:
     from jinja2 import Environment
 
@@ -25,6 +23,8 @@ def render(template: str, **values: object) -> str:
 
 @cache
 def _environment() -> Environment:
+    from fencepost.analysis.report.html import templates  # noqa: PLC0415 (slow)
+
     environment = templates.environment("fencepost.service.suite")
     environment.filters["sentence"] = lambda text: text[:1].upper() + text[1:]
     return environment
