@@ -10,6 +10,7 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from fencepost.analysis.cluster.event_text import step_text
+from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.steps import StepExecution, Steps
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US
@@ -44,6 +45,8 @@ class Step(NamedTuple):
     fired_us: int
     ended_us: int | None
     is_rejected: bool
+    link_ends: Sequence[Sequence[str]] = ()
+    """The nodes at either end of a faulty link."""
 
     @property
     def is_instantaneous(self) -> bool:
@@ -71,7 +74,9 @@ def steps_of(trace: Sequence[Traced]) -> list[Step]:
             is_rejected = name in record.refused
             text = f"rejected: {text}" if is_rejected else text
             ended_us = execution.ended_us if _has_duration(execution) else execution.fired_us
-            steps.append(Step(name, event.action, event.targets, text, execution.fired_us, ended_us, is_rejected))
+            link_ends = () if event.action == "partition" else sides_of(event)
+            fired_us = execution.fired_us
+            steps.append(Step(name, event.action, event.targets, text, fired_us, ended_us, is_rejected, link_ends))
     return steps
 
 
@@ -83,14 +88,17 @@ def _has_duration(execution: StepExecution) -> bool:
 def last_to_end(steps: Sequence[Step], period: Period, absent_brokers: Collection[str]) -> Step | None:
     """Return the last step that ended during an outage, and not in its first moments.
 
-    A step on `absent_brokers`, without which service resumed, does not count. Neither does a rolling restart, whose
-    nodes return without help.
+    A step on `absent_brokers`, without which service resumed, does not count, nor does one on their links. Neither
+    does a rolling restart, whose nodes return without help.
     """
     first_us, last_us = period.began_us + min(OUTAGE_US, period.length_us) // 2, period.ended_us + HANDOVER_US
 
+    def are_absent(names: Sequence[str]) -> bool:
+        return bool(names) and all(name in absent_brokers for name in names)
+
     def counts(step: Step) -> bool:
         has_ended_inside = step.ended_us is not None and first_us < step.ended_us <= last_us
-        is_on_absent_brokers = bool(step.targets) and all(name in absent_brokers for name in step.targets)
+        is_on_absent_brokers = are_absent(step.targets) or any(map(are_absent, step.link_ends))
         return has_ended_inside and not (is_on_absent_brokers or step.is_rejected or step.action == "rolling-restart")
 
     return max(filter(counts, steps), key=lambda step: step.ended_us or 0, default=None)
