@@ -47,7 +47,7 @@ _TRACE_LIMIT_BYTES_MIN = 1_000_000
 
 
 _SECTIONS = {
-    "Common options": ("detach", "brokers", "sample", "topic", "profile", "rack", "ui", "name", "port"),
+    "Options": ("detach", "brokers", "sample", "topic", "profile", "rack", "ui", "name", "port"),
     "Nodes and configs": ("controllers", "combined", "voters", "config", "as_version", "scenario", "variant"),
     "Data and lifetime": ("data_dir", "reset_settings", "temporary", "until_exit_of", "for_"),
     "Security and listeners": ("security", "users", "listeners", "advertised_listeners", "published"),
