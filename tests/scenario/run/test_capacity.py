@@ -256,6 +256,9 @@ def test_apache_kafka_rejects_a_stated_capacity():
 @pytest.mark.thorough
 def test_capacity_and_limit_apply_to_real_processes():
     steps = "{id: a, when: acked(p1) > 0, limit: b1, request-time: 1m}"
-    run = Observed("request-time: 1ms, bandwidth: 1MB/s", on="local", **REPLICATED, steps=steps, duration="6s")
+    # With acks=all, the step can find a request waiting for the follower, and then only the follower needs a handler.
+    clients = producers(1, "rate: 10/s, acks: 1")
+    capacity = "request-time: 1ms, bandwidth: 1MB/s"
+    run = Observed(capacity, on="local", **REPLICATED, clients=clients, steps=steps, duration="6s")
     assert "for b1's request handlers" in run.facts("p1")
     assert [run.timed(LoadMeasured, node)[0][1].bandwidth for node in ("b1", "b2")] == [1_000_000] * 2
