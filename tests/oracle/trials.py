@@ -13,7 +13,7 @@ from tests.oracle.comparison import Disagreement, disagreements, false_causes, i
 from tests.oracle.running_counts import running_counts
 from tests.oracle.truth import truth_of
 
-from fencepost.analysis.causes.judgement import summarize
+from fencepost.analysis.causes.summary import summarize
 from fencepost.analysis.invariants import invariant_set
 from fencepost.analysis.report import RunResult, terminal_text
 from fencepost.base.trace import histories

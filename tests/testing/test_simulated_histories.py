@@ -88,7 +88,7 @@ def test_abort_undoes_the_work_inside_its_transaction(reports, after_abort, expe
     ("reports", "after_abort", "expected"),
     [("inside", "continues", "inconclusive"), ("inside", "rewinds", "inconclusive"), ("after", "rewinds", "pass")],
 )
-def test_report_before_an_abort_is_a_doubt_without_histories(reports, after_abort, expected, monkeypatch):
+def test_report_before_an_abort_is_inconclusive_without_histories(reports, after_abort, expected, monkeypatch):
     monkeypatch.setattr(SimulatedHistories, "patches", lambda _: ())
     assert verdict(lambda sim: copy(sim, reports, after_abort), *ONCE) == expected
 
@@ -284,7 +284,7 @@ def test_commit_that_fails_after_a_repeat_is_not_its_cause():
     assert {"CommitFailed", "ErrorSent"}.isdisjoint(fact["kind"] for fact in anomaly["proof"])
 
 
-def test_abort_is_a_doubt_if_nothing_connects_the_producer_to_the_group():
+def test_abort_is_inconclusive_if_nothing_connects_the_producer_to_the_group():
     assert verdict(lambda sim: copy(sim, "inside", "continues", sends_offsets=False), *ONCE) == "inconclusive"
 
 

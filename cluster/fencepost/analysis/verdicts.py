@@ -41,10 +41,10 @@ VERDICTS = (PASS, INCONCLUSIVE, FAIL)
 FAILS_AS_EXPECTED = "FAIL-AS-EXPECTED"
 """The title of a run that passes because it shows the failure that its scenario expects."""
 
-BY_EXIT_CODE = {one.exit_code: one for one in VERDICTS}
-BY_NAME = {name: one for one in VERDICTS for name in (one.run, one.check, one.test, one.assignment)}
-EXIT_CODES = {one.run: one.exit_code for one in VERDICTS}
-TEST_LABELS = {one.test: one.test_label for one in reversed(VERDICTS)} | {"warn": "WARN", "skip": "SKIP"}
+BY_EXIT_CODE = {words.exit_code: words for words in VERDICTS}
+BY_NAME = {name: words for words in VERDICTS for name in (words.run, words.check, words.test, words.assignment)}
+EXIT_CODES = {words.run: words.exit_code for words in VERDICTS}
+TEST_LABELS = {words.test: words.test_label for words in reversed(VERDICTS)} | {"warn": "WARN", "skip": "SKIP"}
 """The label of each schedule's status in `fencepost test`."""
 
 

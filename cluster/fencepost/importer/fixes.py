@@ -1,4 +1,4 @@
-"""Variants that repeat a failure with the cures applied, so that a run shows whether they work."""
+"""Variants that repeat a failure with the fixes applied, so that a run shows whether they work."""
 
 from __future__ import annotations
 
@@ -9,29 +9,29 @@ from fencepost.base.config.configs import Configs
 from fencepost.importer.failures import Failure
 from fencepost.importer.inventory import Inventory
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
-from fencepost.importer.survival.cures import CurePlanner, weakness_of
+from fencepost.importer.survival.fix_planner import FixPlanner, weakness_of
 
 
 def fix_variants(
     inventory: Inventory, defaults: Configs, clients: Mapping[str, Any], failures: Mapping[str, Failure]
 ) -> dict[str, Any]:
-    """Return few variants that together show each kind of cure at work. Each has all the cures."""
+    """Return few variants that together show each kind of fix at work. Each has all the fixes."""
     losses = {name: each.hits for name, each in failures.items() if each.kind in ("broker", "rack")}
     racks = {f"b{number}": node.rack for number, node in inventory.brokers.items()}
-    planner = CurePlanner(racks, (each for topic in inventory.topics.values() for each in topic.placement))
+    planner = FixPlanner(racks, (each for topic in inventory.topics.values() for each in topic.placement))
     unsafe = {name: {"acks": "all"} for name, client in clients.items() if client.get("acks") in (0, 1)}
     topics: dict[str, dict[str, Any]] = {}
     shown: dict[str, set[Hashable]] = {name: set() for name in losses}
     for name, topic in inventory.topics.items():
         placement, min_isr = topic.placement, defaults.for_topic(topic.config).integer("min.insync.replicas")
-        cure = planner.cure(placement, min_isr)
-        if cure.moved:
-            topics[name] = {"replicas": [list(cure.moved.get(index, each)) for index, each in enumerate(placement)]}
-        if cure.min_isr:
-            topics.setdefault(name, {})["config"] = {"min.insync.replicas": cure.min_isr}
+        fix = planner.plan(placement, min_isr)
+        if fix.moved:
+            topics[name] = {"replicas": [list(fix.moved.get(index, each)) for index, each in enumerate(placement)]}
+        if fix.min_isr:
+            topics.setdefault(name, {})["config"] = {"min.insync.replicas": fix.min_isr}
         for failure, hits in losses.items():
             for index, replicas in enumerate(placement):
-                if not cure.cures(index, replicas, min_isr, hits):
+                if not fix.is_enough(index, replicas, min_isr, hits):
                     continue
                 if weakness := weakness_of(replicas, min_isr, hits):
                     shown[failure].add((weakness, len(replicas), min_isr))

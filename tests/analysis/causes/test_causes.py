@@ -54,8 +54,8 @@ def losses(steps: Sequence[Step], anomaly: str = "unseen") -> list[tuple[int, st
     for second, (node, event) in enumerate([*started, *BEGUN, *steps]):
         checker.on_event(Traced(second * 1_000_000, node, event))
     checker.at_end(Evidence(checker.model.state.now_us, is_running=True))
-    assert all(one.event for one in checker.judgements if one.permitted), "each permission should name its event"
-    return [(one.count, one.reason if one.permitted else BUG) for one in checker.judgements if one.anomaly == anomaly]
+    assert all(one.event for one in checker.summaries if one.permitted), "each permission should name its event"
+    return [(one.count, one.reason if one.permitted else BUG) for one in checker.summaries if one.anomaly == anomaly]
 
 
 BUG = "not permitted"

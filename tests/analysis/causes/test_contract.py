@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from tests.analysis.outcomes.histories import operations_of, poll, send
+from tests.analysis.outcomes.checker.histories import operations_of, poll, send
 
 from fencepost.analysis.causes.contract import (
     COMMITTED_LOST,
@@ -15,7 +15,7 @@ from fencepost.analysis.causes.contract import (
     Circumstances,
     permission,
 )
-from fencepost.analysis.causes.judgement import weigh
+from fencepost.analysis.causes.summary import summarize_history
 from fencepost.analysis.cluster.setting import (
     LEGACY,
     ClientSetting,
@@ -26,7 +26,8 @@ from fencepost.analysis.cluster.setting import (
     setting_to_json,
 )
 from fencepost.analysis.logs.timeline import DiskFault
-from fencepost.analysis.outcomes.history import ANOMALIES, check_history
+from fencepost.analysis.outcomes.checker import check_history
+from fencepost.analysis.outcomes.findings import ANOMALIES
 
 STRICT = Circumstances(
     ClientSetting(acks="all", idempotence=True, transactional=True, isolation="read_committed"),
@@ -139,7 +140,7 @@ def test_loss_is_permitted_only_on_partition_with_disk_fault() -> None:
         poll("r", key="dark-0", final=True),
         poll("r", key="calm-0", final=True),
     )
-    bug, permitted = weigh(check_history(history), Setting(), lambda key: DARK if key == "dark-0" else CALM)
+    bug, permitted = summarize_history(check_history(history), Setting(), lambda key: DARK if key == "dark-0" else CALM)
     assert (bug.first_finding.key, bug.permitted) == ("calm-0", False)
     assert (permitted.first_finding.key, permitted.permitted) == ("dark-0", True)
 
@@ -153,7 +154,7 @@ def test_each_producer_is_evaluated_by_its_own_acks() -> None:
         poll("r", (0, "a"), final=True),
     )
     setting = Setting(clients={"p1": ClientSetting(acks="1"), "p2": ClientSetting(acks="all")})
-    bug, permitted = weigh(check_history(history), setting, lambda _: CALM)
+    bug, permitted = summarize_history(check_history(history), setting, lambda _: CALM)
     assert (bug.count, bug.permitted) == (1, False)
     assert bug.sentence == "1 acknowledged record lost: NOT PERMITTED, " + bug.reason
     assert "b was acknowledged to p2" in bug.first
@@ -222,5 +223,5 @@ def test_invalid_setting_is_rejected(row: dict[str, object]) -> None:
 def test_retention_explains_only_the_oldest_records(retention: TopicSetting, kept: str, is_permitted: bool) -> None:
     sends = [send("p1", value, offset) for offset, value in enumerate("abc")]
     history = operations_of(*sends, poll("r", *(("abc".index(value), value) for value in kept), final=True))
-    judgements = weigh(check_history(history), Setting(default_topic=retention), lambda _: CALM)
-    assert {one.permitted for one in judgements} == {is_permitted}
+    summaries = summarize_history(check_history(history), Setting(default_topic=retention), lambda _: CALM)
+    assert {one.permitted for one in summaries} == {is_permitted}

@@ -23,4 +23,4 @@ def test_records_of_a_deleted_topic_are_explained_by_the_deletion():
     checked = InvariantSet([], setting_of(plan))
     checked.on_events([one for one in trace if one.node not in ("b1", "c1") or one.event.kind in POLLED])
     checked.at_end(Evidence(trace[-1].time_us, read_back=True))
-    assert {one.anomaly: one.cause for one in checked.judgements}["removed"] == "topic-deleted"
+    assert {one.anomaly: one.cause for one in checked.summaries}["removed"] == "topic-deleted"

@@ -63,7 +63,7 @@ def is_permitted(steps: list[Step], anomalies: tuple[str, ...], group: str = "")
     for number, (node, event) in enumerate([*BEGUN, *steps]):
         checker.on_event(Traced(number, node, event))
     checker.at_end(Evidence(1000))
-    (found,) = (one for one in checker.judgements if one.anomaly in anomalies)
+    (found,) = (one for one in checker.summaries if one.anomaly in anomalies)
     return found.permitted
 
 

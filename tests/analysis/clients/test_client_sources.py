@@ -62,9 +62,9 @@ def test_supervisor_keeps_no_finished_send(source):
     assert not (clients.failures or clients.histories.sends or any(client.pending for client in clients.named("shop")))
 
 
-def test_limit_on_brokers_times_alone_is_in_doubt():
+def test_limit_on_brokers_times_alone_is_inconclusive():
     longest = longest_delay(followed(RESPONSE).tracker, "client", "shop", 3 * SECOND)
-    assert longest.length_us == 2 * SECOND and "history" in longest.doubt
+    assert longest.length_us == 2 * SECOND and "history" in longest.uncertainty
 
 
 @pytest.mark.parametrize(("error", "failed"), [("killed", 0), ("cancelled", 0), ("TimeoutException", 1)])
@@ -96,7 +96,7 @@ def test_producer_that_was_not_polled_has_waited_at_least_until_its_last_poll(lo
         (9, "shop#1", histories.SendEnded(0, "acknowledged", 0, 5)),
     )
     found = longest(run.tracker, "client", "shop", 9 * SECOND)
-    assert (found.length_us, found.worst_us) == (2 * SECOND, 8 * SECOND) and "flush()" in found.doubt
+    assert (found.length_us, found.worst_us) == (2 * SECOND, 8 * SECOND) and "flush()" in found.uncertainty
 
 
 def test_instance_that_replaces_a_failing_one_continues_its_outage():

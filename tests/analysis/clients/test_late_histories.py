@@ -76,7 +76,7 @@ def test_seek_over_prefetched_records_is_a_skip_without_reports():
     [((0, 1), "unknown"), ((2, 3), "unknown"), ((), "holds")],
     ids=["commit beyond its polls", "watched late", "no poll"],
 )
-def test_missing_polls_are_a_doubt_and_no_skip_without_reports(watched, outcome):
+def test_missing_polls_are_inconclusive_and_no_skip_without_reports(watched, outcome):
     steps = [*stored(0, 4), *join(-1), lookup(-2, 0), fetch(0, 4), ("billing#1", ClientOpened("consumer"))]
     result = evaluate("worked-at-least-once", [*steps, *map(received, watched), committed(4)])
     assert (result.checks[0].outcome, result.groups[0].skipped) == (outcome, 0)

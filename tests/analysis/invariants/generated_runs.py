@@ -153,7 +153,7 @@ def _plant(plan: Plan, trace: Sequence[Traced], rng: Random) -> Iterator[tuple[s
         checker = InvariantSet([], setting_of(plan))
         checker.on_events(tampered)
         checker.at_end(Evidence(trace[-1].time_us, read_back=True, stable_offsets=ends))
-        return any(one.anomaly in anomalies and not one.permitted for one in checker.judgements)
+        return any(one.anomaly in anomalies and not one.permitted for one in checker.summaries)
 
     intact = _intact_records(trace)
     if not intact:

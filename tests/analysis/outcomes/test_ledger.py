@@ -11,8 +11,8 @@ from fencepost.analysis.cluster.event_text import phrase
 from fencepost.analysis.cluster.setting import ClientSetting, Setting
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.outcomes.accounting.groups import account_for_workloads
+from fencepost.analysis.outcomes.checker import check_trace
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import check_trace
 from fencepost.analysis.outcomes.scope import CheckScope
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.views.frames import Frames
@@ -715,7 +715,7 @@ def test_probe_record_is_no_second_value_at_an_offset(client, outcome):
     assert evaluate("single-value-per-offset", steps).checks[0].outcome == outcome
 
 
-def test_history_of_a_copy_omits_a_lost_record_at_its_offset():
+def test_story_of_a_copy_omits_a_lost_record_at_its_offset():
     tea = {"value": "tea", "first_record": 9}
     steps = [*write(0, 1, **tea), append("b2", "follower", 0, 0), *write(1, 2, "feeder", acks=0)]
     steps += [metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 1)]

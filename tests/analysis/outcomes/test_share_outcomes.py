@@ -165,7 +165,7 @@ def test_record_below_the_start_offset_is_skipped_when_it_is_appended():
     [([], "unknown"), ([("b2", shares.SharePartitionLoaded(*AT_B2, 2, 4))], "holds")],
     ids=["not loaded again", "its state was lost too"],
 )
-def test_record_below_the_start_offset_of_a_former_leader_is_in_doubt(after, outcome):
+def test_record_below_the_start_offset_of_a_former_leader_is_inconclusive(after, outcome):
     finished = [*BEGUN, *deliver(2, 4), acknowledge("accept", 2, 4), start(4)]
     assert evaluate("worked-at-least-once", [*finished, *REUSED[:-1], *after]).checks[0].outcome == outcome
 

@@ -14,7 +14,7 @@ from fencepost.analysis.report.harm import harms
 from fencepost.analysis.report.html.lane_chart import lane_chart
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.layout import columns_of
-from fencepost.analysis.report.result import HistoryEntry, RecordHistory
+from fencepost.analysis.report.result import RecordStory, StoryEntry
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.analysis.report.timeline import Interruption, Leadership, StateLane, StepLane, Timeline
 from fencepost.analysis.report.variants import compare, variants_text
@@ -185,10 +185,10 @@ def test_comparison_does_not_deny_a_loss_that_is_unknown():
 
 @pytest.mark.parametrize("lost", [0, 4])
 def test_long_result_fits_a_screen_and_a_lost_record_keeps_its_history(lost):
-    entries = tuple(HistoryEntry(time_s, "elected", "b1", "becomes leader") for time_s in range(4 if lost else 9))
+    entries = tuple(StoryEntry(time_s, "elected", "b1", "becomes leader") for time_s in range(4 if lost else 9))
     clients = [delay(f"p{n}", [0.1] * n + [3**n] * (10 - n)) for n in range(5)]
     steps = [StepLane(f"s{n}", "kill b1", ((n, n + 1),)) for n in range(5)]
-    result = result_with(*clients, steps=steps, lost=lost, history=RecordHistory("orders-0", (7,), "tea", entries))
+    result = result_with(*clients, steps=steps, lost=lost, history=RecordStory("orders-0", (7,), "tea", entries))
     text = terminal_text(result)
     assert len(text.splitlines()) <= 22 and "81 s" in text
     assert ("History of" in text) == bool(lost)

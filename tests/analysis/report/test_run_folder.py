@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 import pytest
 from reported_runs import HOSTILE, reported_runs
 
-from fencepost.analysis.outcomes.history import HistoryReader, check_history
+from fencepost.analysis.outcomes.checker import HistoryReader, check_history
 from fencepost.analysis.report import CheckResult, RunResult, verdict_of
 from fencepost.analysis.report.junit import junit_xml
 from fencepost.base.trace.events import Traced

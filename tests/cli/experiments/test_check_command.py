@@ -7,10 +7,10 @@ import re
 from pathlib import Path
 
 import pytest
-from tests.analysis.outcomes.histories import Row, lines_of, poll, send
+from tests.analysis.outcomes.checker.histories import Row, lines_of, poll, send
 from tests.cli.command_line import ROOT, Shell
 
-from fencepost.analysis.outcomes.history import ANOMALIES
+from fencepost.analysis.outcomes.findings import ANOMALIES
 
 LOST = [*send("p1", "a", 0), *send("p1", "b", 1), *poll("r", (0, "a"), final=True)]
 SOUND = [*send("p1", "a", 0), *poll("r", (0, "a"), final=True)]

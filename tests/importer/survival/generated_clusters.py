@@ -10,7 +10,7 @@ from unittest.mock import patch
 from fencepost.importer import reduction
 from fencepost.importer.generator import generate_scenario
 from fencepost.importer.inventory import ELR_FEATURE, ImportedNode, Inventory
-from fencepost.importer.survival.findings import Survey
+from fencepost.importer.survival.findings import SurvivalResults
 from fencepost.importer.survival.observation import observe
 from fencepost.scenario import make_all_plans, read_document, run_in_simulation
 
@@ -46,33 +46,33 @@ def document_of(inventory, *, full=False):
         return read_document(generate_scenario(inventory, "generated", racks={}, topics=None, full=full))
 
 
-def survey_of(document, variants=None, overrides=()):
+def results_of(document, variants=None, overrides=()):
     base, *plans = make_all_plans(document, overrides)
-    survey, failures = Survey(base), document["imported"]["failures"]
+    results, failures = SurvivalResults(base), document["imported"]["failures"]
     for plan in plans:
         if plan.variant in (variants or failures):
             run = run_in_simulation(plan, 1, "", is_hashing=False)
-            survey.add(plan.variant, observe(plan, run, failures.get(plan.variant)))
-    return survey
+            results.add(plan.variant, observe(plan, run, failures.get(plan.variant)))
+    return results
 
 
-def facts_of(survey):
+def facts_of(results):
     """Return every harm to every partition, every cause, and every unknown result."""
     return {
         *(
             (column.name, topic, index, harm)
-            for column in survey.columns
+            for column in results.columns
             for topic, own in column.harmed.items()
             for index, impact in own.items()
             for harm in impact.harms
         ),
         *(
             (column.name, topic, "unknown")
-            for column in survey.columns
+            for column in results.columns
             for topic, impact in column.topics.items()
             if impact.is_unknown
         ),
-        *((each.effect, each.cause, topic) for each in survey.findings() for topic in each.topics),
+        *((each.effect, each.cause, topic) for each in results.findings() for topic in each.topics),
     }
 
 
@@ -81,7 +81,7 @@ def compare(seed):
 
     Unsynced records survive a power loss by chance. There, the reduced import may report more losses, but never fewer.
     """
-    reduced, full = (facts_of(survey_of(document_of(generated_cluster(seed), full=full))) for full in (False, True))
+    reduced, full = (facts_of(results_of(document_of(generated_cluster(seed), full=full))) for full in (False, True))
     spared = {fact for fact in reduced - full if (fact[0], fact[-1]) == ("power loss", "loses-records")}
     return reduced - spared, full
 

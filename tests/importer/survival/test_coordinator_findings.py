@@ -10,7 +10,7 @@ from itertools import count
 from random import Random
 
 import pytest
-from tests.importer.survival.generated_clusters import document_of, survey_of
+from tests.importer.survival.generated_clusters import document_of, results_of
 
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.key_hash import key_hash
@@ -99,7 +99,7 @@ def compare(seed):
     failures = document["imported"]["failures"]
     broker = Random(seed).choice([name for name, kind in failures.items() if kind == "broker"])
     variants = [broker, *(name for name, kind in failures.items() if kind == "rack")]
-    found = {column.variant: column.harmed.keys() - {"data"} for column in survey_of(document, variants).columns}
+    found = {column.variant: column.harmed.keys() - {"data"} for column in results_of(document, variants).columns}
     return found, {variant: stopped_clients(document, variant) for variant in variants}
 
 

@@ -6,7 +6,7 @@ import re
 import pytest
 import yaml
 from playwright.sync_api import sync_playwright
-from tests.importer.survival.generated_clusters import document_of, survey_of
+from tests.importer.survival.generated_clusters import document_of, results_of
 from tests.scenario.run.test_run_command import fencepost
 from tests.ui.exported_site import CHROMIUM
 
@@ -38,51 +38,51 @@ def cluster(topics=TOPICS, controllers=(), **configs):
     return inventory
 
 
-def text_of(survey):
-    return " ".join(summarize(survey, survey.findings()).text().split())
+def text_of(results):
+    return " ".join(summarize(results, results.findings()).text().split())
 
 
 def test_topic_that_is_not_simulated_is_named_with_its_own_broker():
     document = document_of(cluster())
     assert "tmp.b" not in document["cluster"]["topics"]
-    text = text_of(survey_of(document, ["lose-b1"]))
+    text = text_of(results_of(document, ["lose-b1"]))
     assert text.startswith("2 of 6 topics do not survive the loss of b1.")
     assert "they have 1 replica tmp.a (b1), tmp.b (b1)" in text
     assert "8 other failures did not run" in text
 
 
 def test_topic_is_unknown_once_the_one_that_stood_for_it_is_changed():
-    survey = survey_of(document_of(cluster()), ["lose-b1"], ("cluster/topics/tmp.a/config/flush.ms=1",))
-    assert survey.columns[0].topics["tmp.b"].effect == "unknown"
-    assert "1 topic is unknown" in text_of(survey)
-    assert "No acknowledged record" not in text_of(survey)
+    results = results_of(document_of(cluster()), ["lose-b1"], ("cluster/topics/tmp.a/config/flush.ms=1",))
+    assert results.columns[0].topics["tmp.b"].effect == "unknown"
+    assert "1 topic is unknown" in text_of(results)
+    assert "No acknowledged record" not in text_of(results)
 
 
 def test_lost_quorum_is_the_cause_for_a_well_placed_topic():
-    survey = survey_of(document_of(cluster({"t": (2, ["134"])}, controllers=(1, 2, 3))), ["lose-rack-a"])
-    assert [(each.effect, each.cause.code, each.cures) for each in survey.findings() if "t" in each.topics] == [
+    results = results_of(document_of(cluster({"t": (2, ["134"])}, controllers=(1, 2, 3))), ["lose-rack-a"])
+    assert [(each.effect, each.cause.code, each.fixes) for each in results.findings() if "t" in each.topics] == [
         ("unreadable", "no-controller", {})
     ]
-    assert "Some consumer groups, some transactions and leader elections stop with" in text_of(survey)
+    assert "Some consumer groups, some transactions and leader elections stop with" in text_of(results)
 
 
 def test_only_dedicated_controller_is_a_finding_although_no_topic_stops():
     inventory = cluster({"t": (2, ["134"])})
     inventory.node(9).is_controller = True
-    survey = survey_of(document_of(inventory), ["lose-c1"])
-    assert (survey.without_quorum, survey.findings()) == (["c1"], [])
-    assert text_of(survey).startswith("Leader elections stop with the loss of one controller.")
+    results = results_of(document_of(inventory), ["lose-c1"])
+    assert (results.without_quorum, results.findings()) == (["c1"], [])
+    assert text_of(results).startswith("Leader elections stop with the loss of one controller.")
 
 
 def test_all_clear_comes_with_its_assumptions_and_the_settings_that_allow_a_loss():
     inventory = cluster({"t": (2, ["134"]), "u": (1, ["134"])}, **{"vendor.placement": "x"})
     inventory.topic("t").config["unclean.leader.election.enable"] = "true"
-    survey = survey_of(document_of(inventory), ["lose-b1"])
-    assert survey.loss_settings() == {
+    results = results_of(document_of(inventory), ["lose-b1"])
+    assert results.loss_settings() == {
         "unclean.leader.election.enable=true": ["t"],
         "min.insync.replicas=1": ["__consumer_offsets", "u"],
     }
-    text = text_of(survey)
+    text = text_of(results)
     assert "That assumes 3 replicas and a minimum of 1 in sync for __consumer_offsets." in text
     assert text.startswith("2 of 2 topics survive the loss of b1. Some of the input was not understood")
     for expected in ("unclean.leader.election.enable=true lets", "Assumed 3 dedicated controllers", "vendor.placement"):
@@ -91,7 +91,7 @@ def test_all_clear_comes_with_its_assumptions_and_the_settings_that_allow_a_loss
 
 def test_summary_names_failures_instead_of_variants():
     document = document_of(cluster({"t": (1, ["1"])}))
-    text = text_of(survey_of(document, ["lose-b1", *document["imported"]["fixes"]]))
+    text = text_of(results_of(document, ["lose-b1", *document["imported"]["fixes"]]))
     assert "With the fixes, all simulated topics survive the loss of b1." in text
     assert "lose-" not in text
 
@@ -99,52 +99,52 @@ def test_summary_names_failures_instead_of_variants():
 def test_assumed_placement_gets_no_plan():
     inventory = cluster({"t": (1, ["1"])})
     inventory.topic("t").is_placement_assumed = True
-    survey = survey_of(document_of(inventory), ["lose-b1"])
-    assert "t* (b1)" in text_of(survey)
-    assert reassignment_json(survey, survey.findings()) is None
+    results = results_of(document_of(inventory), ["lose-b1"])
+    assert "t* (b1)" in text_of(results)
+    assert reassignment_json(results, results.findings()) is None
 
 
 def test_broker_with_an_assumed_id_is_in_no_plan():
     inventory = Inventory(unnumbered=[ImportedNode(is_broker=True) for _ in range(3)])
     inventory.add_partition("t", 0, [1001], [1001])
-    survey = survey_of(document_of(inventory), ["lose-b1001"])
-    assert "lacks the ID of a broker" in text_of(survey)
-    assert reassignment_json(survey, survey.findings()) is None
+    results = results_of(document_of(inventory), ["lose-b1001"])
+    assert "lacks the ID of a broker" in text_of(results)
+    assert reassignment_json(results, results.findings()) is None
 
 
 def test_replica_outside_the_real_isr_does_not_count():
     inventory = cluster(dict.fromkeys(("fine", "shrunk", "alone", "lagging"), (2, ["134"])))
     for name, isr in {"shrunk": [1, 3], "alone": [1], "lagging": [3, 4]}.items():
         inventory.add_partition(name, 0, [1, 3, 4], isr)
-    survey = survey_of(document_of(inventory), ["lose-b1"])
-    assert [(each.effect, each.cause.code, each.topics) for each in survey.findings()] == [
+    results = results_of(document_of(inventory), ["lose-b1"])
+    assert [(each.effect, each.cause.code, each.topics) for each in results.findings()] == [
         ("unreadable", "out-of-sync", {"alone": {"b1": [0]}}),
         ("unwritable", "out-of-sync", {"shrunk": {"b1": [0]}}),
     ]
-    assert "even at the import: alone." in text_of(survey)
+    assert "even at the import: alone." in text_of(results)
 
 
 @pytest.mark.parametrize("full", [False, True])
 def test_partition_with_fewer_replicas_than_the_rest_of_its_topic_is_found(full):
-    survey = survey_of(document_of(cluster({"t": (2, ["134", "13", "314"])}), full=full), ["lose-b1"])
-    assert text_of(survey).startswith("1 of 1 topic does not")
-    assert not survey.columns[0].topics["t"].is_unknown
-    plan = reassignment_json(survey, survey.findings())
+    results = results_of(document_of(cluster({"t": (2, ["134", "13", "314"])}), full=full), ["lose-b1"])
+    assert text_of(results).startswith("1 of 1 topic does not")
+    assert not results.columns[0].topics["t"].is_unknown
+    plan = reassignment_json(results, results.findings())
     assert plan["partitions"] == [{"topic": "t", "partition": 1, "replicas": [1, 3, 4]}]
 
 
-def test_fix_names_the_failure_that_it_does_not_cure():
-    survey = survey_of(document_of(cluster({"t": (1, ["1"])}, controllers=(1, 2, 3))), ["lose-rack-a"])
-    assert "That is not enough for the loss of rack a." in text_of(survey)
+def test_fix_names_the_failure_that_it_does_not_fix():
+    results = results_of(document_of(cluster({"t": (1, ["1"])}, controllers=(1, 2, 3))), ["lose-rack-a"])
+    assert "That is not enough for the loss of rack a." in text_of(results)
 
 
 def test_internal_topic_without_a_placement_is_checked_by_its_configs():
     configs = {"offsets.topic.replication.factor": "2", "min.insync.replicas": "2"}
-    survey = survey_of(document_of(cluster({"t": (2, ["134"])}, **configs)), ["lose-b2"])
-    assert [(each.effect, each.cause.code, list(each.topics)) for each in survey.findings()] == [
+    results = results_of(document_of(cluster({"t": (2, ["134"])}, **configs)), ["lose-b2"])
+    assert [(each.effect, each.cause.code, list(each.topics)) for each in results.findings()] == [
         ("unwritable", "no-spare-replica", ["__consumer_offsets"])
     ]
-    assert text_of(survey).startswith("Some consumer groups stop with the loss of b2.")
+    assert text_of(results).startswith("Some consumer groups stop with the loss of b2.")
 
 
 @pytest.mark.thorough
@@ -156,13 +156,13 @@ def test_group_has_formed_before_the_power_loss_and_recovers():
 
 def test_lost_disk_takes_down_only_its_own_replicas():
     document = document_of(cluster({"t": (1, ["1", "1"])}, **{"log.dirs": "/a,/b"}), full=True)
-    (finding,) = survey_of(document, ["lose-disk"]).findings()
+    (finding,) = results_of(document, ["lose-disk"]).findings()
     assert (finding.effect, len(finding.topics["t"]["a disk of b1"])) == ("unreadable", 1)
 
 
 def test_lost_disk_lasts_until_leaders_stop_waiting_for_its_followers():
     document = document_of(cluster({"t": (2, ["123", "213"])}, **{"log.dirs": "/a,/b"}), full=True)
-    impact = survey_of(document, ["lose-disk"]).columns[0].topics["t"]
+    impact = results_of(document, ["lose-disk"]).columns[0].topics["t"]
     assert impact.effect == "recovers"
     assert impact.unwritable_s > 25
 
@@ -172,7 +172,7 @@ def test_damaged_list_of_real_topics_is_rejected(row, cause):
     document = document_of(cluster())
     document["imported"]["topics"][0]["placement"] = row
     with pytest.raises(ScenarioError, match=cause):
-        survey_of(document)
+        results_of(document)
 
 
 @pytest.fixture(scope="module")
@@ -185,7 +185,7 @@ def saved(tmp_path_factory):
 
 
 @pytest.mark.thorough
-def test_summary_names_the_weak_topics_worst_first_and_the_plan_cures_them(saved):
+def test_summary_names_the_weak_topics_worst_first_and_the_plan_fixes_them(saved):
     folder, out = saved
     text = " ".join(out.split())
     expected = [

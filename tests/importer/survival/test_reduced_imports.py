@@ -5,7 +5,7 @@ from tests.importer.survival.generated_clusters import compare, document_of, gen
 
 from fencepost.importer.failures import node_failures
 from fencepost.importer.survival.classes import class_of, settings_of
-from fencepost.importer.survival.findings import Survey
+from fencepost.importer.survival.findings import SurvivalResults
 from fencepost.importer.survival.observation import UNAFFECTED, Observation
 from fencepost.scenario import make_plan
 
@@ -24,12 +24,12 @@ def test_findings_equal_those_of_the_full_cluster(seed):
 def test_every_class_of_every_real_failure_has_a_simulated_partition(seed):
     inventory = generated_cluster(seed, brokers=20, topics=40)
     plan = make_plan(document_of(inventory))
-    survey = Survey(plan)
+    results = SurvivalResults(plan)
     partitions = [(settings_of(each.name, each.configs), own) for each in plan.cluster.topics for own in each.placement]
     for variant, failure in node_failures(inventory, 3, 1, lags=False).items():
         classes = {class_of(*each, failure.hits): UNAFFECTED for each in partitions}
-        survey.add(variant, Observation(failure.hits, {}, classes, False, False))
-    assert len(plan.cluster.brokers) < len(survey.of_kind("broker")) == 20
-    listed = [name for name, topic in survey.cluster.topics.items() if not topic.is_derived]
+        results.add(variant, Observation(failure.hits, {}, classes, False, False))
+    assert len(plan.cluster.brokers) < len(results.of_kind("broker")) == 20
+    listed = [name for name, topic in results.cluster.topics.items() if not topic.is_derived]
     assert len(listed) == 41
-    assert {column.topics[name] for column in survey.columns for name in listed} == {UNAFFECTED}
+    assert {column.topics[name] for column in results.columns for name in listed} == {UNAFFECTED}

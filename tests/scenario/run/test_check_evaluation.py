@@ -274,7 +274,7 @@ def test_verdict_combines_check_outcomes_and_expectations(outcomes: list[tuple[O
     assert verdict_of(tuple(check_result(*pair) for pair in outcomes)) == verdict
 
 
-def test_history_of_lost_record_lists_every_event() -> None:
+def test_story_of_lost_record_lists_every_event() -> None:
     trace = [
         seconds(9.7, RecordSent("orders", 0, "p1-000486"), "p1"),
         seconds(9.72, BatchAppended("orders", 0, "leader", 486, 486, 3), "b1"),
@@ -294,8 +294,8 @@ def test_history_of_lost_record_lists_every_event() -> None:
 
 
 def events(story: Story) -> str:
-    assert story.history is not None
-    return ", ".join(f"{entry.kind} {entry.node} {entry.at_s:g}" for entry in story.history.entries)
+    assert story.record is not None
+    return ", ".join(f"{entry.kind} {entry.node} {entry.at_s:g}" for entry in story.record.entries)
 
 
 def stored(epoch: int, *nodes: str) -> list[Traced]:
@@ -340,12 +340,12 @@ def test_history_omits_earlier_append_of_retried_record_at_same_offset() -> None
     assert events(story) == "sent p1 1, appended b2 2, replicated b3 2, acknowledged p1 3, elected b1 5"
 
 
-def test_history_of_surviving_record_has_no_cause_of_loss() -> None:
+def test_story_of_surviving_record_has_no_cause_of_loss() -> None:
     trace = [*stored(0, "b1", "b2"), seconds(5, PartitionRoleChanged("orders", 0, "leader", 1, 6, 0), "b2")]
     assert events(build_story(trace, TopicPartition("orders", 0), [5], "v", 0)).endswith("acknowledged p1 3")
 
 
-def test_history_of_duplicated_record_lists_both_offsets() -> None:
+def test_story_of_duplicated_record_lists_both_offsets() -> None:
     again = seconds(6, BatchAppended("orders", 0, "leader", 7, 7, 1), "b2")
     read = seconds(7, RecordConsumed("orders", 0, 5, "v", final=True), "reader")
     story = build_story([*stored(0, "b1"), again, read, read], TopicPartition("orders", 0), [5, 7], "v", 0)

@@ -155,11 +155,11 @@ LOST = traced(
 def test_unpermitted_loss_violates_contract_alongside_permitted_loss() -> None:
     without_steps = PLAN.partition("steps:")[0]
     checker = checked(LOST, setting_of(make_plan(read_document(without_steps))))
-    judgements = checker.judgements
-    check = check_contract(judgements, is_read=True)
+    summaries = checker.summaries
+    check = check_contract(summaries, is_read=True)
     assert check.outcome == "violated"
     assert "NOT PERMITTED" in check.detail
-    lost = [anomaly for anomaly in anomalies_of(judgements, ()) if anomaly.name == "unseen"]
+    lost = [anomaly for anomaly in anomalies_of(summaries, ()) if anomaly.name == "unseen"]
     assert [(anomaly.permitted, anomaly.count) for anomaly in lost] == [(False, 1), (True, 1)]
     assert story_of(checker, 0).text.startswith("story of orders-0@0 (b)"), "the bug is reported first"
 

@@ -215,7 +215,7 @@ def test_retries_are_recognized_by_their_checksums(name: str, steps: list[Step],
 
 
 @pytest.mark.parametrize(
-    ("order", "is_final", "violations", "is_doubted"),
+    ("order", "is_final", "violations", "is_inconclusive"),
     [
         ("abc", False, 0, False),
         ("cab", False, 0, False),
@@ -225,7 +225,7 @@ def test_retries_are_recognized_by_their_checksums(name: str, steps: list[Step],
     ],
 )
 def test_order_of_key_that_changed_partition_is_checked_per_consumer(
-    order: str, is_final: bool, violations: int, is_doubted: bool
+    order: str, is_final: bool, violations: int, is_inconclusive: bool
 ) -> None:
     records = {"a": (0, 0, "k1"), "b": (1, 0, "k1"), "c": (1, 1, "k2")}
     sent: list[Step] = [
@@ -235,7 +235,7 @@ def test_order_of_key_that_changed_partition_is_checked_per_consumer(
         ("r1", RecordConsumed("orders", *records[value][:2], value, is_final, key=records[value][2])) for value in order
     ]
     invariant = check_invariant("per-key-order", [*sent, *read])
-    assert (invariant.count, bool(invariant.doubts)) == (violations, is_doubted)
+    assert (invariant.count, bool(invariant.inconclusive)) == (violations, is_inconclusive)
 
 
 def test_each_topic_has_its_own_availability() -> None:

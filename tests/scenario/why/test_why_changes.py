@@ -26,7 +26,7 @@ steps:
   - {id: crash, after: lag.end + 1s, kill: leader(orders-0), as: victim}
   - {id: elected, after: crash, when: leader(orders-0) != $victim}
   - {id: wipe, after: elected + 2s, wipe: $victim}
-  - {id: mend, at: 30s, heal: crash}
+  - {id: repair, at: 30s, heal: crash}
   - {id: deploy, after: crash.end, rolling-restart: [w1, w2]}
 expect:
   - {id: durable, finally: no-lost-acks}
@@ -60,7 +60,7 @@ def test_omitted_step_takes_along_what_names_its_targets():
     change, plan = plan_with("without step crash")
     assert change.dependents == ("wipe",)
     assert actions(plan) == ["lag", "deploy"]
-    assert plan.steps[-1].after.step == "mend"
+    assert plan.steps[-1].after.step == "repair"
     assert [check.id for check in plan.checks] == ["durable"]
 
 

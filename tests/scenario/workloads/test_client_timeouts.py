@@ -25,7 +25,7 @@ duration: 2s
 cluster: {brokers: 1, controllers: 1, profile: fast, topics: {orders: {partitions: 1, replication-factor: 1}}}
 clients: {p1: {produce: orders, CONFIG}}
 steps:
-  - {id: mend, at: 1s, abort-transaction: {partition: orders-0}}
+  - {id: repair, at: 1s, abort-transaction: {partition: orders-0}}
 """
 
 

@@ -16,5 +16,5 @@ With the first and without the second, the cause is `unknown`, and the result sh
 
 If b2 had the record and it is still missing at the end, acks=1 does not explain that, and the run fails.
 
-`anomaly_causes` selects the module that explains each kind of finding, and `judgement` groups findings by their cause.
+`anomaly_causes` selects the module that explains each kind of finding, and `summary` groups findings by their cause.
 """

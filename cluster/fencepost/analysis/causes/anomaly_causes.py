@@ -25,10 +25,10 @@ from fencepost.analysis.cluster.setting import TopicSetting
 from fencepost.analysis.logs.batch import Attempt, Rejection
 from fencepost.analysis.logs.timeline import DiskFault, Leadership
 from fencepost.analysis.outcomes.accounting.workloads import batches_of
+from fencepost.analysis.outcomes.checker.operations import OK
+from fencepost.analysis.outcomes.checker.versions import KeyVersions
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import Finding
-from fencepost.analysis.outcomes.history.operations import OK
-from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.events import BatchAppended, KeylessRecordsCompacted, MarkersCompacted, RecordSent, StepFired

@@ -19,7 +19,7 @@ from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.clients.position_changes import passing_event
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.explanations import REMOVALS
-from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.findings import Finding
 
 _RESET_REASONS = {
     "no-offset": "the group had no committed offset",

@@ -14,8 +14,9 @@ from fencepost.analysis.causes.facts import LogDeleted, Reloaded, ResetByOperato
 from fencepost.analysis.causes.loss_causes import LossCauses
 from fencepost.analysis.cluster.setting import Setting, TopicSetting
 from fencepost.analysis.logs.timeline import DiskFault
+from fencepost.analysis.outcomes.checker import HistoryReport
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import Finding, HistoryReport
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.trace.events import NodeFaulted, PhaseBegan
 from fencepost.base.trace.faults import OffsetsReset, RecordsDeleted
 from fencepost.base.trace.selection import select

@@ -18,9 +18,9 @@ from fencepost.analysis.clients.cursor import LedgerCommit, PositionChange, Read
 from fencepost.analysis.clients.inference.jumps import may_have_sought_over, repeating_change, seek_after_commit
 from fencepost.analysis.cluster.setting import TopicSetting
 from fencepost.analysis.logs.timeline import DiskFault
+from fencepost.analysis.outcomes.checker.versions import KeyVersions
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import Finding
-from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.analysis.outcomes.findings import Finding
 
 
 class ObservedCauses(ConsumerCauses):

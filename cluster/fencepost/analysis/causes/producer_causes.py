@@ -17,9 +17,9 @@ from fencepost.analysis.clients.model import Send
 from fencepost.analysis.cluster.retries import Match, compare
 from fencepost.analysis.logs.attempts import Repetition, is_final_error, may_be_retry
 from fencepost.analysis.logs.batch import Attempt, Rejection
+from fencepost.analysis.outcomes.checker.versions import KeyVersions
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import Finding
-from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 from fencepost.base.trace.events import LogTruncated, NodeStarted
 from fencepost.base.trace.histories import SendEnded

@@ -15,7 +15,7 @@ from fencepost.analysis.clients.cursor import LedgerCommit, PositionChange, Read
 from fencepost.analysis.clients.recorded.cursors import RecordedCursor, repeating_change
 from fencepost.analysis.clients.recorded.polls import PolledOffset, Step, Steps, Work
 from fencepost.analysis.cluster.ranges import END_OF_LOG
-from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.histories import CommitEnded, OffsetsSent, SeekCalled
 

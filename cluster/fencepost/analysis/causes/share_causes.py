@@ -20,7 +20,7 @@ from fencepost.analysis.causes import contract, facts
 from fencepost.analysis.causes.contract import PermittedAnomaly
 from fencepost.analysis.causes.loss_causes import LossCauses
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.trace.clients import RecordProcessed
 from fencepost.base.trace.event import Traced
 from fencepost.base.trace.selection import select

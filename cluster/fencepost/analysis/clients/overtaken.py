@@ -11,7 +11,7 @@ from fencepost.analysis.logs.attempts import Repetition
 
 @dataclass(frozen=True, slots=True)
 class Overtaken:
-    """Records of `batch` were sent before records of `overtaker` but stored after them. `doubt` is set if uncertain.
+    """Records of `batch` were sent before those of `overtaker` but stored after them, unless `uncertainty` is set.
 
     `has_other_overtakers`: batches that are not listed may have overtaken it too.
     """
@@ -20,7 +20,7 @@ class Overtaken:
     offsets: range
     overtaker: LedgerBatch
     overtaker_offsets: range
-    doubt: str = ""
+    uncertainty: str = ""
     repetition: Repetition | None = None
     has_other_overtakers: bool = False
     send: Send | None = None

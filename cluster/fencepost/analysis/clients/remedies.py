@@ -1,4 +1,4 @@
-"""What would decide an inconclusive check. Every doubt ends with a remedy, and these are the shared ones."""
+"""What would decide an inconclusive check. Every reason ends with a remedy, and these are the shared ones."""
 
 from fencepost.base.plain_text import shown
 

@@ -1,4 +1,4 @@
-"""A log's history as ranges of leader epochs, which is enough to compare the records of two logs.
+"""A log as ranges of leader epochs, which is enough to compare the records of two logs.
 
 Only one leader appends in each epoch, so an offset and an epoch identify a record (KIP-101). A log with millions of
 records needs only a few ranges, called runs here.
@@ -32,7 +32,7 @@ class EpochRuns:
         return other
 
     def append(self, base_offset: int, last_offset: int, epoch: int) -> None:
-        """Append records of one epoch. If they do not start at `end`, the earlier history is discarded."""
+        """Append records of one epoch. If they do not start at `end`, the earlier ranges are discarded."""
         if base_offset != self.end:
             self.restart(base_offset)
         if not self.epochs or self.epochs[-1] != epoch:
@@ -41,7 +41,7 @@ class EpochRuns:
         self.end = last_offset + 1
 
     def restart(self, offset: int) -> None:
-        """Discard the history and continue at `offset`."""
+        """Discard all ranges and continue at `offset`."""
         self.start = self.end = offset
         self.starts.clear()
         self.epochs.clear()

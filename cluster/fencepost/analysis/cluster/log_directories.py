@@ -19,14 +19,14 @@ class ObservedDirectories:
 
     def on_placed(self, time_us: int, node: str, event: ReplicaPlaced) -> None:
         """Record where a replica is from now on."""
-        history = self._placements.setdefault((node, TopicPartition(event.topic, event.partition)), [])
-        if not history or history[-1][1] != event:
-            history.append((time_us, event))
+        placements = self._placements.setdefault((node, TopicPartition(event.topic, event.partition)), [])
+        if not placements or placements[-1][1] != event:
+            placements.append((time_us, event))
 
     def placement(self, node: str, key: TopicPartition) -> ReplicaPlaced | None:
         """Return where a broker last had its replica of a partition."""
-        history = self._placements.get((node, key))
-        return history[-1][1] if history else None
+        placements = self._placements.get((node, key))
+        return placements[-1][1] if placements else None
 
     def offline(self, node: str) -> list[str]:
         """Return a broker's offline directories."""
@@ -37,11 +37,11 @@ class ObservedDirectories:
 
         A copy that was on its way there counts only once it has replaced the log.
         """
-        history = self._placements.get((node, key))
-        if not directory or not history:
+        placements = self._placements.get((node, key))
+        if not directory or not placements:
             return True
-        before = [placed for at_us, placed in history if at_us < since_us][-1:]
-        during = [placed for at_us, placed in history if since_us <= at_us <= until_us]
+        before = [placed for at_us, placed in placements if at_us < since_us][-1:]
+        during = [placed for at_us, placed in placements if since_us <= at_us <= until_us]
         return any(placed.directory == directory for placed in (*before, *during))
 
     def may_hold_metadata(self, directory: str) -> bool:

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.findings import Finding
 
 
 class ClientInvariant(Invariant):
@@ -20,12 +20,12 @@ class ClientInvariant(Invariant):
         return True
 
     def at_end(self, evidence: Evidence) -> None:
-        """Report the findings in order of time, and the doubts."""
+        """Report the findings in order of time, and the inconclusive reasons."""
         findings = evidence.findings
         kept = [finding for anomaly in self.anomalies for finding in findings.kept.get(anomaly, ())]
         for finding in sorted(filter(self.concerns, kept), key=lambda finding: finding.time_us):
             self.violated(_violation(finding, evidence.since_us))
-        self.doubts = [doubt for anomaly in self.anomalies for doubt in findings.doubts.get(anomaly, ())]
+        self.inconclusive = [reason for anomaly in self.anomalies for reason in findings.inconclusive.get(anomaly, ())]
 
 
 def _violation(finding: Finding, mark_us: int) -> Violation:

@@ -56,7 +56,7 @@ class Invariant:
         self.model = ClusterState()
         self.violations: list[Violation] = []
         self.count = 0
-        self.doubts: list[InconclusiveReason] = []
+        self.inconclusive: list[InconclusiveReason] = []
         """Why the evidence cannot rule out a violation."""
 
     def begin(self, setting: Setting, model: ClusterState) -> None:

@@ -8,8 +8,8 @@ from dataclasses import replace
 
 from fencepost.analysis.causes.anomaly_causes import Causes
 from fencepost.analysis.causes.history_causes import PolledCauses
-from fencepost.analysis.causes.judgement import Judgement, summarize
 from fencepost.analysis.causes.loss_causes import LossCauses
+from fencepost.analysis.causes.summary import AnomalySummary, summarize
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.cluster.state import ClusterState
@@ -20,12 +20,13 @@ from fencepost.analysis.outcomes.accounting.logs import Counts, LogAccounting, s
 from fencepost.analysis.outcomes.accounting.order import find_reordering
 from fencepost.analysis.outcomes.accounting.share_groups import account_for_share_groups
 from fencepost.analysis.outcomes.accounting.workloads import compare_reports, count_workloads, history_findings
+from fencepost.analysis.outcomes.checker import HistoryOperation
+from fencepost.analysis.outcomes.checker.report import check_history
+from fencepost.analysis.outcomes.checker.trace_history import WorkloadOperations, with_clock_faults
+from fencepost.analysis.outcomes.checker.versions import KeyVersions, version_orders
 from fencepost.analysis.outcomes.counts import TopicRecords
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import Findings, HistoryOperation
-from fencepost.analysis.outcomes.history.report import check_history
-from fencepost.analysis.outcomes.history.trace_history import WorkloadOperations, with_clock_faults
-from fencepost.analysis.outcomes.history.versions import KeyVersions, version_orders
+from fencepost.analysis.outcomes.findings import Findings
 from fencepost.analysis.outcomes.sources import with_client_activity
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.selection import Trace
@@ -46,7 +47,7 @@ class InvariantSet:
         self._operations = WorkloadOperations(self.ledger.clients)
         self.operations: list[HistoryOperation] = []
         self.evidence = Evidence(0)
-        self.judgements: tuple[Judgement, ...] = ()
+        self.summaries: tuple[AnomalySummary, ...] = ()
         """The anomalies that clients saw, with their causes. `at_end` sets this, `operations` and `evidence`."""
         for invariant in self.by_name.values():
             invariant.begin(setting, state)
@@ -108,7 +109,7 @@ class InvariantSet:
         consumption += account_for_share_groups(evidence, traced.explain)
         topics = [TopicRecords(topic, **outcomes) for topic, outcomes in sorted(counts.items()) if outcomes.total()]
 
-        self.judgements = summarize((finding, explain(finding)) for finding in findings.all())
+        self.summaries = summarize((finding, explain(finding)) for finding in findings.all())
         self.evidence = replace(evidence, topics=topics, groups=totals(consumption), consumption=consumption)
         for invariant in self.by_name.values():
             if invariant.can_finish(evidence):

@@ -1,4 +1,4 @@
-"""The history of each partition: its leaders and their logs, elections, deletions and disk faults.
+"""The timeline of each partition: its leaders and their logs, elections, deletions and disk faults.
 
 A record is identified by its offset and the leader that appended it. It leaves the log in one of three ways: a later
 leader starts without it, the log start offset passes it, or its topic is deleted. (Compaction is checked by key.)

@@ -49,7 +49,7 @@ class Writes:
         """Whether the trace has a client's batch. The first releases did not trace them."""
         self.batches: list[LedgerBatch] = []
         self.latest: LedgerBatch | None = None
-        """The batch that was appended last, which is kept even without a history."""
+        """The batch that was appended last, which is kept even without `keeps_details`."""
         self.discarded: list[LedgerBatch] = []
         """The part of `batches` that was mistaken for retries."""
         self.retried: defaultdict[PartitionLog, dict[LedgerBatch, None]] = defaultdict(dict)

@@ -17,14 +17,14 @@ class Longest(NamedTuple):
     """A subject's longest outage or delay."""
 
     length_us: int
-    doubt: str = ""
+    uncertainty: str = ""
     """Why it may be longer."""
     is_open: bool = False
-    """Whether more time could remove the doubt."""
+    """Whether more time could remove the uncertainty."""
     caveat: str = ""
     """What the measurement leaves out by definition."""
     worst_us: int | None = None
-    """How long it may be despite the doubt, if that is known."""
+    """How long it may be despite the uncertainty, if that is known."""
 
 
 def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
@@ -41,8 +41,8 @@ def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int) ->
         keys = [key for key in cluster.unreadable if name == (key.topic if kind == "topic" else str(key))]
         is_known = bool(keys)
         periods = [period for key in keys for period in cluster.unwritable(key, now_us) + tracker.blocked(key, now_us)]
-    doubt = "" if is_known else f"{shown(name)} was never seen"
-    return _longest_of([period for period in periods if tracker.is_of_experiment(period)], doubt)
+    uncertainty = "" if is_known else f"{shown(name)} was never seen"
+    return _longest_of([period for period in periods if tracker.is_of_experiment(period)], uncertainty)
 
 
 def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
@@ -53,18 +53,20 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int) -> 
     finished_us = [producer.delays.longest_us for producer in producers]
     finished_us += [reader.delays.longest_us for reader in readers]
     length_us = max([0, *finished_us, *(records.longest_us for records in waiting)])
-    doubt = _lack_of_evidence(shown(name), producers, readers)
-    if not doubt and not all(producer.counts_records for producer in producers):
-        doubt = f"only the brokers' times are known for {shown(name)}. Record its history"
-    doubt = doubt or _unknown_send_times(tracker, readers)
-    longest = Longest(length_us, doubt, caveat=_delay_caveat(tracker, shown(name), producers, readers))
-    if doubt:
+    uncertainty = _lack_of_evidence(shown(name), producers, readers)
+    if not uncertainty and not all(producer.counts_records for producer in producers):
+        uncertainty = f"only the brokers' times are known for {shown(name)}. Record its history"
+    uncertainty = uncertainty or _unknown_send_times(tracker, readers)
+    longest = Longest(length_us, uncertainty, caveat=_delay_caveat(tracker, shown(name), producers, readers))
+    if uncertainty:
         return longest
     if any(records.is_overdue for records in waiting):
-        return longest._replace(doubt=f"records of {shown(name)} were still waiting", is_open=True)
+        return longest._replace(uncertainty=f"records of {shown(name)} were still waiting", is_open=True)
     for reader in readers:
         if any(producer.waiting(now_us, reader.topics).is_overdue for producer in tracker.sends.producers.values()):
-            return longest._replace(doubt=f"records for {shown(name)} were still waiting in a producer", is_open=True)
+            return longest._replace(
+                uncertainty=f"records for {shown(name)} were still waiting in a producer", is_open=True
+            )
     return _with_late_reports(longest, shown(name), producers, now_us)
 
 
@@ -76,22 +78,24 @@ def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int)
     producers, readers = _subjects(tracker, kind, name)
     periods = [period for producer in producers for period in producer.periods(now_us)]
     periods += [period for reader in readers for period in tracker.stalls(reader, now_us)]
-    doubt = _lack_of_evidence(shown(name), producers, readers)
-    if not doubt and not all(producer.is_complete for producer in producers):
-        doubt = f"{shown(name)} does not report all of its waits. Record its history, or limit outage(TOPIC)"
-    longest = _longest_of(periods, doubt)._replace(caveat=_outage_caveat(tracker, shown(name), producers, readers))
-    if longest.doubt:
+    uncertainty = _lack_of_evidence(shown(name), producers, readers)
+    if not uncertainty and not all(producer.is_complete for producer in producers):
+        uncertainty = f"{shown(name)} does not report all of its waits. Record its history, or limit outage(TOPIC)"
+    longest = _longest_of(periods, uncertainty)._replace(
+        caveat=_outage_caveat(tracker, shown(name), producers, readers)
+    )
+    if longest.uncertainty:
         return longest
     if any(producer.has_failed_last for producer in producers):
-        return longest._replace(doubt=f"{shown(name)} wrote nothing after a send had failed", is_open=True)
+        return longest._replace(uncertainty=f"{shown(name)} wrote nothing after a send had failed", is_open=True)
     return _with_late_reports(longest, shown(name), producers, now_us)
 
 
-def _longest_of(periods: Sequence[Period], doubt: str) -> Longest:
+def _longest_of(periods: Sequence[Period], uncertainty: str) -> Longest:
     length_us = max((period.length_us for period in periods if period.length_us >= OUTAGE_US), default=0)
     if any(period.is_open for period in periods):
-        return Longest(length_us, doubt or "an outage had not ended", is_open=not doubt)
-    return Longest(length_us, doubt)
+        return Longest(length_us, uncertainty or "an outage had not ended", is_open=not uncertainty)
+    return Longest(length_us, uncertainty)
 
 
 def _lack_of_evidence(name: str, producers: Sequence[ProducerWaits], readers: Sequence[Reader]) -> str:
@@ -121,10 +125,10 @@ def _with_late_reports(longest: Longest, name: str, producers: Sequence[Producer
     unreported_us = max((producer.unreported_us(now_us) for producer in producers), default=0)
     if not unreported_us:
         return longest
-    doubt = f"{name} learns the outcome of a send only when it is polled"
-    doubt += ". Call poll() regularly, and flush() before the check"
+    uncertainty = f"{name} learns the outcome of a send only when it is polled"
+    uncertainty += ". Call poll() regularly, and flush() before the check"
     measured_us = max(longest.length_us, *(producer.delays.longest_us for producer in producers))
-    return longest._replace(doubt=doubt, worst_us=measured_us + unreported_us)
+    return longest._replace(uncertainty=uncertainty, worst_us=measured_us + unreported_us)
 
 
 def _outage_caveat(

@@ -20,6 +20,7 @@ A lost or skipped record becomes a `Finding`. `analysis.causes` explains it, and
     counts       the outcomes, and their totals in a result
     progress     the outcomes for one group in one partition, also while a run continues
     accounting   the final outcomes in logs, groups and share groups
-    history      the same from clients' operations alone, where brokers are not traced
+    checker      the same from clients' histories alone, where brokers are not traced
+    findings     the anomalies, and their occurrences
     evidence     what all of these read
 """

@@ -14,7 +14,7 @@ from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.logs.timeline import Timeline
 from fencepost.analysis.outcomes.counts import GroupRecords, TopicRecords
-from fencepost.analysis.outcomes.history import Findings
+from fencepost.analysis.outcomes.findings import Findings
 from fencepost.analysis.outcomes.scope import CheckScope
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import Traced

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Protocol
 
 from fencepost.analysis.logs.batch import LedgerBatch
-from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.cause_codes import CauseCode
 
 REMOVALS: tuple[CauseCode, ...] = ("retention", "delete-records", "topic-deleted")

@@ -223,7 +223,7 @@ class GroupProgress:
         change, processed = self._first_move, self._cursor.processed.values()
         if change is None and not self._ledger.writes.is_traced and any(processed):  # an old trace has no fetches
             return min(offsets.first for offsets in processed if offsets)
-        # A seek to an offset that was not looked up skips records. Without reports, any late start is a doubt.
+        # A seek to an offset that was not looked up skips records. Without reports, a late start is inconclusive.
         is_seek = change is not None and change.cause == "seek" and not self._was_listed(change)
         is_skip = is_seek and self.is_reported and not self.is_built_in
         start = deleted if change is None or is_skip else change.offset

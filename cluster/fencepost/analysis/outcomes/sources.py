@@ -41,7 +41,7 @@ def _recorded_run(evidence: Evidence) -> RecordedRun:
         since_us=evidence.since_us,
         time_us=evidence.time_us,
         is_running=evidence.is_running,
-        add_doubt=evidence.findings.doubt,
+        add_inconclusive=evidence.findings.add_inconclusive,
     )
 
 
@@ -60,4 +60,4 @@ def _overtaken(evidence: Evidence, sent: SentRecords, logs: FinalLogs) -> Iterat
         if not (sent.covers(late.batch) and sent.covers(late.overtaker)):
             needs_history = evidence.is_running and not late.batch.is_confirmed
             remedy = remedies.WATCH_PRODUCER if needs_history else remedies.READ_BACK
-            yield replace(late, doubt=f"{late.doubt}. {remedy}") if late.doubt else late
+            yield replace(late, uncertainty=f"{late.uncertainty}. {remedy}") if late.uncertainty else late

@@ -101,7 +101,7 @@ class Anomaly:
 
 
 @dataclass(frozen=True, slots=True)
-class HistoryEntry:
+class StoryEntry:
     """One event in the life of a record, `at_s` seconds after the faults began.
 
     `kind` is sent, appended, replicated, acknowledged, failed, unknown, consumed, fault, healed, elected, truncated,
@@ -115,13 +115,13 @@ class HistoryEntry:
 
 
 @dataclass(frozen=True, slots=True)
-class RecordHistory:
+class RecordStory:
     """What happened to one record. It has several offsets if it was stored twice, and none if they are unknown."""
 
     partition: str
     offsets: tuple[int, ...]
     value: str
-    entries: tuple[HistoryEntry, ...]
+    entries: tuple[StoryEntry, ...]
 
     @property
     def subject(self) -> str:
@@ -188,8 +188,8 @@ class RunResult:
     slowest_start_s: float = 0.0
     """The longest time that a broker took from starting to serving during the fault phase."""
 
-    history: RecordHistory | None = None
-    """The history of the first record that was lost, duplicated or reordered. `story` is the same as one line."""
+    history: RecordStory | None = None
+    """The story of the first record that was lost, duplicated or reordered. `story` is the same as one line."""
 
     topics: tuple[TopicResult, ...] = ()
     warnings: tuple[str, ...] = ()
@@ -233,8 +233,8 @@ RESULT_FIELDS = JsonFields(
         ProvenFact: "kind text at_s events",
         UnacknowledgedRecords: """
             client outcome error count first_s last_s waited_s is_at_end shortest_s longest_s stage""",
-        RecordHistory: "partition offsets value entries",
-        HistoryEntry: "at_s kind node text",
+        RecordStory: "partition offsets value entries",
+        StoryEntry: "at_s kind node text",
         TopicResult: """
             topic writable readable unwritable_s unreadable_s acked lost unwritable_until_healed unreadable_until_healed
             unwritable_after_healing_s unreadable_after_healing_s lost_partitions""",

@@ -1,4 +1,4 @@
-"""Build the history of one record from a trace: where it was stored and replicated, and what removed it."""
+"""Build the story of one record from a trace: where it was stored and replicated, and what removed it."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import get_args
 from msgspec import Struct, field
 
 from fencepost.analysis.cluster.event_text import step_text
-from fencepost.analysis.report.result import HistoryEntry, RecordHistory
+from fencepost.analysis.report.result import RecordStory, StoryEntry
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
@@ -48,17 +48,17 @@ _KINDS = get_args(
 
 
 class Story(Struct, frozen=True):
-    """A record's history, if there is one to show."""
+    """A record's story, if there is one to show."""
 
-    history: RecordHistory | None
+    record: RecordStory | None
 
     @property
     def text(self) -> str:
-        """The history on one line."""
-        if self.history is None:
+        """The story on one line."""
+        if self.record is None:
             return ""
-        entries = " · ".join(f"{entry.text} {entry.at_s:.3f}" for entry in self.history.entries)
-        return f"story of {self.history.subject}: {entries}"
+        entries = " · ".join(f"{entry.text} {entry.at_s:.3f}" for entry in self.record.entries)
+        return f"story of {self.record.subject}: {entries}"
 
 
 class ObservedAppend(Struct, frozen=True):
@@ -78,7 +78,7 @@ def build_story(
     observed: ObservedAppend | None = None,
     epochs: Mapping[int, int] | None = None,
 ) -> Story:
-    """Return the history of a value that was seen at the given offsets, in seconds since `start_us`.
+    """Return the story of a value that was seen at the given offsets, in seconds since `start_us`.
 
     The leader epoch of the append distinguishes the record's copies from another record that reuses its offset.
     `epochs` has it by offset, for the copies whose epoch no acknowledgement shows.
@@ -87,10 +87,10 @@ def build_story(
     for offset in offsets:
         epoch = _acknowledged_epoch(trace, partition, offset, value)
         copies.append(_StoredCopy(offset, (epochs or {}).get(offset) if epoch is None else epoch))
-    builder = _HistoryBuilder(partition, copies, value, start_us, observed)
+    builder = _StoryBuilder(partition, copies, value, start_us, observed)
     for traced in select(trace, *_KINDS):
         builder.on_event(traced)
-    return Story(RecordHistory(str(partition), tuple(offsets), value, builder.entries()))
+    return Story(RecordStory(str(partition), tuple(offsets), value, builder.entries()))
 
 
 def _acknowledged_epoch(trace: Iterable[Traced], partition: TopicPartition, offset: int, value: str) -> int | None:
@@ -134,7 +134,7 @@ class _StoredCopy(Struct):
     is_reused: bool = False
 
 
-class _HistoryBuilder:
+class _StoryBuilder:
     def __init__(
         self,
         partition: TopicPartition,
@@ -148,13 +148,13 @@ class _HistoryBuilder:
         self._value = value
         self._start_us = start_us
         self._observed = observed
-        self._entries: list[HistoryEntry] = []
-        self._active_faults: dict[str, HistoryEntry] = {}
+        self._entries: list[StoryEntry] = []
+        self._active_faults: dict[str, StoryEntry] = {}
         self._readers: set[str] = set()
         self._metadata: PartitionMetadataApplied | None = None
 
-    def entries(self) -> tuple[HistoryEntry, ...]:
-        """Return the history, without the faults that came after the last change to the record."""
+    def entries(self) -> tuple[StoryEntry, ...]:
+        """Return the story, without the faults that came after the last change to the record."""
         passive = (*_CIRCUMSTANCES, "replicated", "consumed")
         last = max((index for index, entry in enumerate(self._entries) if entry.kind not in passive), default=0)
         return tuple(
@@ -186,8 +186,8 @@ class _HistoryBuilder:
                 for copy in self._copies:
                     self._on_log(traced, event, copy)
 
-    def _entry(self, traced: Traced, kind: str, node: str, text: str) -> HistoryEntry:
-        return HistoryEntry((traced.time_us - self._start_us) / US_PER_SECOND, kind, node, text)
+    def _entry(self, traced: Traced, kind: str, node: str, text: str) -> StoryEntry:
+        return StoryEntry((traced.time_us - self._start_us) / US_PER_SECOND, kind, node, text)
 
     def _add(self, traced: Traced, kind: str, action: str, node: str = "") -> None:
         if not self._entries:

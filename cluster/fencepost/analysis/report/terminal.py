@@ -18,7 +18,7 @@ from fencepost.analysis.report import harm
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
 from fencepost.analysis.report.observations import in_order, ranked_events
-from fencepost.analysis.report.result import Anomaly, CheckResult, HistoryEntry, RunResult
+from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult, StoryEntry
 from fencepost.analysis.verdicts import BY_NAME, FAIL, FAILS_AS_EXPECTED, PASS, worst
 from fencepost.base.own_clients import READER
 
@@ -31,28 +31,28 @@ _LINES_MAX = 22
 _UNEXPECTED = {"violated": "failed", "holds": "held, but should have failed", "unknown": "could not be decided"}
 _MARKS = {"holds": "✔", "violated": "✖", "unknown": "?"}
 _VIOLATIONS_SHOWN_MAX = 3
-_HISTORY_SHOWN_MAX = 16
+_STORY_SHOWN_MAX = 16
 _EVENTS_SHOWN_MAX = 4
 _MISSING = (*harm.LOSSES, "lost-write", "removed", "group-skip", "share-skip", "share-archived")
 
 
 class _Layout(NamedTuple):
-    """What a result leaves to `--verbose`. No figure of harm is among it, and a lost record keeps its history."""
+    """What a result leaves to `--verbose`. No figure of harm is among it, and a lost record keeps its story."""
 
     is_dense: bool = False
     """No blank line follows the lanes, and a check that went as expected does not count its evidence."""
     has_compact_lanes: bool = False
-    omits_history: bool = False
+    omits_story: bool = False
     omits_events: bool = False
 
 
 _SHORTER_LAYOUTS = (
     _Layout(is_dense=True),
     _Layout(is_dense=True, has_compact_lanes=True),
-    _Layout(omits_history=True),
-    _Layout(is_dense=True, omits_history=True),
-    _Layout(is_dense=True, has_compact_lanes=True, omits_history=True),
-    _Layout(is_dense=True, has_compact_lanes=True, omits_history=True, omits_events=True),
+    _Layout(omits_story=True),
+    _Layout(is_dense=True, omits_story=True),
+    _Layout(is_dense=True, has_compact_lanes=True, omits_story=True),
+    _Layout(is_dense=True, has_compact_lanes=True, omits_story=True, omits_events=True),
 )
 
 
@@ -73,7 +73,7 @@ def _fits(text: str) -> bool:
 
 def _text(result: RunResult, layout: _Layout, verbose: bool) -> str:
     """Return a result in one layout. Events and blank lines are added only while it fits on a screen."""
-    if layout.omits_history and not result.lost:
+    if layout.omits_story and not result.lost:
         result = replace(result, history=None, story="")
     if layout.is_dense:
         checks = (replace(check, evidence_count=0) if check.is_as_expected else check for check in result.checks)
@@ -81,17 +81,15 @@ def _text(result: RunResult, layout: _Layout, verbose: bool) -> str:
     head = [*wrapped(heading(result), 0), *wrapped(summary(result), 2, 2), *_change_lines(result, verbose)]
     head += wrapped(counts_line(result))
     lanes = lane_lines(result, verbose=verbose, is_compact=layout.has_compact_lanes)
-    body = [*_anomaly_lines(result, verbose), *_history_lines(result, verbose), *_record_lines(result, verbose)]
+    body = [*_anomaly_lines(result, verbose), *_story_lines(result, verbose), *_record_lines(result, verbose)]
     end = [*_check_lines(result, verbose), *_note_lines(result)]
     if verbose:
         return _joined([head, lanes, [*_outage_lines(result), *body], end], blank_lines=3)
     body += [line for obstacle in result.obstacles for line in wrapped(obstacle)]
     room = _LINES_MAX - sum(map(len, (head, lanes, body, end)))
     event_room = room - 3 if result.history else max(room - 3, 2)
-    has_loss_history = bool(result.lost and result.history)
-    events = (
-        [] if has_loss_history or layout.omits_events else _event_lines(_fitting(ranked_events(result), event_room))
-    )
+    has_loss_story = bool(result.lost and result.history)
+    events = [] if has_loss_story or layout.omits_events else _event_lines(_fitting(ranked_events(result), event_room))
     if layout.is_dense:
         return "\n".join([*head, *lanes, *events, *body, *end])
     return _joined([head, lanes, [*events, *body], end], blank_lines=room - len(events))
@@ -140,15 +138,15 @@ def _anomaly_lines(result: RunResult, verbose: bool) -> Iterator[str]:
     if has_one_reason and not verbose:
         merged = replace(losses[0], sentence=f"Records lost: permitted, {losses[0].reason}")
         others = [anomaly for anomaly in anomalies if anomaly not in losses]
-        anomalies = [replace(merged, event="") if _is_in_history(merged, result) else merged, *others]
+        anomalies = [replace(merged, event="") if _is_in_story(merged, result) else merged, *others]
     for anomaly in anomalies:
         yield from wrapped(anomaly.sentence)
         if anomaly.event:
             yield from wrapped(f"{anomaly.label}: {anomaly.event}", 4, 6)
 
 
-def _is_in_history(loss: Anomaly, result: RunResult) -> bool:
-    """Whether the only fact behind a loss is an election that the record's history lists too."""
+def _is_in_story(loss: Anomaly, result: RunResult) -> bool:
+    """Whether the only fact behind a loss is an election that the record's story lists too."""
     entries = result.history.entries if result.history and result.replay else ()
     elections_s = [entry.at_s for entry in entries if entry.kind == "elected"]
     return len(loss.proof) == 1 and any(abs(loss.proof[0].at_s - at_s) < 0.001 for at_s in elections_s)
@@ -302,7 +300,7 @@ def _lines_of_check(check: CheckResult, verbose: bool) -> Iterator[str]:
     yield from wrapped(check.caveat if check.outcome == "holds" else "", 4, 6)
 
 
-def _steps_of_loss(entries: Sequence[HistoryEntry]) -> list[HistoryEntry]:
+def _steps_of_loss(entries: Sequence[StoryEntry]) -> list[StoryEntry]:
     """Leave out the repairs, the entries that another one implies, and earlier faults, which have lanes."""
     entries = list(dropwhile(lambda entry: entry.kind == "fault", entries))
     kinds = {entry.kind for entry in entries}
@@ -312,19 +310,19 @@ def _steps_of_loss(entries: Sequence[HistoryEntry]) -> list[HistoryEntry]:
     return [entry for entry in entries if entry.kind not in omitted]
 
 
-def _without_routine(entries: Sequence[HistoryEntry]) -> list[HistoryEntry]:
+def _without_routine(entries: Sequence[StoryEntry]) -> list[StoryEntry]:
     """Leave out replication, and the read at the end of the run."""
     return [entry for entry in entries if entry.kind != "replicated" and entry.node != READER]
 
 
-def _history_lines(result: RunResult, verbose: bool) -> list[str]:
+def _story_lines(result: RunResult, verbose: bool) -> list[str]:
     if result.history is None:
         return wrapped(result.story)  # runs saved by earlier releases have only `story`
-    chosen: Sequence[HistoryEntry] = result.history.entries
+    chosen: Sequence[StoryEntry] = result.history.entries
     if result.replay and not verbose:  # a test's message has no --verbose
         chosen = _steps_of_loss(chosen) if result.lost else _without_routine(chosen)
     entries = [wrapped(f"{entry.at_s:7.3f}s  {entry.text}", 3, 13) for entry in chosen]
-    if not verbose and len(entries) > _HISTORY_SHOWN_MAX + 1:
-        half = _HISTORY_SHOWN_MAX // 2
+    if not verbose and len(entries) > _STORY_SHOWN_MAX + 1:
+        half = _STORY_SHOWN_MAX // 2
         entries[half:-half] = [[f"{'':13}… {len(entries) - 2 * half} more events"]]
     return [*wrapped(f"History of {result.history.subject}:"), *(line for entry in entries for line in entry)]

@@ -19,10 +19,10 @@ from fencepost.lab.text_files import file_lines, plain_or_gzipped
 from fencepost.runtime.collector import ProcessKind, tune_collector
 
 if TYPE_CHECKING:
-    from fencepost.analysis.causes.judgement import Judgement
+    from fencepost.analysis.causes.summary import AnomalySummary
     from fencepost.analysis.cluster.setting import Setting
-    from fencepost.analysis.outcomes.history import HistoryReader, HistoryReport
-    from fencepost.analysis.outcomes.history.operations import HistoryOperation
+    from fencepost.analysis.outcomes.checker import HistoryReader, HistoryReport
+    from fencepost.analysis.outcomes.checker.operations import HistoryOperation
     from fencepost.analysis.verdicts import VerdictWords
 
 
@@ -71,10 +71,10 @@ def check(
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
 ) -> None:
     """Find the anomalies in a client history, and say which of them its configuration permits."""
-    from fencepost.analysis.causes.judgement import weigh
+    from fencepost.analysis.causes.summary import summarize_history
     from fencepost.analysis.cluster.setting import SettingError, setting_from_json
     from fencepost.analysis.logs.timeline import DiskFault
-    from fencepost.analysis.outcomes.history import HistoryError, HistoryReader, check_history
+    from fencepost.analysis.outcomes.checker import HistoryError, HistoryReader, check_history
 
     tune_collector(ProcessKind.BULK)  # collection would take a third of the time
     reader = HistoryReader()
@@ -95,31 +95,31 @@ def check(
         _exit_with_problem(file, str(error))
     for warning in _unused_names(setting, operations):
         say(f"{file}: {warning}")
-    judgements = weigh(report, setting, lambda _: DiskFault(power_losses, damaged_disks))
-    verdict, reason = _verdict(report, judgements)
+    summaries = summarize_history(report, setting, lambda _: DiskFault(power_losses, damaged_disks))
+    verdict, reason = _verdict(report, summaries)
     if as_json:
-        print(json.dumps(_to_json(file, report, judgements, verdict)))
+        print(json.dumps(_to_json(file, report, summaries, verdict)))
     else:
-        print(_text(file, report, judgements, verdict))
+        print(_text(file, report, summaries, verdict))
         print(verdict.closing_line(reason))
     raise typer.Exit(verdict.exit_code)
 
 
-def _verdict(report: HistoryReport, judgements: tuple[Judgement, ...]) -> tuple[VerdictWords, str]:
+def _verdict(report: HistoryReport, summaries: tuple[AnomalySummary, ...]) -> tuple[VerdictWords, str]:
     """Return the verdict and its reason. A history without a final read, or without records, is inconclusive."""
     from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS
 
-    if forbidden := dict.fromkeys(one.anomaly for one in judgements if not one.permitted):
+    if forbidden := dict.fromkeys(one.anomaly for one in summaries if not one.permitted):
         return FAIL, f"the configuration does not permit {', '.join(forbidden)}."
     if not (report.has_final_reading and (report.acked or report.read)):
         return INCONCLUSIVE, "the history has too little evidence."
-    return PASS, "the configuration permits these anomalies." if judgements else "the history is consistent."
+    return PASS, "the configuration permits these anomalies." if summaries else "the history is consistent."
 
 
 def _check_setting(reader: HistoryReader) -> None:
     """Validate the history's setting before options are merged in. Raises HistoryError with the line number."""
     from fencepost.analysis.cluster.setting import SettingError, setting_from_json
-    from fencepost.analysis.outcomes.history import HistoryError
+    from fencepost.analysis.outcomes.checker import HistoryError
 
     try:
         setting_from_json(reader.setting or {"type": "setting"})
@@ -156,19 +156,19 @@ def _exit_with_problem(file: Path, problem: str) -> None:
     raise typer.Exit(USAGE)
 
 
-def _text(file: Path, report: HistoryReport, judgements: tuple[Judgement, ...], verdict: VerdictWords) -> str:
+def _text(file: Path, report: HistoryReport, summaries: tuple[AnomalySummary, ...], verdict: VerdictWords) -> str:
     lines = [
         f"{verdict.check.upper()}  {file}  {report.operations} operations",
         f"  sent {report.sent} · acked {report.acked} · failed {report.failed} · unknown {report.unknown}"
         f"      read {report.read} · worst lag {report.worst_realtime_lag_us / 1e6:.3f}s",
     ]
-    if judgements:
-        width = max(len(judgement.anomaly) for judgement in judgements)
+    if summaries:
+        width = max(len(summary.anomaly) for summary in summaries)
         lines.append(f"  {'ANOMALY':{width}}  {'COUNT':>6}  VERDICT")
-        for judgement in judgements:
-            label = "permitted" if judgement.permitted else "not permitted"
-            lines.append(f"  {judgement.anomaly:{width}}  {judgement.count:6}  {label}: {judgement.reason}")
-            lines.append(f"  {'':{width}}  {'':6}    first: {judgement.first}")
+        for summary in summaries:
+            label = "permitted" if summary.permitted else "not permitted"
+            lines.append(f"  {summary.anomaly:{width}}  {summary.count:6}  {label}: {summary.reason}")
+            lines.append(f"  {'':{width}}  {'':6}    first: {summary.first}")
     else:
         lines.append("  no anomaly was found")
     if not report.has_final_reading:
@@ -179,7 +179,7 @@ def _text(file: Path, report: HistoryReport, judgements: tuple[Judgement, ...], 
 
 
 def _to_json(
-    file: Path, report: HistoryReport, judgements: tuple[Judgement, ...], verdict: VerdictWords
+    file: Path, report: HistoryReport, summaries: tuple[AnomalySummary, ...], verdict: VerdictWords
 ) -> dict[str, Any]:
     return {
         "history": str(file),
@@ -192,5 +192,5 @@ def _to_json(
         "read": report.read,
         "has_final_reading": report.has_final_reading,
         "worst_realtime_lag_us": report.worst_realtime_lag_us,
-        "anomalies": [judgement.to_json() for judgement in judgements],
+        "anomalies": [summary.to_json() for summary in summaries],
     }

@@ -16,7 +16,7 @@ from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.variant_pool import Finished
 from fencepost.importer.survival.exports import findings_html, findings_json, reassignment_json, run_json
-from fencepost.importer.survival.findings import Survey
+from fencepost.importer.survival.findings import SurvivalResults
 from fencepost.importer.survival.summary import summarize
 
 _FAILURES_IN_FULL_MAX = 6
@@ -27,21 +27,21 @@ _PLAN_FILE = "reassignment.json"
 class FindingsOutput(ResultOutput):
     """For a large cluster, the findings replace the text of each run. For a small one, they follow it."""
 
-    survey: Survey
+    survival: SurvivalResults
     _has_findings: bool = False
 
     @property
     def _is_brief(self) -> bool:
-        imported = self.survey.cluster.imported
+        imported = self.survival.cluster.imported
         is_large = bool(imported.topics) or len(imported.failures) > _FAILURES_IN_FULL_MAX
         return is_large and self.compares_variants and not (self.verbose or self.as_json)
 
     def add(self, finished: Finished) -> None:
-        result, imported = finished.result, self.survey.cluster.imported
+        result, imported = finished.result, self.survival.cluster.imported
         assert finished.observation is not None
-        column = self.survey.add(result.variant or "", finished.observation)
+        column = self.survival.add(result.variant or "", finished.observation)
         if self.as_json and column is not None:
-            print(json.dumps(run_json(self.survey, result, column)), flush=True)
+            print(json.dumps(run_json(self.survival, result, column)), flush=True)
             self.results.append(result)
         elif self._is_brief and result.variant in (None, *imported.failures, *imported.fixes):
             self._print_briefly(result)
@@ -63,15 +63,15 @@ class FindingsOutput(ResultOutput):
     def finish(self, saved: SavedRuns | None) -> None:
         if not self._is_brief:
             super().finish(saved)
-        if not self.survey.columns:
+        if not self.survival.columns:
             return
-        findings = self.survey.findings()
-        self._has_findings = bool(findings or self.survey.without_quorum)
-        described, plan = summarize(self.survey, findings), reassignment_json(self.survey, findings)
+        findings = self.survival.findings()
+        self._has_findings = bool(findings or self.survival.without_quorum)
+        described, plan = summarize(self.survival, findings), reassignment_json(self.survival, findings)
         place = "is written only with a saved run."
         if saved is not None:
-            documents = {"findings.json": findings_json(self.survey, findings), _PLAN_FILE: plan}
-            if saved.add_findings(findings_html(self.survey, described), documents):
+            documents = {"findings.json": findings_json(self.survival, findings), _PLAN_FILE: plan}
+            if saved.add_findings(findings_html(self.survival, described), documents):
                 place = f"(not applied): {saved.place / _PLAN_FILE}"
         if not self.as_json:
             print(f"\n{shown(described.text())}", flush=True)

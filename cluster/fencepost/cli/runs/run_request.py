@@ -78,9 +78,9 @@ class RunRequest:
         if any(plan.scenario.imported is None for plan in self.plans):
             return ResultOutput(runs=len(self.plans), **options)
         from fencepost.cli.runs.findings_output import FindingsOutput
-        from fencepost.importer.survival.findings import Survey
+        from fencepost.importer.survival.findings import SurvivalResults
 
-        return FindingsOutput(runs=len(self.plans), survey=Survey(self.plans[0]), **options)
+        return FindingsOutput(runs=len(self.plans), survival=SurvivalResults(self.plans[0]), **options)
 
     def _run_variants(self, saved: SavedRuns | None, output: ResultOutput) -> tuple[int, str]:
         (backend,) = self.backends

@@ -1,1 +1,1 @@
-"""Which topics of an imported cluster survive which failure, why not, and what would cure that."""
+"""Which topics of an imported cluster survive which failure, why not, and what would fix that."""

@@ -10,20 +10,20 @@ from fencepost.analysis.report import RunResult, TopicResult
 from fencepost.analysis.report.html.templates import environment
 from fencepost.analysis.report.result import RESULT_FIELDS
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
-from fencepost.importer.survival.findings import Finding, Survey
+from fencepost.importer.survival.findings import Finding, SurvivalResults
 from fencepost.importer.survival.matrix import Column
 from fencepost.importer.survival.observation import EFFECTS, Impact, worst
 from fencepost.importer.survival.summary import Summary
 
 
-def run_json(survey: Survey, result: RunResult, column: Column) -> dict[str, Any]:
+def run_json(results: SurvivalResults, result: RunResult, column: Column) -> dict[str, Any]:
     """Return a run's JSON with every real topic. Only a simulated topic has counts of records."""
     measured = {each.topic: each for each in result.topics}
     rows = {name: RESULT_FIELDS.object_of(each) for name, each in measured.items()}
     for name, impact in column.topics.items():
         if name in INTERNAL_TOPICS:
             continue
-        is_inferred = not survey.cluster.topics[name].is_simulated or name not in rows or impact.is_out_of_sync
+        is_inferred = not results.cluster.topics[name].is_simulated or name not in rows or impact.is_out_of_sync
         row = _inferred(name, impact, measured.get(name)) if is_inferred else rows[name]
         partitions = list(column.harmed.get(name, ()))
         rows[name] = row | {"effect": impact.effect, "harmed_partitions": partitions, "inferred": is_inferred}
@@ -49,7 +49,7 @@ def _inferred(name: str, impact: Impact, measured: TopicResult | None) -> dict[s
     return RESULT_FIELDS.object_of(row) | {"acked": measured.acked, "lost": lost}
 
 
-def findings_json(survey: Survey, findings: Sequence[Finding]) -> dict[str, Any]:
+def findings_json(results: SurvivalResults, findings: Sequence[Finding]) -> dict[str, Any]:
     """Return the findings, and the effect of each failure on each topic."""
     return {
         "findings": [
@@ -58,55 +58,55 @@ def findings_json(survey: Survey, findings: Sequence[Finding]) -> dict[str, Any]
                 "cause": each.cause.code,
                 "topics": each.topics,
                 "configs": {
-                    name: {"min.insync.replicas": cure.min_isr} for name, cure in each.cures.items() if cure.min_isr
+                    name: {"min.insync.replicas": fix.min_isr} for name, fix in each.fixes.items() if fix.min_isr
                 },
-                "uncured": each.uncured,
+                "uncured": each.unfixed,
             }
             for each in findings
         ],
-        "failures": {each.name: {"kind": each.kind, "variant": each.variant} for each in survey.columns},
-        "not_run": survey.missing,
-        "without_quorum": survey.without_quorum,
-        "loss_settings": survey.loss_settings(),
-        "assumptions": survey.cluster.imported.assumptions,
-        "not_understood": survey.cluster.imported.not_understood,
+        "failures": {each.name: {"kind": each.kind, "variant": each.variant} for each in results.columns},
+        "not_run": results.missing,
+        "without_quorum": results.without_quorum,
+        "loss_settings": results.loss_settings(),
+        "assumptions": results.cluster.imported.assumptions,
+        "not_understood": results.cluster.imported.not_understood,
         "topics": {
-            name: {each.name: each.topics[name].effect for each in survey.columns} for name in survey.cluster.topics
+            name: {each.name: each.topics[name].effect for each in results.columns} for name in results.cluster.topics
         },
     }
 
 
-def reassignment_json(survey: Survey, findings: Sequence[Finding]) -> dict[str, Any] | None:
+def reassignment_json(results: SurvivalResults, findings: Sequence[Finding]) -> dict[str, Any] | None:
     """Return the plan for `kafka-reassign-partitions`, or None if no topic with a known placement needs one."""
-    ids = {name: name.removeprefix("b") for name in survey.cluster.racks}
+    ids = {name: name.removeprefix("b") for name in results.cluster.racks}
     if not all(each.isdecimal() for each in ids.values()):  # the user has added or renamed a broker
         return None
-    cures = {name: cure for each in findings for name, cure in each.cures.items() if survey.can_plan(name, cure)}
+    fixes = {name: fix for each in findings for name, fix in each.fixes.items() if results.can_plan(name, fix)}
     partitions = [
         {"topic": name, "partition": index, "replicas": [int(ids[broker]) for broker in replicas]}
-        for name in sorted(cures)
-        for index, replicas in cures[name].moved.items()
+        for name in sorted(fixes)
+        for index, replicas in fixes[name].moved.items()
     ]
     return {"version": 1, "partitions": partitions} if partitions else None
 
 
-def findings_html(survey: Survey, summary: Summary) -> str:
+def findings_html(results: SurvivalResults, summary: Summary) -> str:
     """Return the summary and the matrix, whose worst topics come first. All names are escaped."""
 
     def rank(name: str) -> int:
         return -EFFECTS.index(
-            worst(each.topics[name] for each in survey.columns if each.kind not in ("power", "disk")).effect
+            worst(each.topics[name] for each in results.columns if each.kind not in ("power", "disk")).effect
         )
 
     cells: dict[Impact, int] = {}  # few cells differ, so the rows refer to them by number
     rows = [
-        [name, [cells.setdefault(each.topics[name], len(cells)) for each in survey.columns]]
-        for name in sorted(survey.cluster.topics, key=rank)
+        [name, [cells.setdefault(each.topics[name], len(cells)) for each in results.columns]]
+        for name in sorted(results.cluster.topics, key=rank)
     ]
     matrix = {
-        "failures": [each.name for each in survey.columns],
+        "failures": [each.name for each in results.columns],
         "cells": [{"effect": each.effect, "seconds": ceil(each.unwritable_s)} for each in cells],
         "rows": rows,
     }
     template = environment(__package__).get_template("findings.html")
-    return template.render(name=survey.name, summary=summary, matrix=matrix)
+    return template.render(name=results.name, summary=summary, matrix=matrix)

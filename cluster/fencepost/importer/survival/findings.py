@@ -1,4 +1,4 @@
-"""Groups the topics that do not survive by what happens to them and why, and finds their cures."""
+"""Groups the topics that do not survive by what happens to them and why, and finds their fixes."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
-from fencepost.importer.survival.cures import Cure, CurePlanner, Weakness, weakness_of
+from fencepost.importer.survival.fix_planner import Fix, FixPlanner, Weakness, weakness_of
 from fencepost.importer.survival.matrix import Column, columns_of, failure_name
 from fencepost.importer.survival.observation import EFFECTS, Effect, Observation
 from fencepost.importer.survival.real_cluster import RealCluster, RealTopic
@@ -30,14 +30,14 @@ class Finding:
     cause: Cause
     is_internal: bool
     topics: dict[str, dict[str, list[int]]] = field(default_factory=dict)
-    cures: dict[str, Cure] = field(default_factory=dict)
-    """For the topics that a config or a reassignment cures."""
+    fixes: dict[str, Fix] = field(default_factory=dict)
+    """For the topics that a config or a reassignment fixes."""
 
-    uncured: list[str] = field(default_factory=list)
+    unfixed: list[str] = field(default_factory=list)
     """The failures that one of those topics still does not survive."""
 
 
-class Survey:
+class SurvivalResults:
     """Collects the runs of an imported scenario. `plan` is the first of them. Raises ScenarioError."""
 
     def __init__(self, plan: Plan) -> None:
@@ -46,7 +46,7 @@ class Survey:
         self.name = plan.scenario.name
         self.columns: list[Column] = []
         self.fixes: dict[str, bool] = {}
-        """For each failure that was repeated with the cures, whether all simulated topics survived."""
+        """For each failure that was repeated with the fixes, whether all simulated topics survived."""
         self.has_unsafe_acks = any(str(client.acks) in ("0", "1") for client in plan.clients.values())
 
     def add(self, variant: str, seen: Observation) -> Column | None:
@@ -112,12 +112,12 @@ class Survey:
         findings = sorted(
             found.values(), key=lambda each: (-EFFECTS.index(each.effect), not each.is_internal, -len(each.topics))
         )
-        self._add_cures([each for each in findings if each.cause.replicas])
+        self._add_fixes([each for each in findings if each.cause.replicas])
         return findings
 
-    def can_plan(self, topic: str, cure: Cure) -> bool:
-        """Whether a cure's reassignment is valid in the real cluster, because it rests on no assumption."""
-        brokers = {broker for replicas in cure.moved.values() for broker in replicas}
+    def can_plan(self, topic: str, fix: Fix) -> bool:
+        """Whether a fix's reassignment is valid in the real cluster, because it rests on no assumption."""
+        brokers = {broker for replicas in fix.moved.values() for broker in replicas}
         return topic not in self.cluster.assumed and brokers.isdisjoint(self.cluster.imported.assumed_brokers)
 
     def _cause(self, column: Column, effect: Effect, topic: str, index: int) -> Cause:
@@ -143,37 +143,37 @@ class Survey:
             return Cause(weakness, len(replicas), min_isr)
         return Cause("no-controller" if column.observation.has_lost_quorum else "unknown")
 
-    def _add_cures(self, findings: Sequence[Finding]) -> None:
+    def _add_fixes(self, findings: Sequence[Finding]) -> None:
         topics, hits = self.cluster.topics, {column.name: column.hits for column in self.columns}
         lagging = (each for topic in topics.values() for each in topic.out_of_sync.values())
         avoided = set(self.cluster.imported.assumed_brokers).union(*lagging)
         partitions = (each for topic in topics.values() for each in topic.partitions)
-        planner = CurePlanner(self.cluster.racks, partitions, avoided)
+        planner = FixPlanner(self.cluster.racks, partitions, avoided)
         names = sorted({name for finding in findings for name in finding.topics})
-        cures = {name: planner.cure(topics[name].partitions, topics[name].min_isr) for name in names}
+        fixes = {name: planner.plan(topics[name].partitions, topics[name].min_isr) for name in names}
         for finding in findings:
             for name, failures in finding.topics.items():
                 real = topics[name]
                 if all(
-                    cures[name].cures(index, real.partitions[index], real.min_isr, hits[failure])
+                    fixes[name].is_enough(index, real.partitions[index], real.min_isr, hits[failure])
                     for failure, indexes in failures.items()
                     for index in indexes
                 ):
-                    finding.cures[name] = cures[name]
-            finding.uncured = [
+                    finding.fixes[name] = fixes[name]
+            finding.unfixed = [
                 column.name
                 for column in self.of_kind("broker", "rack")
-                if not all(_survives(column, topics[name], cure) for name, cure in finding.cures.items())
+                if not all(_survives(column, topics[name], fix) for name, fix in finding.fixes.items())
             ]
 
 
-def _survives(column: Column, real: RealTopic, cure: Cure) -> bool:
-    """Whether a cured topic survives. Without a controller, a lost replica never leaves the ISR."""
+def _survives(column: Column, real: RealTopic, fix: Fix) -> bool:
+    """Whether a fixed topic survives. Without a controller, a lost replica never leaves the ISR."""
     for index, replicas in enumerate(real.partitions):
-        if column.hits.keys().isdisjoint(cure.moved.get(index, replicas)):
+        if column.hits.keys().isdisjoint(fix.moved.get(index, replicas)):
             continue
         lost = {*column.hits, *real.out_of_sync.get(index, ())}
-        if column.observation.has_lost_quorum or not cure.cures(index, replicas, real.min_isr, lost):
+        if column.observation.has_lost_quorum or not fix.is_enough(index, replicas, real.min_isr, lost):
             return False
     return True
 

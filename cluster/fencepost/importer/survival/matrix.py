@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import cache
 
 from fencepost.importer.survival.classes import Hits, Replicas, Settings, class_of
-from fencepost.importer.survival.cures import weakness_of
+from fencepost.importer.survival.fix_planner import weakness_of
 from fencepost.importer.survival.observation import UNAFFECTED, UNKNOWN, Impact, Observation, worst
 from fencepost.importer.survival.real_cluster import RealCluster, RealTopic
 from fencepost.scenario.language.keys.imported import FailureKind

@@ -10,8 +10,8 @@ from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.layout import wrapped
 from fencepost.importer.survival.classes import INTERNAL_TOPICS
-from fencepost.importer.survival.cures import weakness_of
-from fencepost.importer.survival.findings import Finding, Survey
+from fencepost.importer.survival.findings import Finding, SurvivalResults
+from fencepost.importer.survival.fix_planner import weakness_of
 from fencepost.importer.survival.matrix import Column
 from fencepost.importer.survival.real_cluster import RealTopic
 
@@ -93,64 +93,64 @@ class Summary:
         return "\n".join(lines).replace(_NO_BREAK, " ").strip()
 
 
-def summarize(survey: Survey, findings: Sequence[Finding]) -> Summary:
+def summarize(results: SurvivalResults, findings: Sequence[Finding]) -> Summary:
     """Describe the failures that have run."""
     weak = {name for finding in findings for name in finding.topics}
-    remarks = [*_cluster_remarks(survey), *_other_topics(survey, weak), *_other_coordinators(survey, weak)]
-    remarks += [*_restart(survey, weak), *_power_loss(survey)]
+    remarks = [*_cluster_remarks(results), *_other_topics(results, weak), *_other_coordinators(results, weak)]
+    remarks += [*_restart(results, weak), *_power_loss(results)]
     for has_worked, share in ((True, "all"), (False, "not all")):
-        if failures := [name for name, outcome in survey.fixes.items() if outcome == has_worked]:
+        if failures := [name for name, outcome in results.fixes.items() if outcome == has_worked]:
             remarks.append(f"With the fixes, {share} simulated topics survive the loss of {' or '.join(failures)}.")
-    if weak & survey.cluster.assumed:
+    if weak & results.cluster.assumed:
         remarks.append(
             "The placement of topics with a * is assumed. For their real brokers and a "
             "reassignment plan, also import the output of kafka-topics --describe."
         )
-    unplanned = {name for each in findings for name, cure in each.cures.items() if not survey.can_plan(name, cure)}
-    if unplanned := unplanned - survey.cluster.assumed:
+    unplanned = {name for each in findings for name, fix in each.fixes.items() if not results.can_plan(name, fix)}
+    if unplanned := unplanned - results.cluster.assumed:
         remarks.append(
             f"No reassignment is planned for {_topics(len(unplanned))}, because the input lacks the ID of a broker. "
             "Import the server.properties of each broker too."
         )
-    if survey.missing:
-        remarks.append(f"{count(len(survey.missing), 'other failure')} did not run. --all-variants runs them all.")
-    paragraphs = [*_quorum_paragraph(survey), *(_paragraph(survey, finding) for finding in findings)]
-    return Summary(_headline(survey), paragraphs, remarks, _caveats(survey))
+    if results.missing:
+        remarks.append(f"{count(len(results.missing), 'other failure')} did not run. --all-variants runs them all.")
+    paragraphs = [*_quorum_paragraph(results), *(_paragraph(results, finding) for finding in findings)]
+    return Summary(_headline(results), paragraphs, remarks, _caveats(results))
 
 
-def _caveats(survey: Survey) -> dict[str, list[str]]:
+def _caveats(results: SurvivalResults) -> dict[str, list[str]]:
     settings = []
-    for setting, names in survey.loss_settings().items():
+    for setting, names in results.loss_settings().items():
         more = f" and {len(names) - _ALL_TOPICS_NAMED_MAX:,} more" if len(names) > _ALL_TOPICS_NAMED_MAX else ""
         settings.append(f"{setting} {_LOSS_SETTINGS[setting]}: {', '.join(names[:_ALL_TOPICS_NAMED_MAX])}{more}")
-    if survey.has_unsafe_acks:
+    if results.has_unsafe_acks:
         settings.append("With acks=0 or acks=1, producers do not wait until their records are replicated.")
     lists = {
         "Settings that allow a loss of acknowledged records": settings,
-        "These results rest on assumptions": survey.cluster.imported.assumptions,
-        "Parts of the input were not applied, and could change these results": survey.cluster.imported.not_understood,
+        "These results rest on assumptions": results.cluster.imported.assumptions,
+        "Parts of the input were not applied, and could change these results": results.cluster.imported.not_understood,
     }
     return {heading: items for heading, items in lists.items() if items}
 
 
-def _losses(survey: Survey) -> Iterator[tuple[str, list[Column]]]:
+def _losses(results: SurvivalResults) -> Iterator[tuple[str, list[Column]]]:
     """Yield the failures of each kind that has run, smallest kind first, with words for losing any of them."""
     for kind, what in _LOSSES.items():
-        if columns := survey.of_kind(kind):
-            is_complete = all(survey.cluster.imported.failures[variant] != kind for variant in survey.missing)
+        if columns := results.of_kind(kind):
+            is_complete = all(results.cluster.imported.failures[variant] != kind for variant in results.missing)
             is_as_imported = kind == "rack" or all(len(column.hits) == 1 for column in columns)
             lost = what if is_complete and is_as_imported else " or ".join(column.name for column in columns)
             yield f"the loss of {lost}", columns
 
 
-def _headline(survey: Survey) -> list[str]:
+def _headline(results: SurvivalResults) -> list[str]:
     """State what stops, and then what does not. Each harm is named with the smallest loss that causes it."""
-    total = len(_user_topics(survey.cluster.topics))
+    total = len(_user_topics(results.cluster.topics))
     harms: list[str] = []
     all_clear: list[str] = []
     counted: set[str] = set()
     stopped: set[str] = set()
-    for loss, columns in _losses(survey):
+    for loss, columns in _losses(results):
         names = {name for column in columns for name in column.harmed}
         harmed = _user_topics(names) - counted
         if harmed:
@@ -166,25 +166,25 @@ def _headline(survey: Survey) -> list[str]:
         if services := [service for service in services if service not in stopped]:
             harms.append(f"{listed(services).capitalize()} stop with {loss}.")
         stopped.update(services)
-    if all_clear and survey.cluster.imported.not_understood:
+    if all_clear and results.cluster.imported.not_understood:
         all_clear.append("Some of the input was not understood: see below.")
-    elif all_clear and survey.cluster.imported.assumptions:
+    elif all_clear and results.cluster.imported.assumptions:
         all_clear.append("That rests on the assumptions below.")
     return [*harms, *all_clear]
 
 
-def _quorum_paragraph(survey: Survey) -> Iterator[Paragraph]:
-    if survey.without_quorum:
+def _quorum_paragraph(results: SurvivalResults) -> Iterator[Paragraph]:
+    if results.without_quorum:
         yield Paragraph(
             "The controllers lose their quorum, so no leader fails over, no ISR changes, and no topic can be created",
-            [f"without {name}" for name in survey.without_quorum],
+            [f"without {name}" for name in results.without_quorum],
             "Fix: run three or five controllers, with fewer than half of them in any rack.",
         )
 
 
-def _other_coordinators(survey: Survey, weak: set[str]) -> Iterator[str]:
-    losses = [(loss, columns) for loss, columns in _losses(survey) if columns[0].kind != "controller"]
-    unharmed = [name for name in _DEPENDENTS if name in survey.cluster.topics and name not in weak]
+def _other_coordinators(results: SurvivalResults, weak: set[str]) -> Iterator[str]:
+    losses = [(loss, columns) for loss, columns in _losses(results) if columns[0].kind != "controller"]
+    unharmed = [name for name in _DEPENDENTS if name in results.cluster.topics and name not in weak]
     known = [
         name
         for name in unharmed
@@ -197,12 +197,12 @@ def _other_coordinators(survey: Survey, weak: set[str]) -> Iterator[str]:
         clients = listed([names[name] for name in known]).capitalize()
         yield f"{clients} survive {' and '.join(loss for loss, _ in losses)}, if their topics do."
         for name in known:
-            if (topic := survey.cluster.topics[name]).is_derived:
+            if (topic := results.cluster.topics[name]).is_derived:
                 replicas = count(len(topic.partitions[0]), "replica")
                 yield f"That assumes {replicas} and a minimum of {topic.min_isr} in sync for {name}."
 
 
-def _paragraph(survey: Survey, finding: Finding) -> Paragraph:
+def _paragraph(results: SurvivalResults, finding: Finding) -> Paragraph:
     size, names = len(finding.topics), sorted(finding.topics)
     effect = noun_for(size, *_VERBS[finding.effect])
     cause = _CAUSES[finding.cause.code].format(
@@ -212,10 +212,10 @@ def _paragraph(survey: Survey, finding: Finding) -> Paragraph:
     if finding.is_internal:
         consequences = [_CONSEQUENCES[name][finding.effect == "loses-records"] for name in names]
         heading += f". Then {', and '.join(consequences)}"
-    if size > _ALL_TOPICS_NAMED_MAX and size == len(_user_topics(survey.cluster.topics)):
+    if size > _ALL_TOPICS_NAMED_MAX and size == len(_user_topics(results.cluster.topics)):
         topics = ["All topics. The report and --json have the brokers of each."]
     else:
-        topics = [f"{name}{'*' if name in survey.cluster.assumed else ''} ({_where(finding, name)})" for name in names]
+        topics = [f"{name}{'*' if name in results.cluster.assumed else ''} ({_where(finding, name)})" for name in names]
     return Paragraph(heading, topics, _ADVICE.get(finding.cause.code) or _fix(finding))
 
 
@@ -233,22 +233,22 @@ def _partitions(indexes: Sequence[int]) -> str:
 
 
 def _fix(finding: Finding) -> str:
-    is_placement, cures = finding.cause.code == "shared-rack", finding.cures.values()
-    changes = [f"set min.insync.replicas={value}" for value in sorted({each.min_isr for each in cures if each.min_isr})]
-    if moved := [replicas for cure in cures for replicas in cure.moved.values()]:
+    is_placement, fixes = finding.cause.code == "shared-rack", finding.fixes.values()
+    changes = [f"set min.insync.replicas={value}" for value in sorted({each.min_isr for each in fixes if each.min_isr})]
+    if moved := [replicas for fix in fixes for replicas in fix.moved.values()]:
         size = max(map(len, moved))
         where = f"to {size} replicas" if size > finding.cause.replicas else "across the racks"
         changes.append(f"reassign {count(len(moved), 'partition')} {where}")
-    if len(cures) < len(finding.topics):
+    if len(fixes) < len(finding.topics):
         changes.append(f"add a {'rack' if is_placement else 'broker'}, and put replicas there")
-    limit = f" That is not enough for the loss of {' or '.join(finding.uncured)}." if finding.uncured else ""
+    limit = f" That is not enough for the loss of {' or '.join(finding.unfixed)}." if finding.unfixed else ""
     return f"Fix: {listed(changes)}.{limit}"
 
 
-def _cluster_remarks(survey: Survey) -> Iterator[str]:
-    if names := [column.name for column in survey.columns if column.observation.has_stalled_clients]:
+def _cluster_remarks(results: SurvivalResults) -> Iterator[str]:
+    if names := [column.name for column in results.columns if column.observation.has_stalled_clients]:
         yield f"Clients stay stalled although their partitions are available, in these failures: {', '.join(names)}."
-    if names := [name for name, real in survey.cluster.topics.items() if _was_down(real)]:
+    if names := [name for name, real in results.cluster.topics.items() if _was_down(real)]:
         yield f"These topics had too few replicas in sync for acks=all even at the import: {', '.join(names)}."
 
 
@@ -256,15 +256,15 @@ def _was_down(real: RealTopic) -> bool:
     return any(weakness_of(real.partitions[index], real.min_isr, own) for index, own in real.out_of_sync.items())
 
 
-def _other_topics(survey: Survey, weak: set[str]) -> Iterator[str]:
-    losses = survey.of_kind("broker", "controller", "rack")
-    checked = [*losses, *survey.of_kind("restart")]
+def _other_topics(results: SurvivalResults, weak: set[str]) -> Iterator[str]:
+    losses = results.of_kind("broker", "controller", "rack")
+    checked = [*losses, *results.of_kind("restart")]
     if unknown := _unknown(checked) - weak:
         yield (
             f"The result of {_topics(len(unknown))} is unknown: a run was inconclusive, or wrote to no partition like "
             "theirs. After a change to a topic that stands for others, change the input and import it again."
         )
-    others = _user_topics(survey.cluster.topics) - weak - unknown
+    others = _user_topics(results.cluster.topics) - weak - unknown
     if losses and others:
         longest_s = max(column.topics[name].unwritable_s for column in losses for name in others)
         article = "the other" if _user_topics(weak) or unknown else "the"
@@ -274,18 +274,18 @@ def _other_topics(survey: Survey, weak: set[str]) -> Iterator[str]:
         else:
             yield f"For {subject}, no interruption of writes was measured."
     has_loss = any(
-        each.loses_records for column in (*checked, *survey.of_kind("disk")) for each in column.topics.values()
+        each.loses_records for column in (*checked, *results.of_kind("disk")) for each in column.topics.values()
     )
     if checked and not has_loss and not _unknown(checked):
         has_exception = any(
             each.loses_records or each.is_unknown
-            for column in survey.of_kind("power")
+            for column in results.of_kind("power")
             for each in column.topics.values()
         )
         yield f"No acknowledged record was lost{' while the cluster had power' if has_exception else ''}."
     if any(each.is_out_of_sync and each.stays_unreadable for column in losses for each in column.topics.values()):
         yield "An unclean election of a replica that is out of sync would lose records."
-    for column in survey.of_kind("disk"):
+    for column in results.of_kind("disk"):
         harmed = sum(any(each.harms for each in own) for own in column.observation.by_topic.values())
         impacts = (each for own in column.observation.by_topic.values() for each in own)
         longest_s = max((each.unwritable_s for each in impacts if not each.harms), default=0)
@@ -294,9 +294,9 @@ def _other_topics(survey: Survey, weak: set[str]) -> Iterator[str]:
         yield f"Losing {column.name} {outcome}. The real disk may hold other replicas."
 
 
-def _restart(survey: Survey, weak: set[str]) -> Iterator[str]:
-    roll = f"{'Once all replicas are in sync, a' if survey.cluster.imported.in_sync else 'A'} rolling restart"
-    for column in survey.of_kind("restart"):
+def _restart(results: SurvivalResults, weak: set[str]) -> Iterator[str]:
+    roll = f"{'Once all replicas are in sync, a' if results.cluster.imported.in_sync else 'A'} rolling restart"
+    for column in results.of_kind("restart"):
         down = {name: each.unwritable_s for name, each in column.topics.items() if each.unwritable_s}
         known, others = down.keys() & weak, sorted(down.keys() - weak)
         names = [f"{len(known):,} of the topics above"] if known else []
@@ -311,8 +311,8 @@ def _restart(survey: Survey, weak: set[str]) -> Iterator[str]:
             yield f"It interrupts some {listed(interrupted)}."
 
 
-def _power_loss(survey: Survey) -> Iterator[str]:
-    for column in survey.of_kind("power"):
+def _power_loss(results: SurvivalResults) -> Iterator[str]:
+    for column in results.of_kind("power"):
         if any(each.loses_records for each in column.topics.values()):
             yield "If all nodes lose power, acknowledged records that are not on disk yet are lost."
         elif _unknown([column]):

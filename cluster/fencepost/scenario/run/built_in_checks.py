@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from fencepost.analysis.causes.facts import Fact
-from fencepost.analysis.causes.judgement import Judgement
 from fencepost.analysis.causes.loss_causes import LossCauses
+from fencepost.analysis.causes.summary import AnomalySummary
 from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.invariants.registry import white_box_of
 from fencepost.analysis.report import Anomaly, CheckResult, Story, build_story
@@ -16,7 +16,7 @@ from fencepost.base.trace.event import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.run.verdicts import NEEDS_READ_BACK, NOT_READ_BACK, VIOLATIONS_SHOWN_MAX
 
-_WITH_HISTORY = (
+_WITH_STORY = (
     "unseen",
     "vanished",
     "lost-write",
@@ -29,10 +29,10 @@ _WITH_HISTORY = (
 """The anomalies that concern one record, most interesting first."""
 
 
-def check_contract(judgements: Sequence[Judgement], is_read: bool) -> CheckResult:
+def check_contract(summaries: Sequence[AnomalySummary], is_read: bool) -> CheckResult:
     """Check that every anomaly that clients saw has an explanation."""
-    bugs = [judgement for judgement in judgements if not judgement.permitted]
-    detail = bugs[0].sentence if bugs else "every anomaly is permitted" if judgements else ""
+    bugs = [summary for summary in summaries if not summary.permitted]
+    detail = bugs[0].sentence if bugs else "every anomaly is permitted" if summaries else ""
     return CheckResult(
         id="contract",
         kind="finally",
@@ -40,8 +40,8 @@ def check_contract(judgements: Sequence[Judgement], is_read: bool) -> CheckResul
         outcome="violated" if bugs else "holds" if is_read else "unknown",
         expected="holds",
         detail=detail if is_read else NEEDS_READ_BACK,
-        violations=tuple(f"{judgement.anomaly}: {judgement.first}" for judgement in bugs),
-        violation_count=sum(judgement.count for judgement in bugs),
+        violations=tuple(f"{summary.anomaly}: {summary.first}" for summary in bugs),
+        violation_count=sum(summary.count for summary in bugs),
     )
 
 
@@ -82,8 +82,8 @@ def check_recovery(failure: str, is_read: bool) -> CheckResult:
     return CheckResult("recovered", "finally", statement, "violated" if failure else "holds", "holds", failure)
 
 
-def anomalies_of(judgements: Iterable[Judgement], trace: Sequence[Traced]) -> tuple[Anomaly, ...]:
-    """Convert judgements to the anomalies of a result, and look up the events that their facts refer to."""
+def anomalies_of(summaries: Iterable[AnomalySummary], trace: Sequence[Traced]) -> tuple[Anomaly, ...]:
+    """Convert summaries to the anomalies of a result, and look up the events that their facts refer to."""
 
     def proven(fact: Fact) -> ProvenFact:
         events = tuple(one.to_json() for one in fact.when.find(trace))
@@ -102,16 +102,16 @@ def anomalies_of(judgements: Iterable[Judgement], trace: Sequence[Traced]) -> tu
             cause=one.cause,
             proof=tuple(map(proven, one.proof)),
         )
-        for one in judgements
+        for one in summaries
     )
 
 
 def story_of(invariants: InvariantSet, start_us: int) -> Story:
     """Return the history of the first record that was lost, else duplicated, else reordered. Bugs come first."""
-    candidates = [one for one in invariants.judgements if one.anomaly in _WITH_HISTORY]
+    candidates = [one for one in invariants.summaries if one.anomaly in _WITH_STORY]
     if not candidates:
         return Story(None)
-    finding = min(candidates, key=lambda one: (one.permitted, _WITH_HISTORY.index(one.anomaly))).first_finding
+    finding = min(candidates, key=lambda one: (one.permitted, _WITH_STORY.index(one.anomaly))).first_finding
     offsets = [offset for offset in (finding.offset, finding.again_at) if offset >= 0]
     batch = finding.batch
     observed = None

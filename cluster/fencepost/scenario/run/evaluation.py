@@ -21,8 +21,8 @@ from fencepost.analysis.outages.limits import latency_caveat
 from fencepost.analysis.outages.saturation import load_at_healing
 from fencepost.analysis.outages.topics import downtimes
 from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence, ReplicaLog
-from fencepost.analysis.outcomes.history import HistoryOperation
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, given_up, verdict_of
 from fencepost.analysis.report.timeline import timeline_of
 from fencepost.base.ids import TopicPartition
@@ -201,7 +201,7 @@ class Evaluation:
                 for check in self._checks
             ),
             check_invariants(invariants, start_us),
-            check_contract(invariants.judgements, evidence.read_back or evidence.is_running),
+            check_contract(invariants.summaries, evidence.read_back or evidence.is_running),
             *further,
         ]
         explanation = Explanation(self.outages, observer.trace, evidence.since_us, evidence.time_us)
@@ -245,9 +245,9 @@ class Evaluation:
             duplicates=invariants.by_name[_TOTALS["duplicates"]].count,
             leaderless_s=_seconds(observer.leader_gaps.total_us(end_us)),
             story=story.text,
-            history=story.history,
+            history=story.record,
             replay="",
-            anomalies=anomalies_of(invariants.judgements, observer.trace),
+            anomalies=anomalies_of(invariants.summaries, observer.trace),
             unfired=unfired_steps(self._steps, observer.moments),
             given_up=given_up(self.ledger.clients.failures, start_us),
             slowest_start_s=_slowest_start_s(observer.trace),
@@ -324,7 +324,7 @@ class Evaluation:
         results = []
         for topic, writes, reads in downtimes(explanation, end_us):
             is_known = durability.can_finish(evidence) and all(
-                one.topic not in ("", topic) for one in durability.doubts
+                one.topic not in ("", topic) for one in durability.inconclusive
             )
             result = TopicResult(
                 topic,

@@ -26,7 +26,7 @@ import yaml
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.metrics.series import metrics_csv
 from fencepost.analysis.cluster.setting import setting_to_json
-from fencepost.analysis.outcomes.history import history_of, to_lines
+from fencepost.analysis.outcomes.checker import history_of, to_lines
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.html.page import RunPage, render_page, summarize_run
 from fencepost.analysis.report.html.replay import PARTITIONS_MAX, Replay, ReplayFold, partitions_of, ranked_partitions

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import HistoryOperation
 from fencepost.analysis.report import RunResult
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.units import US_PER_SECOND

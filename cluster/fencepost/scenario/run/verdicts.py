@@ -55,7 +55,7 @@ class CheckEvaluator:
         if violations := [violation for violation in invariant.violations if self._in_scope(check, violation)]:
             count, shown = sum(one.count for one in violations), violations[:VIOLATIONS_SHOWN_MAX]
             messages = tuple(f"{one.message} [{self._when(one.time_us)}]" for one in shown)
-            sightings = tuple(self._sighting(one) for one in shown)
+            sightings = tuple(self._location(one) for one in shown)
             result = _result(
                 check, "violated", f"{count}: first {messages[0]}", messages, count=count, sightings=sightings
             )
@@ -122,16 +122,16 @@ class CheckEvaluator:
         if result is None or is_final:  # an outage may outlast the fault phase
             result = self.at_end(check, scope, totals)
         measured = [read(scope) for read in check.expression.outages]
-        if (doubt := check.expression.outage_doubt(scope)) and (is_final or not doubt.is_open):
-            result = replace(_result(check, "unknown", f"no evidence: {doubt.doubt}"), pending=doubt.is_open)
+        if (outage := check.expression.uncertain_outage(scope)) and (is_final or not outage.is_open):
+            result = replace(_result(check, "unknown", f"no evidence: {outage.uncertainty}"), pending=outage.is_open)
         return replace(result, caveat=next((one.caveat for one in measured if one.caveat), ""))
 
     def _of_always(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         wrong_us = watch.first_true_us if check.kind == "never" else watch.first_false_us
         if wrong_us is not None:
-            sighting = ViolationLocation(self._seconds(wrong_us))
+            location = ViolationLocation(self._seconds(wrong_us))
             detail = _with_values(f"first at {self._when(wrong_us)}", str(watch.seen))
-            return _result(check, "violated", detail, sightings=(sighting,))
+            return _result(check, "violated", detail, sightings=(location,))
         if missing := self._missing(check):
             return _result(check, "unknown", f"{missing} never happened. Correct the step, or raise `duration`")
         if watch.evaluations == 0:
@@ -166,7 +166,7 @@ class CheckEvaluator:
                 return _moment_text(moment)
         return ""
 
-    def _sighting(self, violation: Violation) -> ViolationLocation:
+    def _location(self, violation: Violation) -> ViolationLocation:
         partition = "" if violation.partition is None else str(violation.partition)
         return ViolationLocation(self._seconds(violation.time_us), partition, violation.offset, violation.value)
 
@@ -197,9 +197,9 @@ class _Totals(Mapping[str, int]):
 
 def _unproven(check: PlannedCheck, invariant: Invariant, evidence: Evidence, checked: int) -> CheckResult | None:
     """Return an unknown result if the absence of violations proves nothing."""
-    doubts = [one for one in invariant.doubts if check.scope.includes(one.topic, one.clients, one.group)]
-    if doubts:
-        return replace(_result(check, "unknown", doubts[0].reason), pending=any(one.is_pending for one in doubts))
+    reasons = [one for one in invariant.inconclusive if check.scope.includes(one.topic, one.clients, one.group)]
+    if reasons:
+        return replace(_result(check, "unknown", reasons[0].reason), pending=any(one.is_pending for one in reasons))
     gap = next(iter(invariant.subject.gaps(evidence)), "")
     if not checked:
         where = f" for {check.scope}" if check.scope.fields else ""
@@ -235,8 +235,10 @@ def checks_without_steps(
         gaps.append(CheckResult("steps", "finally", statement, "unknown", "holds", detail))
     if idle:
         gaps.append(CheckResult("faults", "finally", "every fault took effect", "unknown", "holds", "; ".join(idle)))
-    doubted = (check if not gaps or _is_certain(check) else _doubted(check, gaps[0].detail) for check in checks)
-    return (*doubted, *(replace(gap, detail=f"{gap.detail}. {_CORRECT_STEP}") for gap in gaps))
+    adjusted = (
+        check if not gaps or _is_certain(check) else _made_inconclusive(check, gaps[0].detail) for check in checks
+    )
+    return (*adjusted, *(replace(gap, detail=f"{gap.detail}. {_CORRECT_STEP}") for gap in gaps))
 
 
 def _is_certain(check: CheckResult) -> bool:
@@ -248,7 +250,7 @@ def _is_certain(check: CheckResult) -> bool:
     )
 
 
-def _doubted(check: CheckResult, why: str) -> CheckResult:
+def _made_inconclusive(check: CheckResult, why: str) -> CheckResult:
     return replace(check, outcome="unknown", detail=f"{check.outcome}, but {why}")
 
 

@@ -15,7 +15,7 @@ from fencepost.analysis.logs.transactions import is_carried_over
 
 
 def reported_before_abort(logs: FinalLogs, cursor: ReadCursor) -> BeforeAbort:
-    """Return the offsets that the aborts of a group's producers leave in doubt."""
+    """Return the offsets that the aborts of a group's producers leave uncertain."""
     reported, possibly_undone = Ranges(), Ranges()
     for abort in _unrecorded_aborts(logs, cursor):
         earlier = (report.offset for report in cursor.first_reports if report.time_us <= abort.time_us)

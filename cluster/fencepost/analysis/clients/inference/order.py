@@ -213,8 +213,10 @@ def _of_one_producer(
     overtaken = Overtaken(late.batch, late.offsets, ahead.batch, ahead.offsets, repetition=late.repetition)
     place = f"{late.batch.log.key}@{late.offsets[0]}"
     if may_be_resend:
-        doubt = f"{place} was overtaken by @{ahead.offsets[0]}, unless that was resent from an earlier failed batch"
-        overtaken = replace(overtaken, doubt=doubt)
+        uncertainty = (
+            f"{place} was overtaken by @{ahead.offsets[0]}, unless that was resent from an earlier failed batch"
+        )
+        overtaken = replace(overtaken, uncertainty=uncertainty)
     # A resend on another connection may come from a successor, which starts again from an earlier record.
     own = {late.first.connection} if late.is_resend else {late.first.connection, late.batch.connection}
     others = {ahead.first.connection, ahead.batch.connection}
@@ -224,7 +226,9 @@ def _of_one_producer(
         connections.is_other_producer(connection, other, ahead.batch) for connection in own for other in others
     ):
         client = shown(late.batch.event.client)
-        yield replace(overtaken, doubt=f"{place} may have been overtaken, unless several producers are named {client}")
+        yield replace(
+            overtaken, uncertainty=f"{place} may have been overtaken, unless several producers are named {client}"
+        )
 
 
 def _by_timestamp(
@@ -255,9 +259,14 @@ def _by_timestamp(
                     candidate for candidate in candidates if _may_be_newer(candidate.batch, batch, connections)
                 ]:
                     place, ahead = f"{batch.log.key}@{part.offsets[0]}", newer[-1]
-                    doubt = f"{place} may have been sent before @{ahead.offsets[0]}, in a lost or delayed request"
+                    uncertainty = f"{place} may have been sent before @{ahead.offsets[0]}, in a lost or delayed request"
                     yield Overtaken(
-                        batch, part.offsets, ahead.batch, ahead.offsets, doubt, has_other_overtakers=len(newer) > 1
+                        batch,
+                        part.offsets,
+                        ahead.batch,
+                        ahead.offsets,
+                        uncertainty,
+                        has_other_overtakers=len(newer) > 1,
                     )
         latest_timestamp = max(latest_timestamp, timestamp)
         own = newest[batch.connection]

@@ -22,17 +22,17 @@ from fencepost.base.plain_text import shown
 
 
 def has_every_poll(run: RecordedRun, recorded: ReadCursor, observed: ReadCursor, reports: Sequence[Work]) -> bool:
-    """Whether the `recorded` cursor accounts for the `observed` fetches. Adds a doubt if a skip looks the same."""
+    """Whether the `recorded` cursor accounts for the `observed` fetches. A gap like a skip is inconclusive."""
     offset = _first_unpolled(run.ledger, recorded, observed)
     if offset is not None and not reports:
         reason = (
             f"group {shown(observed.group)} committed past {observed.key}@{offset}, which no watched consumer "
             f"polled. It was skipped, unless another member had it. To decide it, {how_to_report(observed.group)}"
         )
-        doubt = InconclusiveReason(
+        inconclusive = InconclusiveReason(
             reason, topic=observed.key.topic, clients=tuple(observed.clients), group=observed.group
         )
-        run.add_doubt("group-skip", doubt)
+        run.add_inconclusive("group-skip", inconclusive)
     return offset is None and not _lacks_second_poll(observed, reports)
 
 

@@ -209,13 +209,13 @@ class RecordedCursors:
             earlier.append(work)
 
     def _not_undone(self, cursor: RecordedCursor, record: RecordId, reports: Sequence[Work]) -> Sequence[Work]:
-        """Return the reports of one record that count, and add a doubt if its outcome depends on an uncertain one."""
+        """Return the reports of one record that count, and be inconclusive if an uncertain one matters."""
         rollbacks = [(work, self._transactions.rollback(work, cursor)) for work in reports]
         kept = [work for work, found in rollbacks if found is None or found.kind == "later"]
         failed = [(work, found) for work, found in rollbacks if found is not None]
         possible = [(work, found) for work, found in failed if found.kind == "possible"]
         if possible and len(kept) + len(possible) > 1:
-            self._doubt(cursor, "group-repeat", *possible[0])
+            self._add_inconclusive(cursor, "group-repeat", *possible[0])
         if len(failed) < len(reports):
             return kept
         work, last = failed[-1]
@@ -227,7 +227,7 @@ class RecordedCursors:
             cursor.rolled_back.add(work.delivery.offset, work.delivery.offset + 1)
             return []
         if cursor.commits.latest is not None and cursor.commits.latest.offset > work.delivery.offset:
-            self._doubt(cursor, "group-skip", work, last)
+            self._add_inconclusive(cursor, "group-skip", work, last)
         elif not kept:
             cursor.ambiguity.maybe_aborted.add(work.delivery.offset, work.delivery.offset + 1)
         return kept or [work]
@@ -241,15 +241,15 @@ class RecordedCursors:
         committed = Counter(content for transaction in dict.fromkeys(rewritten) for content in transaction.output)
         return not (has_new_input or is_replaced) or is_carried_over(Counter(aborted.output), committed)
 
-    def _doubt(self, cursor: RecordedCursor, anomaly: str, work: Work, rollback: Rollback) -> None:
+    def _add_inconclusive(self, cursor: RecordedCursor, anomaly: str, work: Work, rollback: Rollback) -> None:
         reason = (
             f"group {shown(cursor.group)} reported {cursor.key}@{work.delivery.offset}, but that work may belong to a "
             f"transaction that did not commit. {remedies.REPORT_AFTER_COMMIT}"
         )
         cursor.ambiguity.maybe_aborted.add(work.delivery.offset, work.delivery.offset + 1)
         is_pending = rollback.transaction.outcome == "unknown"
-        doubt = InconclusiveReason(reason, is_pending, cursor.key.topic, tuple(cursor.clients), cursor.group)
-        self._run.add_doubt(anomaly, doubt)
+        inconclusive = InconclusiveReason(reason, is_pending, cursor.key.topic, tuple(cursor.clients), cursor.group)
+        self._run.add_inconclusive(anomaly, inconclusive)
 
 
 def _add_poll(cursor: RecordedCursor, polled: PolledOffset) -> None:

@@ -15,7 +15,7 @@ from fencepost.protocol.records import Record
 class RecordedRun:
     """A run from `since_us` to `time_us`, with the records that were found on the brokers' disks.
 
-    `is_running`: the cluster is still in use. `add_doubt` receives the name of an anomaly that cannot be decided.
+    `is_running`: the cluster is still in use. `add_inconclusive` receives an anomaly that cannot be decided.
     """
 
     ledger: Ledger
@@ -24,4 +24,4 @@ class RecordedRun:
     since_us: int
     time_us: int
     is_running: bool
-    add_doubt: Callable[[str, InconclusiveReason], None]
+    add_inconclusive: Callable[[str, InconclusiveReason], None]

@@ -127,11 +127,11 @@ class SentRecords:
                 continue
             is_later = failed.partition.topic == send.partition.topic and failed.rank < send.rank
             if is_later and (ahead := first.setdefault((send.producer, batch.log), place)) != place:
-                doubt = (
+                uncertainty = (
                     f"{batch.log.key}@{offset} may be the resend of an earlier send that failed. To decide it, "
                     "serialize each key and value before you pass them to the producer"
                 )
-                yield Overtaken(*place, *ahead, doubt, has_other_overtakers=True)
+                yield Overtaken(*place, *ahead, uncertainty, has_other_overtakers=True)
 
     def overtaken(self, batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
         """Yield the late records among a log's batches, with the last-sent record ahead, and that of the same key.
@@ -148,9 +148,9 @@ class SentRecords:
             senders, record = self.senders(batch, offset), record_at(self._records.get(batch, ()), offset)
             send, first = senders[-1], self.first_send(senders[-1])
             is_resend = first.has_failed and first is not send and not batch.event.transactional_id
-            doubt = ""
+            uncertainty = ""
             if batch.event.client in unknown_clients:
-                doubt = (
+                uncertainty = (
                     f"{batch.log.key}@{offset} was overtaken, unless a record that cannot be identified is its copy. "
                     f"{remedies.READ_BACK}"
                 )
@@ -167,7 +167,7 @@ class SentRecords:
                 )
                 for overtaker in ahead if may_be_late else ():
                     late, early = range(offset, offset + 1), range(overtaker.offset, overtaker.offset + 1)
-                    yield Overtaken(batch, late, overtaker.batch, early, doubt, send=ranked)
+                    yield Overtaken(batch, late, overtaker.batch, early, uncertainty, send=ranked)
 
 
 def _advance(

@@ -1,7 +1,7 @@
 """Decides which reported work an aborted transaction has undone.
 
 Work belongs to a transaction if it was reported while that was open, in the same process, and the producer commits the
-group's offsets. Any other transaction may only have run at the same time, so its abort is a doubt.
+group's offsets. Any other transaction may only have run at the same time, so its abort is inconclusive.
 """
 
 from __future__ import annotations

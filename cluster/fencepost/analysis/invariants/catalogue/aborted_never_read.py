@@ -17,7 +17,7 @@ from fencepost.analysis.invariants.subjects import Observations, Subject
 from fencepost.analysis.outcomes.accounting.processing import uncommitted
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.outcomes.evidence import Consumption, Evidence
-from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import probe_value
 from fencepost.base.plain_text import shown
@@ -71,7 +71,7 @@ def _unchecked(evidence: Evidence) -> str:
 
 
 def _unfiltered_fetches(evidence: Evidence) -> Iterator[InconclusiveReason]:
-    """Yield a doubt for each group without reports whose client library did not filter an aborted record."""
+    """Yield a reason for each group without reports whose client library did not filter an aborted record."""
     unreported = {
         (part.records.group, part.topic): part for part in _user_groups(evidence) if not _reports_processing(part)
     }
@@ -100,9 +100,9 @@ class AbortedNeverRead(ClientInvariant):
     anomalies = ("aborted-read", "share-aborted-read")
 
     def at_end(self, evidence: Evidence) -> None:
-        """Also doubt the groups that received an aborted record, and do not report what they process."""
+        """Also be inconclusive if a group received an aborted record, and does not report what it processes."""
         super().at_end(evidence)
-        self.doubts += _unfiltered_fetches(evidence)
+        self.inconclusive += _unfiltered_fetches(evidence)
 
     def concerns(self, finding: Finding) -> bool:
         """Count what an application reported, and what a read_committed workload received."""

@@ -112,11 +112,11 @@ class CommittedOffsetsKept(Invariant):
                 self._of(resolved).settle(resolved.offset, epoch)
 
     def at_end(self, evidence: Evidence) -> None:
-        """Add a doubt if the offsets topic lost records, because a lost offset only shows when a client fetches it."""
+        """Be inconclusive if the offsets topic lost records: a lost offset shows only when a client fetches it."""
         logs = (logs[-1] for key, logs in evidence.ledger.timeline.logs.items() if key.topic == _OFFSETS_TOPIC)
         for log in logs:
             if any(appender.appended_us(offset) >= evidence.since_us for appender, offset in log.dropped_commits()):
-                self.doubts.append(
+                self.inconclusive.append(
                     InconclusiveReason(
                         f"{log.key} lost committed records, and no client fetched a lost offset. "
                         "To decide it, restart a member after the fault"

@@ -33,6 +33,6 @@ class MetadataConverges(Invariant):
                 if known is None or known.metadata_offset < newest:
                     message = f"{node.name} does not know the last change of {where}, at metadata offset {newest}"
                     if evidence.is_running:
-                        self.doubts.append(InconclusiveReason(f"{message}. {remedies.WAIT}", is_pending=True))
+                        self.inconclusive.append(InconclusiveReason(f"{message}. {remedies.WAIT}", is_pending=True))
                     else:
                         self.violated(Violation(evidence.time_us, message, where))

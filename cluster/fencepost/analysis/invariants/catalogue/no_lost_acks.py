@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from fencepost.analysis.invariants.client_invariant import ClientInvariant
 from fencepost.analysis.invariants.subjects import ACKNOWLEDGED
-from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.findings import Finding
 
 
 class NoLostAcks(ClientInvariant):

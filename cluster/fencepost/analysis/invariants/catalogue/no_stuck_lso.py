@@ -25,7 +25,7 @@ class NoStuckLso(Invariant):
         """Report each partition whose last stable offset is below its high watermark."""
         for batch in evidence.observed:
             if batch.log.key not in evidence.stable_offsets and evidence.ledger.transactions.is_visible(batch) is None:
-                self.doubts.append(
+                self.inconclusive.append(
                     InconclusiveReason(
                         f"a transaction is still open in {batch.log.key}. {remedies.END_TRANSACTION}", is_pending=True
                     )

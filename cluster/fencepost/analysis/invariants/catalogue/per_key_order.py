@@ -75,7 +75,7 @@ class PerKeyOrder(Invariant):
 
     def at_end(self, evidence: Evidence) -> None:
         """Check the records of the user's clients, and look for keys that changed partition."""
-        self.doubts += evidence.findings.doubts.get(PROCESSING_ORDER, [])
+        self.inconclusive += evidence.findings.inconclusive.get(PROCESSING_ORDER, [])
         for report in late_reports(evidence):
             self._check_processing(evidence, report)
         for late in evidence.overtaken:
@@ -93,35 +93,35 @@ class PerKeyOrder(Invariant):
                     f"key {shown(name)} is in several partitions of {topic}, which have no common order. "
                     "Send each key to one partition, or check per-partition-order"
                 )
-                self.doubts.append(InconclusiveReason(reason, topic=topic))
+                self.inconclusive.append(InconclusiveReason(reason, topic=topic))
 
     def _check_processing(self, evidence: Evidence, report: LateReport) -> None:
-        """Report a record that was processed after a later one with its key, or add a doubt if that is not certain."""
+        """Report a record that was processed after a later one with its key, or be inconclusive if it is uncertain."""
         order, late = report.order, report.late
         batch = evidence.ledger.writes.appended_by(late.appender, late.offset)
         clients = (*order.clients, *(() if batch is None else evidence.ledger.connections.names(batch.connection)))
         fact = f"group {shown(order.group)} processed {order.key}@{late.offset} after @{report.ahead.offset}"
-        doubt = InconclusiveReason("", topic=order.key.topic, clients=clients, group=order.group)
+        inconclusive = InconclusiveReason("", topic=order.key.topic, clients=clients, group=order.group)
         if report.key is None:
             reason = f"{fact}, and their keys cannot be compared. {remedies.KEEP_RECORDS}"
-            self.doubts.append(replace(doubt, reason=reason))
+            self.inconclusive.append(replace(inconclusive, reason=reason))
         elif late.offset in order.uncertain or report.ahead.offset in order.uncertain:
             reason = f"{fact}, but an abort may have undone that work. {remedies.REPORT_AFTER_COMMIT}"
-            self.doubts.append(replace(doubt, reason=reason))
+            self.inconclusive.append(replace(inconclusive, reason=reason))
         else:
             message = f"key {shown(report.key.decode('utf-8', 'backslashreplace'))}: {fact}"
             self.violated(Violation(late.time_us, message, order.key, late.offset, clients=clients, group=order.group))
 
     def _check_keys(self, evidence: Evidence, late: Overtaken) -> None:
-        """Report each overtaken record whose overtaker has the same key. If a key is not known, add a doubt."""
+        """Report each overtaken record whose overtaker has the same key. An unknown key is inconclusive."""
         batch, overtaker = late.batch, late.overtaker
         clients = evidence.ledger.connections.names(batch.connection)
-        doubt = InconclusiveReason(late.doubt, topic=batch.event.topic, clients=clients)
+        inconclusive = InconclusiveReason(late.uncertainty, topic=batch.event.topic, clients=clients)
         if batch not in evidence.records or overtaker not in evidence.records:
             reason = (
                 f"{batch.log.key}@{late.offsets[0]} was overtaken, and its key cannot be read. {remedies.KEEP_RECORDS}"
             )
-            self.doubts.append(replace(doubt, reason=late.doubt or reason))
+            self.inconclusive.append(replace(inconclusive, reason=late.uncertainty or reason))
             return
         ahead = {
             record.key: record.offset
@@ -135,14 +135,14 @@ class PerKeyOrder(Invariant):
                 f"{place} was resent late, and the keys of the other records in its failed batch are not known. "
                 f"{remedies.WATCH_PRODUCER}"
             )
-            self.doubts.append(replace(doubt, reason=late.doubt or reason))
+            self.inconclusive.append(replace(inconclusive, reason=late.uncertainty or reason))
         for record in evidence.records[batch]:
             if record.key is None or record.offset not in late.offsets:
                 continue
             if record.key not in ahead and not late.has_other_overtakers:
                 continue
-            if late.doubt:
-                self.doubts.append(doubt)
+            if late.uncertainty:
+                self.inconclusive.append(inconclusive)
             elif (batch, record.offset) not in self._overtaken:
                 self._overtaken.add((batch, record.offset))
                 key = shown(record.key.decode("utf-8", "backslashreplace"))

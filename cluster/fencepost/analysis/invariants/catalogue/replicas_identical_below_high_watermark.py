@@ -35,7 +35,7 @@ class ReplicasIdentical(Invariant):
         for partition, by_node in sorted(evidence.replicas.items()):
             high_watermark = evidence.high_watermarks.get(partition, 0)
             if evidence.is_running and (unread := set(self.model.replicas(partition)) - set(by_node)):
-                self.doubts.append(
+                self.inconclusive.append(
                     InconclusiveReason(
                         f"the replica of {partition} on {min(unread)} could not be read. {remedies.WAIT}"
                     )

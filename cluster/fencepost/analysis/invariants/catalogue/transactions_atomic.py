@@ -65,7 +65,7 @@ class TransactionsAtomic(Invariant):
                 transactions.setdefault((batch.event.producer_id, batch.transaction), []).append(batch)
         for batches in transactions.values():
             self._check_observed(evidence, batches)
-        self._doubt_early_commits(evidence, [batches[-1] for batches in transactions.values()])
+        self._check_early_commits(evidence, [batches[-1] for batches in transactions.values()])
 
     def _cleaned(self, evidence: Evidence) -> set[str]:
         """Return the records that were not read back, and that deletion or compaction had reached."""
@@ -88,8 +88,8 @@ class TransactionsAtomic(Invariant):
                     cleaned.add(event.value)
         return cleaned
 
-    def _doubt_early_commits(self, evidence: Evidence, last_batches: list[LedgerBatch]) -> None:
-        """Add a doubt if a producer got INVALID_TXN_STATE after a commit, which a delayed EndTxn may have caused."""
+    def _check_early_commits(self, evidence: Evidence, last_batches: list[LedgerBatch]) -> None:
+        """Be inconclusive if a producer got INVALID_TXN_STATE after a commit: a delayed EndTxn may have caused it."""
         for traced in select(evidence.trace, RequestFailed):
             event = traced.event
             if event.error == "INVALID_TXN_STATE" and not event.injected:
@@ -97,7 +97,7 @@ class TransactionsAtomic(Invariant):
                 before = [batch for batch in own if batch.appended_us <= traced.time_us]
                 if before and evidence.ledger.transactions.decision(before[-1]):
                     cause = "a delayed EndTxn request may have committed a part of its transaction"
-                    self.doubts.append(
+                    self.inconclusive.append(
                         InconclusiveReason(
                             f"{shown(event.client)} got INVALID_TXN_STATE: {cause}. {remedies.READ_BACK}",
                             clients=(event.client,),
@@ -113,7 +113,7 @@ class TransactionsAtomic(Invariant):
             message = f"a transaction of {name} was committed, but {missing.log.key}@{missing.offsets[0]} is missing"
             self.violated(Violation(missing.appended_us, message, missing.log.key, missing.offsets[0], clients=clients))
         elif None in visible:
-            self.doubts.append(
+            self.inconclusive.append(
                 InconclusiveReason(
                     f"a transaction of {name} is still open. {remedies.END_TRANSACTION}",
                     is_pending=True,

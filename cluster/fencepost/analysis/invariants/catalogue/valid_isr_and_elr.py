@@ -40,7 +40,7 @@ class ValidIsrAndElr(Invariant):
         self._seen: dict[tuple[str, int, int], None] = {}
         self._fenced: dict[str, dict[int, int]] = {}
         self._views: dict[str, dict[Key, PartitionMetadataApplied]] = {}
-        self._unjudged: dict[str, int] = {}
+        self._unchecked: dict[str, int] = {}
         self._has_elr: dict[str, bool] = {}  # for the nodes that have applied a change of the feature
         self._offline_without_elr: dict[Key, int] = {}  # the leader epoch in which a partition went offline
 
@@ -58,11 +58,11 @@ class ValidIsrAndElr(Invariant):
     def _on_event(self, traced: Traced, event: TraceEvent) -> None:
         """Update a node's view. If this event starts a new metadata batch, check the previous view first."""
         if isinstance(event, NodeStarted):
-            for known in (self._fenced, self._views, self._unjudged, self._has_elr):
+            for known in (self._fenced, self._views, self._unchecked, self._has_elr):
                 known.pop(traced.node, None)
             return
         assert isinstance(event, (BrokerStateChanged, FeatureApplied, PartitionMetadataApplied, TopicDeleted))
-        if self._unjudged.get(traced.node, event.metadata_offset) < event.metadata_offset:
+        if self._unchecked.get(traced.node, event.metadata_offset) < event.metadata_offset:
             self._check_fenced(traced.time_us, traced.node)
         if isinstance(event, BrokerStateChanged):
             self._on_broker(traced.node, event)
@@ -81,20 +81,20 @@ class ValidIsrAndElr(Invariant):
 
     def at_end(self, evidence: Evidence) -> None:
         """Check the fencings that no later metadata followed."""
-        for node in list(self._unjudged):
+        for node in list(self._unchecked):
             self._check_fenced(evidence.time_us, node)
 
     def _on_broker(self, node: str, event: BrokerStateChanged) -> None:
         fenced = self._fenced.setdefault(node, {})
         if event.state in ("fenced", "registered", "unregistered"):
             fenced[event.broker] = event.metadata_offset
-            self._unjudged[node] = event.metadata_offset
+            self._unchecked[node] = event.metadata_offset
         elif event.state == "unfenced":
             fenced.pop(event.broker, None)
 
     def _check_fenced(self, time_us: int, node: str) -> None:
         """Check that no fenced broker is in an ISR, once the node has applied the whole batch of its last fencing."""
-        del self._unjudged[node]
+        del self._unchecked[node]
         fenced = self._fenced.get(node, {})
         if not fenced:
             return

@@ -43,7 +43,9 @@ class WorkedAtMostOnce(ClientInvariant):
                 f"lost, and {cursor.key}@{report.offset}, which may be a second copy of it. {remedies.COMPARE_OUTPUT}"
             )
             clients = _clients(evidence, cursor)
-            self.doubts.append(InconclusiveReason(reason, topic=cursor.key.topic, clients=clients, group=cursor.group))
+            self.inconclusive.append(
+                InconclusiveReason(reason, topic=cursor.key.topic, clients=clients, group=cursor.group)
+            )
 
 
 def _clients(evidence: Evidence, cursor: ReadCursor) -> tuple[str, ...]:

@@ -8,5 +8,5 @@
     duplicates     which stored records are copies of each other
     order          which stored records were overtaken
 
-Where the evidence is insufficient, a doubt is recorded, which makes the check inconclusive.
+Where the evidence is insufficient, the check is inconclusive, and the reason is recorded.
 """

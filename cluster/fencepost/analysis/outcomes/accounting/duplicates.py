@@ -13,14 +13,14 @@ from fencepost.analysis.clients import remedies
 from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.attempts import Repetition, original_of
-from fencepost.analysis.outcomes.accounting.logs import batch_doubt, batch_finding
+from fencepost.analysis.outcomes.accounting.logs import batch_finding, inconclusive_batch
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.plain_text import shown
 
 
 def find_duplicates(evidence: Evidence) -> None:
-    """Add a finding for each copy, and a doubt where the contents of records are not known."""
+    """Add a finding for each copy. Where the contents of records are not known, the check is inconclusive."""
     visible = [batch for batch in evidence.observed if evidence.ledger.transactions.is_visible(batch)]
     _compare_contents(evidence, [batch for batch in visible if batch in evidence.records])
     if any(not _is_complete(evidence, batch) for batch in visible):
@@ -62,7 +62,7 @@ def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> No
                 f"{shown(event.client)} got no acknowledgement for {place} and may have resent it in another batch. "
                 f"{remedies.KEEP_RECORDS}"
             )
-            evidence.findings.doubt("duplicate", batch_doubt(evidence, reason, batch))
+            evidence.findings.add_inconclusive("duplicate", inconclusive_batch(evidence, reason, batch))
         if is_complete:
             continue
         may_be_resent = batch.acknowledged_us is None and event.acks != 0 and event.producer_id < 0
@@ -74,7 +74,7 @@ def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> No
                 f"{batch.log.key}@{event.base_offset} can no longer be read, so its records cannot be compared. "
                 f"{remedies.KEEP_RECORDS}"
             )
-            evidence.findings.doubt("duplicate", batch_doubt(evidence, reason, batch))
+            evidence.findings.add_inconclusive("duplicate", inconclusive_batch(evidence, reason, batch))
 
 
 def _duplicate(

@@ -1,7 +1,7 @@
-"""The counts, findings and doubts of each group, from the outcomes of the records in its partitions.
+"""The counts, findings and inconclusive reasons of each group, from the outcomes of the records in its partitions.
 
 Brokers see fetches and commits, but not processing. So unless a group reports what it has processed, a record is at
-most `delivered`, and anything that may have separated delivery from processing is a doubt.
+most `delivered`, and anything that may have separated delivery from processing makes the check inconclusive.
 """
 
 from __future__ import annotations
@@ -25,9 +25,10 @@ from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.timeline import Leadership, PartitionLog
 from fencepost.analysis.outcomes.accounting.logs import batch_finding, compacted
 from fencepost.analysis.outcomes.accounting.processing import PROCESSING_ORDER, reused_offsets, uncommitted
+from fencepost.analysis.outcomes.checker import HistoryReport
 from fencepost.analysis.outcomes.counts import GroupRecords
 from fencepost.analysis.outcomes.evidence import Consumption, Evidence
-from fencepost.analysis.outcomes.history import Finding, HistoryReport
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.analysis.outcomes.progress import GroupProgress, Outcomes
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import probe_value
@@ -35,7 +36,7 @@ from fencepost.base.plain_text import shown
 from fencepost.base.trace.histories import LATEST
 
 _READ_FROM_REPORTS = ("group-skip", "group-repeat", "aborted-read", PROCESSING_ORDER)
-"""A report that fits no record leaves all of these in doubt."""
+"""A report that fits no record makes all of these inconclusive."""
 
 
 _NAME_GROUP = "To decide it, give the consumer that group.id, and call cluster.watch(consumer)"
@@ -52,7 +53,7 @@ def group_cursors(ledger: Ledger) -> list[ReadCursor]:
 
 
 def account_for_groups(evidence: Evidence) -> list[Consumption]:
-    """Return each group's outcomes by partition, and add findings and doubts about them."""
+    """Return each group's outcomes by partition, and add findings and inconclusive reasons about them."""
     reads, model, cursors = evidence.ledger.reads, evidence.ledger.timeline.model, evidence.cursors
     has_consumed = {
         cursor.group for cursor in cursors if cursor.ownership.owner or (cursor.connection and _has_offsets(cursor))
@@ -65,11 +66,11 @@ def account_for_groups(evidence: Evidence) -> list[Consumption]:
             f"records were reported as processed by group {shown(group)}, which no consumer is a member of. "
             "Pass the consumer's group.id to processed()"
         )
-        _doubt_reports(evidence, InconclusiveReason(reason))
+        _add_inconclusive_reports(evidence, InconclusiveReason(reason))
     if reads.unattributed:
         report = reads.unattributed[0]
         place = f"{report.topic}-{report.partition}@{report.offset}"
-        _doubt_reports(
+        _add_inconclusive_reports(
             evidence,
             InconclusiveReason(
                 f"{place} was reported as processed, but not by which group. Pass group= to processed()",
@@ -139,13 +140,13 @@ def _has_offsets(cursor: ReadCursor) -> bool:
     return bool(cursor.commits.latest or cursor.commits.removal or cursor.processed)
 
 
-def _doubt_reports(evidence: Evidence, doubt: InconclusiveReason) -> None:
+def _add_inconclusive_reports(evidence: Evidence, inconclusive: InconclusiveReason) -> None:
     for anomaly in _READ_FROM_REPORTS:
-        evidence.findings.doubt(anomaly, doubt)
+        evidence.findings.add_inconclusive(anomaly, inconclusive)
 
 
 class _GroupAccounting:
-    """Counts the outcomes for one group in one partition, and reports its findings and doubts."""
+    """Counts the outcomes for one group in one partition, and reports its findings and inconclusive reasons."""
 
     def __init__(self, evidence: Evidence, cursor: ReadCursor) -> None:
         self._evidence = evidence
@@ -167,12 +168,12 @@ class _GroupAccounting:
         for run in cursor.repeats:
             for offsets in Ranges(run.offsets) - self._before_abort:
                 self._report_repeat(run, offsets)
-        self._doubt_reused_offsets()
+        self._check_reused_offsets()
         if cursor.ambiguity.unwritten_report is not None:
-            self._doubt_report(cursor.ambiguity.unwritten_report, "no record had that offset")
+            self._add_invalid_report(cursor.ambiguity.unwritten_report, "no record had that offset")
         is_built_in = self._progress.is_built_in or self._is_copier()
         if not self._progress.is_reported and not is_built_in:
-            self._doubt_processing()
+            self._check_processing()
         records = GroupRecords(cursor.group, **self._counts, is_reported=self._progress.is_reported)
         times_us = [(run.time_us, len(run.offsets)) for run in cursor.deliveries]
         times_us = times_us or [(self._evidence.time_us, records.done)]
@@ -187,11 +188,11 @@ class _GroupAccounting:
     def _settle_records(self, log: PartitionLog, appender: Leadership) -> None:
         """Count the committed records that one leader appended, and report those that were skipped."""
         cursor, found = self._cursor, self._progress.outcomes(log, appender, compaction=self._compacted)
-        self._doubt_unknown_records(log, found)
+        self._check_unknown_records(log, found)
         unfetched = self._unfetched(appender)
         if unfetched:
-            self._doubt_report(unfetched.first, "no client had fetched it")
-        self._doubt_aborted_work(found)
+            self._add_invalid_report(unfetched.first, "no client had fetched it")
+        self._check_aborted_work(found)
 
         # A record that is done counts as unknown if its report may be for another record, or for aborted work.
         at_reused_offsets = (cursor.ambiguity.possible_repeats | self._possible_skips()) - found.repeated
@@ -212,8 +213,8 @@ class _GroupAccounting:
         self._counts["pending"] += len(found.pending)
         self._report_skips(log, appender, found.skipped, found.done)
 
-    def _doubt_unknown_records(self, log: PartitionLog, found: Outcomes) -> None:
-        """Add a doubt, with its remedy, for each kind of record that the group may or may not have skipped."""
+    def _check_unknown_records(self, log: PartitionLog, found: Outcomes) -> None:
+        """Be inconclusive about each kind of record that the group may or may not have skipped."""
         cursor = self._cursor
         if found.overtaken:
             first = found.overtaken.first
@@ -222,24 +223,24 @@ class _GroupAccounting:
                 if cursor.ownership.owner or cursor.commits.latest or cursor.is_recorded
                 else _NAME_GROUP
             )
-            self._doubt(
+            self._add_inconclusive(
                 f"processed later records than {cursor.key}@{first}, but not that one. {remedy}", is_pending=True
             )
         if found.before_subscription and self._may_have_subscribed_earlier(log):
             count = len(found.before_subscription)
-            self._doubt(
+            self._add_inconclusive(
                 f"started {cursor.key} after {count:,} earlier records. Its member is older than the topic, and "
                 "skipped them if it had already subscribed, such as by a pattern. "
                 "To decide it, set auto.offset.reset=earliest"
             )
         if found.behind_commit:
-            self._doubt(
+            self._add_inconclusive(
                 f"has not processed {cursor.key}@{found.behind_commit.first}, and its committed offset has expired, "
                 f"was lost, or is no longer in the log. {remedies.CATCH_UP}",
                 is_pending=True,
             )
         if found.behind_move:
-            self._doubt(
+            self._add_inconclusive(
                 f"sought or looked up an offset beyond {cursor.key}@{found.behind_move.first}, and has not committed "
                 f"it. {remedies.CATCH_UP}",
                 is_pending=True,
@@ -247,7 +248,7 @@ class _GroupAccounting:
         if found.ambiguous:
             client = shown(next(iter(cursor.clients)))
             reason = f"shares the client ID {client} with another reader of {cursor.key}: give each its own"
-            self._doubt(reason, is_pending=self._progress.is_reported)
+            self._add_inconclusive(reason, is_pending=self._progress.is_reported)
 
     def _may_have_subscribed_earlier(self, log: PartitionLog) -> bool:
         """Whether a topic was created while its first member was in the group. The trace has no subscriptions."""
@@ -269,7 +270,7 @@ class _GroupAccounting:
         """Return the records that compaction has replaced, which no consumer needs, and those that it may have."""
         replaced = compacted(self._evidence, log.key, candidates)
         if replaced is None:
-            self._doubt(
+            self._add_inconclusive(
                 f"did not get {log.key}@{candidates.first}, which compaction may have removed. {remedies.KEEP_RECORDS}"
             )
             return Ranges(), candidates
@@ -284,7 +285,7 @@ class _GroupAccounting:
             if self._progress.is_built_in:
                 self._counts["aborted"] += len(offsets) if is_aborted else 0
             elif not is_aborted:
-                self._doubt(
+                self._add_inconclusive(
                     f"processed {place}, whose transaction is open. {remedies.END_TRANSACTION}",
                     anomaly="aborted-read",
                     is_pending=True,
@@ -292,14 +293,14 @@ class _GroupAccounting:
             else:
                 for run in reused.within(offsets.start, offsets.stop):
                     reason = f"processed the aborted {cursor.key}@{span(run.start, run.stop)}"
-                    self._doubt(
+                    self._add_inconclusive(
                         f"{reason}, or another record at that offset. {remedies.WATCH_CONSUMER}", anomaly="aborted-read"
                     )
                 for run in Ranges(offsets) - reused:
                     self._counts["aborted"] += len(run)
                     self._report_aborted(batch, run)
 
-    # --- findings and doubts -----------------------------------------------------------------------
+    # --- findings and inconclusive reasons -----------------------------------------------------------------------
 
     def _report_skips(self, log: PartitionLog, appender: Leadership, skipped: Ranges, done: Ranges) -> None:
         """Add a finding for each range of skipped records that can have one cause."""
@@ -391,12 +392,12 @@ class _GroupAccounting:
         )
         self._evidence.findings.add(finding)
 
-    def _doubt_report(self, offset: int, flaw: str) -> None:
+    def _add_invalid_report(self, offset: int, flaw: str) -> None:
         reason = f"reported {self._cursor.key}@{offset} as processed, but {flaw}. Report the consumed record's offset"
         for anomaly in _READ_FROM_REPORTS:
-            self._doubt(reason, anomaly=anomaly)
+            self._add_inconclusive(reason, anomaly=anomaly)
 
-    def _doubt_aborted_work(self, found: Outcomes) -> None:
+    def _check_aborted_work(self, found: Outcomes) -> None:
         """If an abort undid a report, a record that was not done again is skipped, and a second report is no repeat."""
         cursor = self._cursor
         undone = (found.done & self._possibly_undone).below(
@@ -404,22 +405,22 @@ class _GroupAccounting:
         )
         for anomaly, records in (("group-skip", undone), ("group-repeat", found.repeated)):
             if affected := records & self._before_abort:
-                self._doubt(
+                self._add_inconclusive(
                     f"reported {cursor.key}@{affected.first} before an abort, which may have undone that work. To "
                     "decide it, call cluster.watch(consumer) and cluster.watch(producer)",
                     anomaly=anomaly,
                 )
 
-    def _doubt_reused_offsets(self) -> None:
-        """Add a doubt if an outcome depends on which of two records at one offset a report was for."""
+    def _check_reused_offsets(self) -> None:
+        """Add an inconclusive reason if an outcome depends on which of two records at one offset a report was for."""
         cursor = self._cursor
         if cursor.ambiguity.possible_repeats:
             offset = cursor.ambiguity.possible_repeats.first
             reason = f"processed {cursor.key}@{offset} twice, or two records that had that offset"
-            self._doubt(f"{reason}. {remedies.WATCH_CONSUMER}", anomaly="group-repeat")
+            self._add_inconclusive(f"{reason}. {remedies.WATCH_CONSUMER}", anomaly="group-repeat")
         if skips := self._possible_skips():
             reason = f"may have processed only a lost record at {cursor.key}@{skips.first}, and not its successor"
-            self._doubt(f"{reason}. {remedies.WATCH_CONSUMER}")
+            self._add_inconclusive(f"{reason}. {remedies.WATCH_CONSUMER}")
 
     def _possible_skips(self) -> Ranges:
         """Return the committed offsets whose only report may be for a lost record, by a member that then ended."""
@@ -430,8 +431,8 @@ class _GroupAccounting:
             offset for offset, time_us in reports if offset < end and members.was_interrupted(cursor, time_us)
         )
 
-    def _doubt_processing(self) -> None:
-        """Add a doubt for each event after which a delivered record may not have been processed exactly once."""
+    def _check_processing(self) -> None:
+        """Be inconclusive about each event after which a delivered record may not have been processed exactly once."""
         cursor, reads = self._cursor, self._ledger.reads
         remedy = f"Brokers cannot see processing: {how_to_report(cursor.group)}"
         is_atomic = cursor.commits.has_transactional and not cursor.commits.has_plain
@@ -439,20 +440,26 @@ class _GroupAccounting:
             cursor.commits.first_request_us is not None and cursor.commits.latest is not None and not is_atomic
         )
         if has_committed and reads.members.was_interrupted(cursor, cursor.commits.first_request_us or 0):
-            self._doubt(f"lost or replaced a member after a commit of {cursor.key}. {remedy}")
+            self._add_inconclusive(f"lost or replaced a member after a commit of {cursor.key}. {remedy}")
         if self._has_reset_past_deliveries():
-            self._doubt(f"replaced a member, and the next one went to the end of {cursor.key}. {remedy}")
+            self._add_inconclusive(f"replaced a member, and the next one went to the end of {cursor.key}. {remedy}")
         if is_atomic and (lost := self._lost_delivery()) and reads.members.was_interrupted(cursor, lost.time_us):
-            self._doubt(f"lost or replaced a member after {cursor.key} reused offsets that it had read. {remedy}")
+            self._add_inconclusive(
+                f"lost or replaced a member after {cursor.key} reused offsets that it had read. {remedy}"
+            )
         fetched_again = Ranges(*(run.offsets for run in cursor.redeliveries))
         for producer_id, offset, _ in cursor.commits.aborts:
             is_committed = cursor.commits.latest is not None and offset < cursor.commits.latest.offset
             if is_committed and offset not in fetched_again and reads.commits_with(producer_id, cursor):
-                self._doubt(f"aborted a transaction and committed {cursor.key}@{offset} without a new fetch. {remedy}")
+                self._add_inconclusive(
+                    f"aborted a transaction and committed {cursor.key}@{offset} without a new fetch. {remedy}"
+                )
         if self._counts["before_subscription"]:
-            self._doubt(f"started {cursor.key} after {self._counts['before_subscription']:,} earlier records. {remedy}")
+            self._add_inconclusive(
+                f"started {cursor.key} after {self._counts['before_subscription']:,} earlier records. {remedy}"
+            )
         for again in self._second_fetches():
-            self._doubt(f"may have fetched {cursor.key}@{again} twice. {remedy}", anomaly="group-repeat")
+            self._add_inconclusive(f"may have fetched {cursor.key}@{again} twice. {remedy}", anomaly="group-repeat")
 
     def _has_reset_past_deliveries(self) -> bool:
         """Whether a new member began at the log end, so that no member finishes what its predecessor had fetched."""
@@ -477,9 +484,9 @@ class _GroupAccounting:
             )
             yield from (overlap.first for overlap in overlaps if overlap)
 
-    def _doubt(self, reason: str, *, anomaly: str = "group-skip", is_pending: bool = False) -> None:
+    def _add_inconclusive(self, reason: str, *, anomaly: str = "group-skip", is_pending: bool = False) -> None:
         cursor = self._cursor
-        doubt = InconclusiveReason(
+        inconclusive = InconclusiveReason(
             f"group {shown(cursor.group)} {reason}", is_pending, cursor.key.topic, self._clients, cursor.group
         )
-        self._evidence.findings.doubt(anomaly, doubt)
+        self._evidence.findings.add_inconclusive(anomaly, inconclusive)

@@ -14,11 +14,11 @@ from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.attempts import counted_elsewhere, is_retried
+from fencepost.analysis.outcomes.checker.versions import KeyVersions
 from fencepost.analysis.outcomes.counts import LogOutcome
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.explanations import Deletions
-from fencepost.analysis.outcomes.history import Finding
-from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import PROBE
 from fencepost.base.plain_text import shown
@@ -75,8 +75,10 @@ def batch_finding(
     )
 
 
-def batch_doubt(evidence: Evidence, reason: str, batch: LedgerBatch, *, is_pending: bool = False) -> InconclusiveReason:
-    """Return a doubt about a batch."""
+def inconclusive_batch(
+    evidence: Evidence, reason: str, batch: LedgerBatch, *, is_pending: bool = False
+) -> InconclusiveReason:
+    """Return an inconclusive reason for the topic and the client of a batch."""
     return InconclusiveReason(
         reason, is_pending, batch.event.topic, evidence.ledger.connections.names(batch.connection)
     )
@@ -94,7 +96,7 @@ class LogAccounting:
         self._deletions = deletions
 
     def count(self, counts: Counts) -> None:
-        """Count the records of observed clients, and add a finding or a doubt for each that is not simply stored."""
+        """Count the records of observed clients, and report each that is not known to be stored."""
         evidence = self._evidence
         for batch in evidence.observed:
             has_later_outcome = batch.acknowledged_us is None and not batch.survives and is_retried(batch)
@@ -114,10 +116,10 @@ class LogAccounting:
                 counts[event.topic]["unknown"] += event.count
                 place = f"{event.topic}-{event.partition}@{event.base_offset}"
                 reason = f"{place} was acknowledged, but its append is not in the trace. {remedies.READ_BACK}"
-                evidence.findings.doubt(
+                evidence.findings.add_inconclusive(
                     "unseen", InconclusiveReason(reason, topic=event.topic, clients=(event.client,))
                 )
-        self._doubt_unplaced_sends()
+        self._check_unplaced_sends()
         for batch in self._writes.batches:  # with acks=0, not even a workload knows where its records are
             if (
                 batch.event.acks == 0
@@ -127,8 +129,8 @@ class LogAccounting:
                 message = f"{batch.log.key}@{missing.first} was committed, and the read-back did not return it"
                 evidence.findings.add(batch_finding(evidence, "vanished", message, batch, next(iter(missing))))
 
-    def _doubt_unplaced_sends(self) -> None:
-        """Add a doubt for a send that succeeded according to its history, at an offset that no broker acknowledged."""
+    def _check_unplaced_sends(self) -> None:
+        """Be inconclusive if a history has a successful send at an offset that no broker acknowledged."""
         evidence = self._evidence
         without_acks = {batch.event.topic for batch in evidence.observed if batch.event.acks == 0}
         for send in evidence.ledger.histories.sends.values():
@@ -140,7 +142,7 @@ class LogAccounting:
                     f"a send of {shown(producer.name)} to {shown(topic)} succeeded, but no broker acknowledged it. "
                     f"{remedies.READ_BACK}"
                 )
-                evidence.findings.doubt("unseen", InconclusiveReason(reason, topic=topic, clients=names))
+                evidence.findings.add_inconclusive("unseen", InconclusiveReason(reason, topic=topic, clients=names))
 
     def outcomes(self, batch: LedgerBatch) -> Iterator[tuple[LogOutcome, range]]:
         """Split a batch's offsets by outcome."""
@@ -274,6 +276,6 @@ class LogAccounting:
                     f"{place} is gone with its topic, and no consumer had read it. "
                     "To decide it, consume the topic before it is deleted"
                 )
-                evidence.findings.doubt("unseen", batch_doubt(evidence, reason, batch))
+                evidence.findings.add_inconclusive("unseen", inconclusive_batch(evidence, reason, batch))
         elif outcome in ("blocked", "unknown") and (reason := self._uncertainty(batch)):
-            evidence.findings.doubt("unseen", batch_doubt(evidence, reason, batch, is_pending=True))
+            evidence.findings.add_inconclusive("unseen", inconclusive_batch(evidence, reason, batch, is_pending=True))

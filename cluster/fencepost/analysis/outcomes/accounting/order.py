@@ -5,17 +5,19 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fencepost.analysis.clients.ledger import LedgerBatch
-from fencepost.analysis.outcomes.accounting.logs import batch_doubt, batch_finding
+from fencepost.analysis.outcomes.accounting.logs import batch_finding, inconclusive_batch
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.plain_text import shown
 
 
 def find_reordering(evidence: Evidence) -> None:
-    """Add a finding or a doubt for each batch that was overtaken."""
+    """Add a finding or an inconclusive reason for each batch that was overtaken."""
     reported: set[LedgerBatch] = set()
     for late in evidence.overtaken:
-        if late.doubt:
-            evidence.findings.doubt("nonmonotonic-send", batch_doubt(evidence, late.doubt, late.batch))
+        if late.uncertainty:
+            evidence.findings.add_inconclusive(
+                "nonmonotonic-send", inconclusive_batch(evidence, late.uncertainty, late.batch)
+            )
         elif late.batch not in reported:
             reported.add(late.batch)
             early, previous = late.overtaker_offsets[0], late.offsets[0]

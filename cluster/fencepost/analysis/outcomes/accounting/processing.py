@@ -16,7 +16,7 @@ from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.ids import TopicPartition
 
 PROCESSING_ORDER = "processing-order"
-"""The key of doubts about the order of processing. It is no anomaly, because Kafka has no part in it."""
+"""The key of inconclusive reasons about the order of processing. It is no anomaly, because Kafka has no part in it."""
 
 
 class ProcessingOrder(Struct, frozen=True):

@@ -31,7 +31,7 @@ from fencepost.analysis.outcomes.accounting.processing import uncommitted
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.outcomes.evidence import Consumption, Evidence
 from fencepost.analysis.outcomes.explanations import Explain
-from fencepost.analysis.outcomes.history import Finding
+from fencepost.analysis.outcomes.findings import Finding
 from fencepost.analysis.outcomes.progress import WHOLE_LOG, passed
 from fencepost.base.plain_text import shown
 
@@ -39,7 +39,7 @@ _IGNORED = "when it was deleted. Brokers ignore a later acknowledgement, so the 
 
 
 def account_for_share_groups(evidence: Evidence, explain: Explain) -> list[Consumption]:
-    """Return each share group's outcomes by partition, and add findings and doubts about them."""
+    """Return each share group's outcomes by partition, and add findings and inconclusive reasons about them."""
     ledger = evidence.ledger
     shares, groups = ledger.shares, ledger.timeline.model.groups
     current = shares.active | {name for name, group in groups.items() if group.members}
@@ -89,11 +89,11 @@ class _ShareAccount(Struct):
             self._settle_aborted(appender, seen)
         if cursor.undelivered_report is not None:
             flaw = f"reported {cursor.log.key}@{cursor.undelivered_report} as processed, but no member had received it"
-            self._doubt("group-skip", flaw)
-            self._doubt("group-repeat", flaw)
+            self._add_inconclusive("group-skip", flaw)
+            self._add_inconclusive("group-repeat", flaw)
         if cursor.possible_repeat is not None:
             place = f"{cursor.log.key}@{cursor.possible_repeat}"
-            self._doubt("group-repeat", f"processed {place} twice, or two records that had that offset")
+            self._add_inconclusive("group-repeat", f"processed {place} twice, or two records that had that offset")
         totals = ShareGroupRecords(cursor.group, **self.counts, is_reported=self._is_reported)
         times_us = cursor.deliveries_us or [(self.evidence.time_us, totals.done)]
         is_filtered = not any(seen.unfiltered for seen in cursor.records.values())
@@ -152,17 +152,19 @@ class _ShareAccount(Struct):
         self._skip("share-skip", appender, passed_over - late, moved)
         self._skip("share-skip", appender, late, "never received {}, which was appended below its start offset")
         if unreported := undecided - seen.processed:
-            self._doubt("group-skip", f"held {cursor.log.key}@{unreported.first} {_IGNORED}. {remedies.KEEP_RECORDS}")
+            self._add_inconclusive(
+                "group-skip", f"held {cursor.log.key}@{unreported.first} {_IGNORED}. {remedies.KEEP_RECORDS}"
+            )
         # The start offset is from before a truncation. Only its next load shows whether it survived the failure too.
         if cursor.starts and (behind := (rest - seen.acquired).below(cursor.starts[-1].offset)):
             flaw = (
                 f"has not received {cursor.log.key}@{behind.first}, which is below its last known start offset. "
                 "Let a member poll again before the check"
             )
-            self._doubt("group-skip", flaw, is_pending=True)
+            self._add_inconclusive("group-skip", flaw, is_pending=True)
         if before and not self._is_reported:
             remedy = how_to_report(cursor.group)
-            self._doubt(
+            self._add_inconclusive(
                 "group-skip",
                 f"started {cursor.log.key} after {len(before):,} earlier records. To accept that, {remedy}",
             )
@@ -179,10 +181,10 @@ class _ShareAccount(Struct):
         self._report("share-repeat", appender, repeated, f"{verb} {{}} again")
         if redelivered and not self._is_reported:
             remedy = f"Brokers cannot see processing: {how_to_report(self.cursor.group)}"
-            self._doubt("group-repeat", f"received {key}@{redelivered.first} twice. {remedy}")
+            self._add_inconclusive("group-repeat", f"received {key}@{redelivered.first} twice. {remedy}")
 
     def _settle_aborted(self, appender: Leadership, seen: SharedRecords) -> None:
-        """Count and report the finished records whose transaction was aborted. An open one adds a doubt."""
+        """Count and report the finished records whose transaction was aborted. An open one is inconclusive."""
         done = seen.processed if self._is_reported else seen.accepted
         verb = "processed" if self._is_reported else "accepted"
         for _, offsets, is_aborted in uncommitted(self.evidence, appender, done):
@@ -194,7 +196,7 @@ class _ShareAccount(Struct):
                 self._report("share-aborted-read", appender, checked, f"{verb} {{}}, whose transaction was aborted")
             elif checked:
                 place = f"{self.cursor.log.key}@{checked.first}"
-                self._doubt(
+                self._add_inconclusive(
                     "aborted-read",
                     f"{verb} {place}, whose transaction is open. {remedies.END_TRANSACTION}",
                     is_pending=True,
@@ -202,7 +204,7 @@ class _ShareAccount(Struct):
         if not self._is_reported and not self._is_built_in:
             held = self._deleted_while_locked(appender, seen) - done
             for _, offsets, _ in uncommitted(self.evidence, appender, held):
-                self._doubt(
+                self._add_inconclusive(
                     "aborted-read",
                     f"held the uncommitted {self.cursor.log.key}@{offsets.start} {_IGNORED}. {remedies.KEEP_RECORDS}",
                 )
@@ -257,7 +259,7 @@ class _ShareAccount(Struct):
         replaced = compacted(self.evidence, log.key, candidates) if candidates and not log.removal else candidates
         if replaced is None:
             self.counts["unknown"] += len(candidates)
-            self._doubt(
+            self._add_inconclusive(
                 "group-skip",
                 f"did not finish {log.key}@{candidates.first}, which compaction may have removed. "
                 f"{remedies.KEEP_RECORDS}",
@@ -320,7 +322,9 @@ class _ShareAccount(Struct):
     def _repeats_us(self, seen: SharedRecords) -> dict[int, int]:
         return seen.processed_again if self._is_reported else seen.accepted_again
 
-    def _doubt(self, anomaly: str, reason: str, *, is_pending: bool = False) -> None:
+    def _add_inconclusive(self, anomaly: str, reason: str, *, is_pending: bool = False) -> None:
         group, topic = self.cursor.group, self.cursor.log.key.topic
-        doubt = InconclusiveReason(f"share group {shown(group)} {reason}", is_pending, topic, self._clients, group)
-        self.evidence.findings.doubt(anomaly, doubt)
+        inconclusive = InconclusiveReason(
+            f"share group {shown(group)} {reason}", is_pending, topic, self._clients, group
+        )
+        self.evidence.findings.add_inconclusive(anomaly, inconclusive)

@@ -19,12 +19,13 @@ from dataclasses import replace
 
 from fencepost.analysis.clients.ledger import Ledger, LedgerBatch
 from fencepost.analysis.outcomes.accounting.logs import Counts, LogAccounting
+from fencepost.analysis.outcomes.checker import HistoryOperation, HistoryReport, reads, writes
+from fencepost.analysis.outcomes.checker.operations import FAIL, OK
+from fencepost.analysis.outcomes.checker.versions import KeyVersions
 from fencepost.analysis.outcomes.counts import LogOutcome
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.explanations import REMOVALS, Explain
-from fencepost.analysis.outcomes.history import Finding, Findings, HistoryOperation, HistoryReport, reads, writes
-from fencepost.analysis.outcomes.history.operations import FAIL, OK
-from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.analysis.outcomes.findings import Finding, Findings
 from fencepost.base.ids import TopicPartition
 
 Versions = Mapping[str, KeyVersions]

@@ -51,7 +51,7 @@ def partitions_of(scenario: Mapping[str, Any]) -> list[TopicPartition]:
 
 def ranked_partitions(scenario: Mapping[str, Any], result: RunResult) -> list[TopicPartition]:
     """Return the declared partitions, beginning with those in which a check was violated."""
-    named = {sighting.partition for check in result.checks for sighting in check.sightings}
+    named = {location.partition for check in result.checks for location in check.sightings}
     return sorted(partitions_of(scenario), key=lambda partition: str(partition) not in named)
 
 

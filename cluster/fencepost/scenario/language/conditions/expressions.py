@@ -143,11 +143,11 @@ class Expression:
     durations: frozenset[str] = frozenset()
     """The texts of the terms that are in milliseconds."""
 
-    def outage_doubt(self, scope: Scope) -> Longest | None:
+    def uncertain_outage(self, scope: Scope) -> Longest | None:
         """Return an outage that may have been longer than measured, if that would change the condition."""
-        doubted = [one for read in self.outages if (one := read(scope)).doubt]
-        is_decided = not doubted or self.is_true(scope) == self.is_true(replace(scope, assumes_worst=True))
-        return None if is_decided else min(doubted, key=lambda one: one.is_open)
+        uncertain = [longest for read in self.outages if (longest := read(scope)).uncertainty]
+        is_decided = not uncertain or self.is_true(scope) == self.is_true(replace(scope, assumes_worst=True))
+        return None if is_decided else min(uncertain, key=lambda longest: longest.is_open)
 
     def is_vacuous(self, scope: Scope) -> bool:
         """Whether the condition counts record outcomes, as `failed == 0` does, and there were no records."""
@@ -276,7 +276,7 @@ def _longest(find: Callable[[OutageTracker, str, str, int], Longest], kind: str,
         if scope.outages is None:
             return None
         longest = measure(scope)
-        if longest.doubt and scope.assumes_worst:
+        if longest.uncertainty and scope.assumes_worst:
             return math.inf if longest.worst_us is None else longest.worst_us / 1000
         return longest.length_us / 1000
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from fencepost.analysis.outcomes.history.anomalies import Finding, Findings
-from fencepost.analysis.outcomes.history.operations import OK, HistoryOperation, Value
-from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.analysis.outcomes.checker.operations import OK, HistoryOperation
+from fencepost.analysis.outcomes.checker.versions import KeyVersions
+from fencepost.analysis.outcomes.findings import Finding, Findings, Value
 
 Versions = Mapping[str, KeyVersions]
 

@@ -11,14 +11,9 @@ from typing import Any
 
 import msgspec
 
+from fencepost.analysis.outcomes.findings import Value
 from fencepost.base.json_text import JsonError, read_json
 from fencepost.base.plain_text import shown
-
-Value = str | int
-"""A record's value, which is unique within its key.
-
-A number and its string are the same value, because a producer may log a counter and a consumer the text that it read.
-"""
 
 INVOKE = "invoke"
 OK = "ok"

@@ -14,8 +14,9 @@ from itertools import count
 from fencepost.analysis.clients.activity import Clients
 from fencepost.analysis.clients.model import Client, Delivery, Send
 from fencepost.analysis.cluster.setting import Setting
-from fencepost.analysis.outcomes.history.operations import FAIL, OK, UNKNOWN, HistoryOperation, Value
-from fencepost.analysis.outcomes.history.report import HistoryReport, check_history
+from fencepost.analysis.outcomes.checker.operations import FAIL, OK, UNKNOWN, HistoryOperation
+from fencepost.analysis.outcomes.checker.report import HistoryReport, check_history
+from fencepost.analysis.outcomes.findings import Value
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     StepFired,

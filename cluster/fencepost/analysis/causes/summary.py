@@ -12,7 +12,8 @@ from fencepost.analysis.causes.facts import Fact
 from fencepost.analysis.causes.history_causes import explain_in_history
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.analysis.logs.timeline import DiskFault
-from fencepost.analysis.outcomes.history import Finding, HistoryReport
+from fencepost.analysis.outcomes.checker import HistoryReport
+from fencepost.analysis.outcomes.findings import Finding
 
 NOT_PERMITTED = "Fencepost found no cause"
 
@@ -55,7 +56,7 @@ _REPETITIONS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Judgement:
+class AnomalySummary:
     """The findings of one anomaly that have the same explanation: permitted for one reason, or for none."""
 
     anomaly: str
@@ -89,8 +90,8 @@ class Judgement:
         return {name: getattr(self, name) for name in names}
 
 
-def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> tuple[Judgement, ...]:
-    """Return one judgement per anomaly and reason, those that are not permitted first."""
+def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> tuple[AnomalySummary, ...]:
+    """Return one summary per anomaly and reason, those that are not permitted first."""
     groups: dict[tuple[str, str], tuple[int, Finding, PermittedAnomaly | None]] = {}
     records: defaultdict[tuple[str, str], set[tuple[object, ...]]] = defaultdict(set)
     for finding, cause in explained:
@@ -101,11 +102,11 @@ def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> t
             group = finding.consumer_group if finding.anomaly == "group-repeat" else ""
             appender = finding.key, group, finding.appender or finding.batch or finding.value
             records[key].update((*appender, offset) for offset in range(finding.offset, finding.offset + finding.count))
-    judgements = []
+    summaries = []
     for key, (count, finding, cause) in groups.items():
         why = cause or PermittedAnomaly("unknown", NOT_PERMITTED, "")
-        judgements.append(
-            Judgement(
+        summaries.append(
+            AnomalySummary(
                 finding.anomaly,
                 count,
                 cause is not None,
@@ -119,11 +120,13 @@ def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> t
                 len(records[key]) or None,
             )
         )
-    return tuple(sorted(judgements, key=lambda judgement: judgement.permitted))
+    return tuple(sorted(summaries, key=lambda summary: summary.permitted))
 
 
-def weigh(report: HistoryReport, setting: Setting, faults_of: Callable[[str], DiskFault]) -> tuple[Judgement, ...]:
-    """Return the judgements of a history file. `faults_of` gives the disk faults of a partition's replicas."""
+def summarize_history(
+    report: HistoryReport, setting: Setting, faults_of: Callable[[str], DiskFault]
+) -> tuple[AnomalySummary, ...]:
+    """Return the summaries of a history file. `faults_of` gives the disk faults of a partition's replicas."""
     findings = report.findings.all()
     return summarize(
         (finding, explain_in_history(finding, report, setting, faults_of(finding.key))) for finding in findings

@@ -7,13 +7,12 @@ from collections.abc import Iterable, Mapping
 from msgspec import Struct
 
 from fencepost.analysis.cluster.setting import Setting
-from fencepost.analysis.outcomes.history.anomalies import Findings
-from fencepost.analysis.outcomes.history.cycles import cycles
-from fencepost.analysis.outcomes.history.groups import group_deliveries
-from fencepost.analysis.outcomes.history.operations import FAIL, OK, HistoryOperation
-from fencepost.analysis.outcomes.history.reads import poll_orders, worst_realtime_lag_us
-from fencepost.analysis.outcomes.history.versions import KeyVersions, version_orders
-from fencepost.analysis.outcomes.history.writes import (
+from fencepost.analysis.outcomes.checker.cycles import cycles
+from fencepost.analysis.outcomes.checker.groups import group_deliveries
+from fencepost.analysis.outcomes.checker.operations import FAIL, OK, HistoryOperation
+from fencepost.analysis.outcomes.checker.reads import poll_orders, worst_realtime_lag_us
+from fencepost.analysis.outcomes.checker.versions import KeyVersions, version_orders
+from fencepost.analysis.outcomes.checker.writes import (
     aborted_reads,
     duplicates,
     inconsistent_offsets,
@@ -22,6 +21,7 @@ from fencepost.analysis.outcomes.history.writes import (
     unseen,
     vanished,
 )
+from fencepost.analysis.outcomes.findings import Findings
 
 
 class HistoryReport(Struct, frozen=True):

@@ -1,8 +1,8 @@
-"""A cure changes little, and never trades durability for availability."""
+"""A fix changes little, and never trades durability for availability."""
 
 import pytest
 
-from fencepost.importer.survival.cures import Cure, CurePlanner
+from fencepost.importer.survival.fix_planner import Fix, FixPlanner
 
 
 @pytest.mark.parametrize(
@@ -24,15 +24,15 @@ from fencepost.importer.survival.cures import Cure, CurePlanner
         (["", "", ""], "3", 1, None, "312"),
     ],
 )
-def test_cure_of_one_partition(racks, replicas, min_isr, new_min_isr, moved):
-    planner = CurePlanner({str(number): rack for number, rack in enumerate(racks, 1)}, [])
-    assert planner.cure([tuple(replicas)], min_isr) == Cure(new_min_isr, {0: tuple(moved)} if moved else {})
+def test_fix_of_one_partition(racks, replicas, min_isr, new_min_isr, moved):
+    planner = FixPlanner({str(number): rack for number, rack in enumerate(racks, 1)}, [])
+    assert planner.plan([tuple(replicas)], min_isr) == Fix(new_min_isr, {0: tuple(moved)} if moved else {})
 
 
 def test_avoided_broker_gets_no_new_replica():
-    assert CurePlanner(dict.fromkeys("1234", ""), [], {"2"}).cure([("1",)], 1).moved == {0: tuple("134")}
+    assert FixPlanner(dict.fromkeys("1234", ""), [], {"2"}).plan([("1",)], 1).moved == {0: tuple("134")}
 
 
 def test_new_replicas_are_spread_over_the_brokers():
-    cure = CurePlanner(dict.fromkeys("12345", ""), []).cure([("1",), ("1",)], 1)
-    assert list(cure.moved.values()) == [tuple("123"), tuple("145")]
+    fix = FixPlanner(dict.fromkeys("12345", ""), []).plan([("1",), ("1",)], 1)
+    assert list(fix.moved.values()) == [tuple("123"), tuple("145")]

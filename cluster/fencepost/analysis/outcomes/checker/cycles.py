@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from fencepost.analysis.outcomes.history.anomalies import Finding, Findings
-from fencepost.analysis.outcomes.history.operations import FAIL, OK, HistoryOperation
-from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.analysis.outcomes.checker.operations import FAIL, OK, HistoryOperation
+from fencepost.analysis.outcomes.checker.versions import KeyVersions
+from fencepost.analysis.outcomes.findings import Finding, Findings
 
 Edges = list[list[int]]
 

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from itertools import filterfalse
 from operator import attrgetter
 
-from fencepost.analysis.outcomes.history.anomalies import Finding, Findings
-from fencepost.analysis.outcomes.history.operations import FAIL, OK, UNKNOWN, HistoryOperation
-from fencepost.analysis.outcomes.history.versions import KeyVersions
+from fencepost.analysis.outcomes.checker.operations import FAIL, OK, UNKNOWN, HistoryOperation
+from fencepost.analysis.outcomes.checker.versions import KeyVersions
+from fencepost.analysis.outcomes.findings import Finding, Findings
 from fencepost.base.own_clients import probe_value
 
 Versions = Mapping[str, KeyVersions]

@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterable
 from typing import Any
 
-from fencepost.analysis.outcomes.history import HistoryOperation, HistoryReader
+from fencepost.analysis.outcomes.checker import HistoryOperation, HistoryReader
 
 Row = dict[str, Any]
 

@@ -6,9 +6,9 @@ import json
 import re
 
 import pytest
-from tests.analysis.outcomes.histories import lines_of, poll, send
+from tests.analysis.outcomes.checker.histories import lines_of, poll, send
 
-from fencepost.analysis.outcomes.history import HistoryError, HistoryReader
+from fencepost.analysis.outcomes.checker import HistoryError, HistoryReader
 
 BEGUN = '{"time_us": 1, "process": "p1", "type": "invoke", "operation": "send", "send": [["k", "a"]]}'
 

@@ -8,18 +8,12 @@ from types import FrameType
 from typing import Any
 
 import pytest
-from tests.analysis.outcomes.histories import Row, operations_of, place, poll, send, txn
+from tests.analysis.outcomes.checker.histories import Row, operations_of, place, poll, send, txn
 
 from fencepost.analysis.cluster.setting import ClientSetting, Setting, TopicSetting
-from fencepost.analysis.outcomes.history import (
-    ANOMALIES,
-    HistoryOperation,
-    HistoryReport,
-    check_history,
-    history_of,
-    to_lines,
-)
-from fencepost.analysis.outcomes.history.operations import HistoryReader
+from fencepost.analysis.outcomes.checker import HistoryOperation, HistoryReport, check_history, history_of, to_lines
+from fencepost.analysis.outcomes.checker.operations import HistoryReader
+from fencepost.analysis.outcomes.findings import ANOMALIES
 from fencepost.base.trace.events import (
     ConsumerPlaced,
     RecordAcknowledged,

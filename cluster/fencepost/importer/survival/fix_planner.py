@@ -24,18 +24,18 @@ def weakness_of(replicas: Replicas, min_isr: int, lost: Container[str]) -> Weakn
 
 
 @dataclass(frozen=True)
-class Cure:
+class Fix:
     """A topic's new `min.insync.replicas`, if it changes, and the partitions that get other replicas."""
 
     min_isr: int | None
     moved: Mapping[int, Replicas]
 
-    def cures(self, index: int, replicas: Replicas, min_isr: int, lost: Container[str]) -> bool:
+    def is_enough(self, index: int, replicas: Replicas, min_isr: int, lost: Container[str]) -> bool:
         """Whether a partition has enough replicas left afterwards."""
         return weakness_of(self.moved.get(index, replicas), self.min_isr or min_isr, lost) is None
 
 
-class CurePlanner:
+class FixPlanner:
     """Keeps preferred leaders, moves few replicas, and puts new ones on the brokers that have the fewest.
 
     It puts a new replica on an `avoided` broker only if no other one fits.
@@ -46,18 +46,18 @@ class CurePlanner:
         self._racks = {broker: rack or broker for broker, rack in racks.items()}
         self._load = Counter(broker for replicas in partitions for broker in replicas)
 
-    def cure(self, partitions: Sequence[Replicas], min_isr: int) -> Cure:
+    def plan(self, partitions: Sequence[Replicas], min_isr: int) -> Fix:
         """It never lowers `min.insync.replicas` to 1, because that trades an outage for lost records."""
         needed = min(min_isr, max(_USUAL_REPLICAS, min(map(len, partitions))) - 1)
         if len(self._racks) <= needed:
-            return Cure(None, {})
+            return Fix(None, {})
         moved = {}
         for index, replicas in enumerate(partitions):
             if (placed := self._place(replicas, needed)) != replicas:
                 moved[index] = placed
                 self._load.subtract(replicas)
                 self._load.update(placed)
-        return Cure(needed if needed != min_isr else None, moved)
+        return Fix(needed if needed != min_isr else None, moved)
 
     def _place(self, replicas: Replicas, needed: int) -> Replicas:
         size = len(replicas) if len(replicas) > needed else min(_USUAL_REPLICAS, len(self._racks))

@@ -12,7 +12,8 @@ from itertools import filterfalse
 from operator import itemgetter
 
 from fencepost.analysis.cluster.setting import Setting, TopicSetting
-from fencepost.analysis.outcomes.history.operations import FAIL, OK, UNKNOWN, HistoryOperation, Value
+from fencepost.analysis.outcomes.checker.operations import FAIL, OK, UNKNOWN, HistoryOperation
+from fencepost.analysis.outcomes.findings import Value
 
 
 class KeyVersions:

@@ -1,4 +1,4 @@
-"""The anomalies of a history, named as in Jepsen's Kafka tests, and the findings that report them."""
+"""The anomalies, named as in Jepsen's Kafka tests, and the findings that report them."""
 
 from __future__ import annotations
 
@@ -10,8 +10,13 @@ from fencepost.analysis.clients.model import Send
 from fencepost.analysis.logs.attempts import Repetition
 from fencepost.analysis.logs.batch import LedgerBatch
 from fencepost.analysis.logs.timeline import Leadership
-from fencepost.analysis.outcomes.history.operations import Value
 from fencepost.base.ids import TopicPartition
+
+Value = str | int
+"""A record's value, which is unique within its key.
+
+A number and its string are the same value, because a producer may log a counter and a consumer the text that it read.
+"""
 
 ANOMALIES: Mapping[str, str] = {
     "lost-write": "an acknowledged value was never read although later ones of its key were",
@@ -109,12 +114,12 @@ class Finding:
 
 
 class Findings:
-    """All findings and doubts, by anomaly. None is dropped, because each needs its own explanation."""
+    """All findings and inconclusive reasons, by anomaly. None is dropped, because each needs its own explanation."""
 
     def __init__(self, findings: Iterable[Finding] = ()) -> None:
         self.kept: dict[str, list[Finding]] = {}
         self.counts: dict[str, int] = {}
-        self.doubts: dict[str, list[InconclusiveReason]] = {}
+        self.inconclusive: dict[str, list[InconclusiveReason]] = {}
         for finding in findings:
             self.add(finding)
 
@@ -123,11 +128,12 @@ class Findings:
         self.counts[finding.anomaly] = self.counts.get(finding.anomaly, 0) + finding.count
         self.kept.setdefault(finding.anomaly, []).append(finding)
 
-    def doubt(self, anomaly: str, doubt: InconclusiveReason) -> None:
+    def add_inconclusive(self, anomaly: str, inconclusive: InconclusiveReason) -> None:
         """Record why an anomaly cannot be ruled out. The first reason for each topic, client and group is enough."""
-        doubts = self.doubts.setdefault(anomaly, [])
-        if all(replace(known, reason=doubt.reason) != doubt for known in doubts):
-            doubts.append(doubt)
+        reasons = self.inconclusive.setdefault(anomaly, [])
+        has_same_scope = any(replace(known, reason=inconclusive.reason) == inconclusive for known in reasons)
+        if not has_same_scope:
+            reasons.append(inconclusive)
 
     def all(self) -> list[Finding]:
         """Return every finding, grouped by anomaly."""
