@@ -64,7 +64,6 @@ nav:
       - reference/metrics.md
       - reference/web-ui.md
       - reference/missions.md
-      - reference/incidents.md
       - reference/kafka.md
       - reference/behavior.md
       - reference/clients.md

@@ -9,12 +9,12 @@ from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 
 ROOT = Path(__file__).resolve().parents[2]
-SOURCE_LINK = re.compile(r"\]\(\.\./((?:cluster|tests)/[\w/]+\.(?:py|go|java))\)")
+SOURCE_LINK = re.compile(r"\]\(\.\./(\.\./)?((?:cluster|tests)/[\w/]+\.(?:py|go|java|yaml))\)")
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
     """Add the linked files as `.txt`, which browsers display. A missing file is reported as a broken link."""
-    paths = {path for page in files.documentation_pages() for path in SOURCE_LINK.findall(page.content_string)}
+    paths = {path for page in files.documentation_pages() for _, path in SOURCE_LINK.findall(page.content_string)}
     for path in sorted(paths):
         if (ROOT / path).is_file():
             files.append(File.generated(config, f"{path}.txt", abs_src_path=str(ROOT / path)))
@@ -23,4 +23,4 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 
 def on_page_markdown(markdown: str, **_: object) -> str:
     """Point the links at the copies."""
-    return SOURCE_LINK.sub(r"](\1.txt)", markdown)
+    return SOURCE_LINK.sub(r"](\1\2.txt)", markdown)

@@ -38,6 +38,6 @@ def test_incident_has_source_metric_and_fix_for_every_symptom(name: str) -> None
 
 
 def test_the_manual_lists_every_incident() -> None:
-    page = (Path(__file__).resolve().parents[2] / "docs/reference/incidents.md").read_text()
+    page = (Path(__file__).resolve().parents[2] / "docs/incidents.md").read_text()
     assert set(re.findall(r"^\| `([a-z-]+)` \|", page, flags=re.MULTILINE)) == set(INCIDENTS)
     assert len(INCIDENTS) >= 15

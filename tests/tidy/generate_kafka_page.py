@@ -37,8 +37,9 @@ _CONFIGS = sorted(
 
 def page() -> str:
     """Return the expected content of the page."""
-    differences = [(each.kafka, each.fencepost, each.why) for each in kafka_differences() if not each.risk]
-    risks = [(each.kafka, each.fencepost, each.risk) for each in kafka_differences() if each.risk]
+    listed = [difference for difference in kafka_differences() if not difference.is_internal]
+    differences = [(entry.kafka, entry.fencepost) for entry in listed if not entry.risk]
+    risks = [(entry.kafka, entry.fencepost, entry.risk) for entry in listed if entry.risk]
     supported = [config for config in _CONFIGS if config.basis is Basis.EFFECTIVE]
     own = [config for config in supported if config.name in OWN_NAMES]
     kafkas = [config for config in supported if config not in own]
@@ -47,11 +48,11 @@ def page() -> str:
     others = [config for config in kafkas if config not in timeouts and config not in per_topic]
     return _TEXT.format(
         apis=", ".join(f"{api.name} {api.oldest}-{api.newest}" for api in APIS),
-        departures=_table(("Kafka", "Fencepost", "Why"), differences),
+        departures=_table(("Kafka", "Fencepost"), differences),
         risks=_table(("Kafka", "Fencepost", "Effect"), risks),
         limits=_table(("Limit", "Applies to"), _limits()),
         timeouts=_described(timeouts),
-        per_topic=_described(per_topic),
+        per_topic=", ".join(_with_topic_name(config) for config in per_topic),
         others=", ".join(_with_default(config) for config in others),
         own=_described(own),
         ignored=_by_reason(Basis.IDLE),
@@ -80,12 +81,17 @@ def _with_default(config: ConfigDefinition) -> str:
     return _code(f"{config.name}={config.default}" if config.default else config.name)
 
 
+def _with_topic_name(config: ConfigDefinition) -> str:
+    if config.is_topic_only:
+        return f"{_with_default(config)} (topics only)"
+    return _with_default(config) + f" ({_code(config.topic_name)})" * (config.topic_name != config.name)
+
+
 def _described(configs: list[ConfigDefinition]) -> str:
     rows = []
     for config in configs:
         default, fast = _default(config, "kafka"), _default(config, "fast")
-        name = _names(config) + " (topics only)" * config.is_topic_only
-        rows.append((name, default if fast == default else f"{default} ({fast})", config.documentation))
+        rows.append((_names(config), default if fast == default else f"{default} ({fast})", config.documentation))
     return _table(("Config", "Default", "Description"), rows)
 
 

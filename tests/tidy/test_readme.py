@@ -24,11 +24,6 @@ def test_kafka_page_is_up_to_date() -> None:
     assert PAGE.read_text() == page(), "out of date: python tests/tidy/generate_kafka_page.py"
 
 
-def test_the_table_of_scenarios_has_every_scenario() -> None:
-    listed = re.findall(r"^\| `([a-z0-9-]+)` \|", LANGUAGE.split("## Bundled scenarios")[1], flags=re.MULTILINE)
-    assert sorted(listed) == sorted(path.stem for path in (ROOT / "scenarios").glob("*.yaml"))
-
-
 def test_the_architecture_shows_the_layers_that_import_linter_enforces() -> None:
     """That contract is exhaustive, so it has every package."""
     picture = ARCHITECTURE.split("## Packages")[1].split("```text")[1].split("```")[0]

@@ -20,4 +20,13 @@ because a fencing races with the healing of a partition.
 The schedules named `*-by-reading` cover elections, reassignments, segments, compaction, assignors, and coordinators
 that fail over or lose their state. In the replica cases, only the groups are compared, because a restarted JVM joins an
 ISR 2.5 s later than a simulated broker.
+
+Three of their 120 cases differed in release 0.4.0, probably because of timing:
+
+- A transactional producer under a quota commits 8 records on Kafka, and 13 with other errors in the simulator. A second
+  opinion does not list this. They agree if markers take 0.3 s.
+- In a failover, a share group stalls on Kafka until its member restarts, and resumes 3 s earlier in the simulator. They
+  agree in one of six runs if the failover is a second later.
+- A waiting consumer, whose producer writes exactly at `segment.ms`, misses 2 deleted records on Kafka and 9 in the
+  simulator. They agree if the producer starts 2 s later, and `segment.ms` is 100 ms shorter.
 """

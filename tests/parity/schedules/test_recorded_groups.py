@@ -11,7 +11,7 @@ UNREPRODUCED = {
     "groups-failovers-by-reading": ["one-share-member-restarts-below-min-isr"],
     "groups-leaders-by-reading": ["unstable"],
 }
-"""They depend on how long Kafka took for a failover, and for a producer's start. See docs/reference/parity.md."""
+"""They depend on how long Kafka took for a failover, and for a producer's start. See the package's docstring."""
 
 
 @pytest.mark.thorough

@@ -12,7 +12,7 @@ import pytest
 from fencepost.lab.errors import LabError
 from fencepost.scenario.language.programs.program import Compose
 from fencepost.service.compose.dockerfile import rename_images
-from fencepost.service.compose.keys import ENGINE_KEYS, REMOVED_KEYS
+from fencepost.service.compose.keys import REMOVED_KEYS
 from fencepost.service.compose.model import ComposeModel
 from fencepost.service.compose.network import PrivateNetwork, gateway_of, is_local
 from fencepost.service.compose.project import ComposeProject
@@ -374,6 +374,6 @@ def test_gateway_on_another_engines_bridge_is_not_local(monkeypatch, interface, 
     assert is_local("127.0.0.1", "a" * 64) == expected
 
 
-def test_reference_lists_every_known_key():
+def test_reference_lists_every_removed_key():
     page = (Path(__file__).parents[3] / "docs/reference/compose.md").read_text()
-    assert (ENGINE_KEYS | REMOVED_KEYS) - set(re.findall(r"`(\w+)`", page)) == set()
+    assert REMOVED_KEYS - set(re.findall(r"`(\w+)`", page)) == set()

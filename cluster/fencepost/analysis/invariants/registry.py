@@ -145,18 +145,18 @@ def white_box_of(setting: Setting) -> tuple[str, ...]:
 
 
 def markdown() -> str:
-    """Return the tables of docs/reference/invariants.md. A description is the first line of its module."""
-    on_request = ["| Checked on request | Requires that | Evidence |", "| --- | --- | --- |"]
-    always = ["| Checked in every run | Requires that |", "| --- | --- |"]
-    dynamic_quorum = ["| Checked with a dynamic quorum | Requires that |", "| --- | --- |"]
+    """Return the lists of docs/reference/invariants.md. A description is the first line of its module."""
+    table = ["| Checked on request | Requires that | Evidence |", "| --- | --- | --- |"]
     for invariant in (*_NAMED, *_WHITE_BOX, *_OF_DYNAMIC_QUORUM):
         name, _, claim = (sys.modules[invariant.__module__].__doc__ or "").splitlines()[0].partition(": ")
         assert invariant.name == name, f"{invariant.__module__} does not begin with {invariant.name}"
-        row = f"| `{name}` | {claim.rstrip('.')} |"
-        if invariant in _OF_DYNAMIC_QUORUM:
-            dynamic_quorum.append(row)
-        elif name in (*WHITE_BOX, ClientsRecover.name):
-            always.append(row)
-        else:
-            on_request.append(f"{row} {invariant.subject.noun}s |")
-    return "\n".join([*on_request, "", *always, "", *dynamic_quorum])
+        if invariant in _NAMED and invariant is not ClientsRecover:
+            table.append(f"| `{name}` | {claim.rstrip('.')} | {invariant.subject.noun}s |")
+    always = ", ".join(f"`{name}`" for name in WHITE_BOX)
+    of_quorum = ", ".join(f"`{invariant.name}`" for invariant in _OF_DYNAMIC_QUORUM)
+    paragraphs = (
+        "\n".join(table),
+        f"Every run also tests the brokers themselves, with these: {always}.",
+        f"A cluster with a [dynamic quorum](quorum.md) also has {of_quorum}.",
+    )
+    return "\n\n".join(paragraphs)

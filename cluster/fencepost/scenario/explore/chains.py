@@ -3,6 +3,14 @@
 Independent faults rarely coincide with the few milliseconds of an election, an ISR change, a rebalance or a commit. A
 chain waits for such an event with `when`, and scales its durations to the timeouts that cause it. A "strike" is any
 fault that takes a process out of service.
+
+    failover      Followers lag, and the leader fails. At the election, the new leader, a follower or the controller
+                  fails.
+    ISR change    Followers lag or fail, and metadata is slow. When the ISR shrinks, the remaining replicas fail, and
+                  the followers return.
+    elections     The quorum is slow, and brokers restart. The controller that is elected fails, or all controllers do.
+    coordinator   The coordinator's followers lag. During a transaction or rebalance it fails, often with its client.
+    zombie        A busy group member or transactional client is suspended beyond its timeout, and then continues.
 """
 
 from __future__ import annotations

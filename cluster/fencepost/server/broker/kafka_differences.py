@@ -36,6 +36,7 @@ class KafkaDifference(Struct, frozen=True):
     seen: Sequence[ObservedDifference] = ()
     risk: str = ""
     warning: str = ""
+    is_internal: bool = False
 
 
 @cache
@@ -50,6 +51,7 @@ def kafka_differences() -> Sequence[KafkaDifference]:
             tuple(ObservedDifference(**each) for each in entry.get("seen", ())),
             entry.get("risk", ""),
             entry.get("warning", ""),
+            entry.get("internal", False),
         )
         for entry in entries
     )

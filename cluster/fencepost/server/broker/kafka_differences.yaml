@@ -2,6 +2,7 @@
 #
 #   kafka, fencepost   the behavior of each
 #   why                the reason
+#   internal           true if a user cannot act on the difference; the manual then leaves it out
 #   risk               how it can change the outcome of a run; without it, only details or short delays differ
 #   warning            with `risk`: the ID of the detector in scenario/run/kafka_notes.py that warns about it
 #   seen               the response fields in which `make parity` observes the difference (`*` matches any text).
@@ -24,8 +25,8 @@
     - {api: "ShareFetch", conversation: "rejected_share_fetches", field: "error_code", fencepost: "INVALID_REQUEST"}
     - {api: "ShareFetch", conversation: "rejected_share_fetches", field: "acquisition_lock_timeout"}
 
-- kafka: Kafka Streams can use its own group protocol (KIP-1071)
-  fencepost: Not supported, and `streams.version` is not advertised. Use `group.protocol=classic`, the default
+- kafka: Kafka Streams can let the brokers assign its tasks, with `group.protocol=streams` (KIP-1071)
+  fencepost: That is not supported. Use `group.protocol=classic`, the default
   why: Task assignment is unrelated to replication
   seen:
     - {api: "ApiVersions", field: "api_keys[88]", fencepost: "absent"}
@@ -33,33 +34,33 @@
     - {api: "ApiVersions", field: "*_features[streams.version]", fencepost: "absent"}
     - {api: "*Configs", conversation: "group_config_streams_*"}
 
-- kafka: Controllers and brokers pull the metadata log (KIP-595)
-  fencepost: The Raft leader pushes it, as in the Raft paper. Brokers receive committed records over a stream
+- kafka: Controllers and brokers fetch the metadata log from the active controller (KIP-595)
+  fencepost: The active controller sends it to them, as in the Raft paper
   why: Standard Raft is easier to learn
-  risk: A slow disk delays a Kafka controller's messages, and can cost it the leadership. On slow links, the leader changes up to 3 s later than in Kafka. The result says so
+  risk: On Kafka, a slow disk can make another controller take over. On a slow network, Fencepost replaces the active controller up to 3 s later than Kafka
   warning: raft-push
 
 - kafka: Brokers store the metadata log on disk
   fencepost: Brokers keep metadata in memory and fetch it again at startup
   why: The controllers have the log, and it is small
-  risk: If controllers lose committed metadata, brokers keep their data and stop following them. Kafka's may exit instead. The result says so
+  risk: If the controllers lose metadata, as after a `wipe` of all of them, brokers keep their records and ignore the controllers. Kafka's brokers may exit instead
   warning: metadata-in-memory
 
-- kafka: Metadata snapshots are sent in chunks (KIP-630)
-  fencepost: A snapshot is one message. Above 64 MiB, no snapshot is taken and the log is not truncated
+- kafka: A snapshot of the cluster's metadata is sent in chunks, so it can have any size (KIP-630)
+  fencepost: A snapshot is one message. Above 64 MiB, none is taken, and the metadata log keeps growing
   why: Test clusters have little metadata
 
 - kafka: Brokers use the Kafka protocol with each other
-  fencepost: Nodes use gRPC. A client that fetches with a broker's replica ID is treated as a consumer
+  fencepost: Nodes use gRPC. So a Kafka broker cannot join the cluster, and a client that poses as a follower is treated as a consumer
   why: Faults can target each inter-node call by name
 
-- kafka: A static quorum has kraft.version 0, and becomes dynamic at level 1 (KIP-853)
-  fencepost: The level is always 1. The quorum is static unless the cluster was created with voters
+- kafka: A cluster with a fixed set of controllers can be upgraded, so that controllers can be added (KIP-853)
+  fencepost: To add controllers later, create the cluster with `--voters`. The feature `kraft.version` is 1 either way
   why: Clusters and scenarios of earlier releases keep their behavior
 
-- kafka: The metadata log has the voters' addresses, and a new controller can join at any address
-  fencepost: Every node is configured with all controllers, including observers
-  why: The leader pushes its log, and local ports change at each start
+- kafka: A new controller can join at any address
+  fencepost: Every controller that will ever join must exist when the cluster is created
+  why: The active controller connects to the others, and local ports change at each start
   seen:
     - {api: "DescribeConfigs", field: "*[controller.quorum.bootstrap.servers]*"}
     - {api: "DescribeConfigs", field: "*[controller.quorum.voters]*"}
@@ -67,18 +68,21 @@
 - kafka: A starting broker listens once it is unfenced
   fencepost: It listens once it has registered, and lists itself in Metadata if all brokers are still fenced
   why: It is reachable as soon as it is announced
+  internal: true
 
 - kafka: An unclean cancellation of a reassignment puts the first original replica in the ISR, even if it is down
   fencepost: The ISR then stays empty, and the first original replica that returns is elected
   why: The checks require that no fenced broker is in an ISR
+  internal: true
 
 - kafka: DescribeQuorum returns the controllers' Kafka listeners
   fencepost: It returns their gRPC addresses
   why: Controllers have no other listeners
+  internal: true
   seen:
     - {api: "DescribeConfigs", field: "*listeners]*", kafka: "*CONTROLLER://*"}
 
-- kafka: Quotas can limit request time, controller mutations and connections
+- kafka: Quotas can limit a client's request time, its connections, and how fast it creates or deletes partitions
   fencepost: Only produce and fetch byte rates are supported; other quotas are rejected
   why: Byte rates are the most common quotas
   seen:
@@ -87,50 +91,58 @@
 - kafka: '`controller_id` in Metadata is a random broker'
   fencepost: It is the live broker with the lowest ID
   why: The same seed must give the same run
+  internal: true
 
 - kafka: '`log.cleaner.threads` compact logs in parallel, with an I/O throttle'
   fencepost: One log is compacted at a time, in steps of a few milliseconds
   why: Compaction shares the broker's only thread
+  internal: true
 
 - kafka: The paths in `log.dirs` are directories of the machine
   fencepost: They are names of folders in the node's data directory, and an empty one is formatted at startup
   why: All brokers share one machine and one config
 
-- kafka: After a crash at the end of a move between log directories, the copy can replace a log that is further ahead
+- kafka: If a broker crashes at the end of moving a replica to another disk, an incomplete copy can replace the original
   fencepost: The copy catches up first
   why: The checks treat a move as something that loses no records
-  risk: Kafka can lose that replica's last records. The result says so if a broker went down during a move
+  risk: Kafka can lose that replica's last records
   warning: interrupted-move
 
 - kafka: New logs take turns among the log directories in the order of a hash table, leaders first
   fencepost: They take turns in the order of their partitions, leaders first
   why: Each directory gets as many leaders and followers as on Kafka
+  internal: true
 
-- kafka: After `transaction.version` is lowered from 2 to 0, a transactional ID that was in use gets UNSUPPORTED_VERSION
+- kafka: After you lower the feature `transaction.version` from 2 to 0, a transactional producer that was in use gets UNSUPPORTED_VERSION
   fencepost: Its transactions continue
   why: It looks like a bug, because the coordinator can no longer write its own state
-  risk: A running transactional producer stops on Kafka. The result says so
+  risk: That producer stops on Kafka
   warning: transaction-downgrade
 
 - kafka: A queued verification is replaced by a later one with the same transactional ID
   fencepost: Both are sent
   why: The later one gets the same response
+  internal: true
 
 - kafka: A classic group is `CompletingRebalance` until its assignment is replicated
   fencepost: It is described as `Stable` once the assignment is written
   why: Its members get the assignment only after that in both
+  internal: true
 
 - kafka: Consumer and share groups are described as of the last replicated write
   fencepost: They are described as of the last write
   why: Only admin tools see the difference
+  internal: true
 
 - kafka: A consumer group's metadata hash is XXH3 and includes racks
   fencepost: It is BLAKE2 over topic names, IDs and partition counts
   why: The hash is only compared with itself
+  internal: true
 
 - kafka: Share state is written with Kafka requests, as snapshots and updates
   fencepost: It is written over gRPC. Every record in `__share_group_state` is a snapshot, and the topic is compacted
   why: One record type is easier to follow in a trace
+  internal: true
   seen:
     - {api: "ApiVersions", field: "api_keys[83]", fencepost: "absent"}
     - {api: "ApiVersions", field: "api_keys[84]", fencepost: "absent"}
@@ -138,45 +150,50 @@
     - {api: "ApiVersions", field: "api_keys[86]", fencepost: "absent"}
     - {api: "ApiVersions", field: "api_keys[87]", fencepost: "absent"}
 
-- kafka: Share groups report their lag (KIP-1226), and a start offset that is one acknowledgement old
-  fencepost: The lag is unknown, and the start offset is current
+- kafka: Describing a share group shows its lag (KIP-1226)
+  fencepost: The lag is unknown. The group's start offset is current, whereas Kafka's is one acknowledgement old
   why: Only admin tools see the difference
 
-- kafka: A share group's initial offset and isolation level are group configs only
+- kafka: Where a share group starts, and its isolation level, must be set for each group
   fencepost: '`group.share.auto.offset.reset` and `group.share.isolation.level` set cluster-wide defaults'
   why: Tests need less setup
 
 - kafka: An internal topic that is created explicitly must have its configured number of partitions, until the brokers restart
   fencepost: Any number works
   why: A scenario can place these partitions without repeating their number
+  internal: true
 
 - kafka: If the tombstone of an expired transactional ID is not replicated within `request.timeout.ms`, the ID stays until the next check
   fencepost: The ID expires once the tombstone is replicated
   why: The ID has been idle for `transactional.id.expiration.ms` in both
+  internal: true
 
 - kafka: When a producer's 32,766 epochs are used up, its next and previous producer IDs are kept only in memory
   fencepost: They are also written to `__transaction_state`
   why: Only a failover during that one transaction shows the difference
+  internal: true
 
 - kafka: Transaction markers and verification use the Kafka protocol
   fencepost: They use gRPC. Clients such as `kafka-transactions` can still send the Kafka requests
   why: Faults can target each inter-node call by name
+  internal: true
 
-- kafka: SASL/PLAIN passwords are in the broker's JAAS configuration
-  fencepost: PLAIN uses the SCRAM credentials, which `kafka-configs` changes
+- kafka: Passwords for SASL/PLAIN logins are in a file on the broker
+  fencepost: A user's SCRAM password also works for PLAIN. Change it with `kafka-configs`
   why: A user has one password for all mechanisms
 
 - kafka: Keystores can be JKS, PKCS12 or PEM
   fencepost: They must be PEM
   why: Most other tools use PEM
 
-- kafka: A listener's certificates can change at run time, and most security configs can be set per listener
-  fencepost: Security configs are read at startup. Only `ssl.client.auth` and `sasl.enabled.mechanisms` take the prefix `listener.name.NAME.`
+- kafka: Certificates can change while a broker runs, and most security configs can differ between its listeners (ports)
+  fencepost: Restart the broker to change them. Only `ssl.client.auth` and `sasl.enabled.mechanisms` can differ, with the prefix `listener.name.NAME.`
   why: A broker restarts within a second
 
 - kafka: '`sasl.enabled.mechanisms` and `ssl.enabled.protocols` accept any value at run time'
   fencepost: Unknown values are rejected
   why: A typo would lock out all clients
+  internal: true
   seen:
     - {api: "*Configs", conversation: "broker_config_sasl_enabled_mechanisms"}
     - {api: "*Configs", conversation: "broker_config_ssl_enabled_protocols"}
@@ -185,11 +202,11 @@
   fencepost: Not supported
   why: Nodes do not run in a JVM
 
-- kafka: Admin clients can connect to controllers (KIP-919), which have their own dynamic configs and authorize forwarded requests
-  fencepost: Clients connect only to brokers, which authorize every request
-  why: Controllers have no Kafka listener
+- kafka: Admin tools can connect to controllers with `--bootstrap-controller` (KIP-919). Controllers have their own configs, and check ACLs
+  fencepost: Use `--bootstrap-server`. Brokers check the ACLs of every request
+  why: Controllers do not serve the Kafka protocol
 
-- kafka: Groups, their members and their topics are listed in the order of a hash table
+- kafka: Groups, their members and their topics are listed in no particular order
   fencepost: Groups and topics are sorted, and members are in the order in which they joined
   why: The protocol does not define an order
 
@@ -197,8 +214,8 @@
   fencepost: Not supported
   why: They need external services
 
-- kafka: Delegation tokens
-  fencepost: Not supported
+- kafka: Logins with delegation tokens
+  fencepost: Not supported. Use OAUTHBEARER tokens
   why: Only the Java client uses them, and OAUTHBEARER works with all clients
   seen:
     - {api: "ApiVersions", field: "api_keys[38]", fencepost: "absent"}
@@ -216,35 +233,36 @@
 - kafka: '`internal.segment.bytes` accepts any value and returns it as written'
   fencepost: It must be at least 1, and is normalized
   why: An empty segment cannot hold a record
+  internal: true
   seen:
     - {api: "*Configs", conversation: "topic_config_internal_segment_bytes"}
 
-- kafka: A power loss can undo unsynced renames and deletes
-  fencepost: In the simulator it can undo unsynced writes and replacements of small files; other operations are durable immediately
+- kafka: A power loss can undo the renaming or deletion of a file
+  fencepost: In the simulator, it undoes only recent writes, including those that replace a small file
   why: This matches a journaling file system
 
-- kafka: A broker sends corrupt batches unchecked, and may not start with a corrupt checkpoint
-  fencepost: A read of a corrupt batch fails with CORRUPT_MESSAGE. Indexes and checkpoints are rebuilt
+- kafka: A broker sends corrupt records to clients unchecked, and may not start if another of its files is corrupt
+  fencepost: A read of corrupt records fails with CORRUPT_MESSAGE. Index and checkpoint files are rebuilt
   why: The file formats differ in their details
-  risk: After `damage`, `bit-rot` or `disk-misread`, Kafka may fail in another way. The result says so
+  risk: After `damage`, `bit-rot` or `disk-misread`, Kafka may fail in another way
   warning: corrupt-files
 
 - kafka: A broker needs several seconds to start, and more to recover large logs
   fencepost: It starts at once, unless the scenario states a start-up time and a recovery rate
   why: The time depends on the machine and the data
-  risk: Outages are shorter, so set `startup-time` and `recovery-rate` under `cluster/restarts`. Without a start-up time, the result says so if a partition was offline until a restart
+  risk: Outages are shorter. To get realistic ones, set `startup-time` and `recovery-rate` under `cluster/restarts`
   warning: startup-time
 
 - kafka: A broker of an older release runs that release's code
-  fencepost: An older `version` has that release's API versions and feature levels, and otherwise behaves like 4.2
+  fencepost: A broker with an older `version` offers that release's APIs and features, but has the behavior of 4.2
   why: Fencepost implements one release
 
-- kafka: From 4.3 on, log directories can be cordoned, and a KIP-848 or share group gets a new assignment at most once a second. 4.4 has dead-letter queues for share groups, and UnregisterController
-  fencepost: With `version` 4.3 or 4.4, these are missing, and `share.version` ends at 1
-  why: A newer version has its release's API versions, and its rules for reassignments and offset commits
+- kafka: Kafka 4.3 can close a disk to new replicas (`cordoned.log.dirs`), and reassigns the partitions of a KIP-848 or share group at most once a second. 4.4 adds dead-letter topics for share groups, and UnregisterController
+  fencepost: These are missing even with `version` 4.3 or 4.4, and the feature `share.version` ends at 1
+  why: A newer version changes only the API versions, and the rules for reassignments and offset commits
 
 - kafka: DescribeConfigs lists only Kafka's configs
-  fencepost: It also lists the `fencepost.*` configs that are set, such as the safeguards of `up`
+  fencepost: It also lists the `fencepost.*` configs that are set
   why: They change how a broker behaves
   seen:
     - {api: "DescribeConfigs", field: "*[fencepost.*", kafka: "absent"}
@@ -252,17 +270,20 @@
 - kafka: A compacted segment keeps the modification time of the segments that it replaces
   fencepost: It keeps that time only until the broker restarts
   why: Only records without timestamps in a topic with `cleanup.policy=compact,delete` age by it
+  internal: true
 
-- kafka: With `flush.messages`, an append blocks its partition until the log is synced
-  fencepost: Appends take turns to sync, but followers fetch a record during the leader's sync
+- kafka: With `flush.messages`, the leader writes a record to disk before followers can fetch it
+  fencepost: Followers fetch the record while the leader writes it to disk
   why: An append cannot block a broker's only thread
-  risk: On a slow disk, a replicated write can take twice as long on Kafka. The result says so
+  risk: On a slow disk, a replicated write can take twice as long on Kafka
   warning: overlapping-syncs
 
 - kafka: A closed segment is synced in the background right after the roll
   fencepost: It is synced within a second
   why: One task syncs the closed segments of all logs
+  internal: true
 
 - kafka: A producer snapshot is also written after recovery and after truncation
   fencepost: It is written at a roll and at shutdown
   why: Only a later truncation reads it, and then remembers fewer of the batches from before
+  internal: true

@@ -10,6 +10,11 @@ majorities, which three rules ensure:
     2. The previous change is committed first.
     3. The leader has committed an entry of its own term. Until then, an earlier leader's uncommitted change may exist
        on other controllers, and differ from this leader's by two voters.
+
+As in Kafka, a change fails with REQUEST_TIMED_OUT if rule 2 or 3 forbids it, if the node to add does not respond or has
+never caught up, or if it is not committed within `controller.quorum.request.timeout.ms`. A request that names another
+cluster gets INCONSISTENT_CLUSTER_ID. One without a node ID or directory ID gets INVALID_REQUEST, and so does an
+addition without a CONTROLLER listener.
 """
 
 from __future__ import annotations

@@ -25,6 +25,7 @@ FIRST_BACKOFF_MS = 50
 
 _LEADER_IS_BEHIND = (ErrorCode.UNKNOWN_LEADER_EPOCH, ErrorCode.UNKNOWN_TOPIC_ID, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 _CANNOT_APPEND = (ErrorCode.RECORD_LIST_TOO_LARGE, ErrorCode.POSITION_OUT_OF_RANGE)
+"""A fetch exceeds `segment.bytes`, or the log ends within a batch. As in Kafka, replication stops until an election."""
 
 THROTTLED_MS = 200
 """How often an eager fetcher checks the replication quota for a throttled replica that is omitted from fetches."""

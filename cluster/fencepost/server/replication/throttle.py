@@ -1,4 +1,8 @@
-"""The replication rate limit for one direction on a broker (KIP-73; Kafka: `ReplicationQuotaManager`)."""
+"""The replication rate limit for one direction on a broker (KIP-73; Kafka: `ReplicationQuotaManager`).
+
+As in Kafka, `follower.replication.throttled.rate` applies to every fetch. For throttles and quotas, a response that
+reaches its size limit counts with that size.
+"""
 
 from __future__ import annotations
 

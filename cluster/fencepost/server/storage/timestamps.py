@@ -19,7 +19,10 @@ class TimestampOffset(NamedTuple):
 
 
 def find_batch(segments: Sequence[Segment], timestamp: int, start_offset: int) -> tuple[bytes, BatchHeader] | None:
-    """Return the first batch that reaches both `start_offset` and `timestamp`. Only one segment is searched."""
+    """Return the first batch that reaches both `start_offset` and `timestamp`. Only one segment is searched.
+
+    So, as in Kafka, records that DeleteRecords has removed affect the lookup until their segment is deleted.
+    """
     segment = next((segment for segment in segments if segment.max_timestamp >= timestamp), None)
     if segment is None:
         return None

@@ -63,7 +63,10 @@ class Transaction(Struct, frozen=True):
         return self.state is TransactionState.ONGOING and self.start_ms + self.timeout_ms < wall_ms
 
     def has_expired(self, wall_ms: int, expiration_ms: int) -> bool:
-        """Whether the transactional ID has no transaction in progress and has been idle for `expiration_ms`."""
+        """Whether the transactional ID has no transaction in progress and has been idle for `expiration_ms`.
+
+        As in Kafka, that time counts from the decision to commit or abort, not from its completion.
+        """
         return self.state in IDLE_STATES and self.update_ms + expiration_ms <= wall_ms
 
     def transition(self, event: TransactionEvent, wall_ms: int) -> Transaction:

@@ -3,7 +3,8 @@
 Behavior:
 - The response is immediate if `min_bytes` are available (it may have fewer, because a read stops at the end of a
   segment), if a partition has an error or a diverging epoch, if no requested partition exists, or if `max_wait_ms` is
-  0. Otherwise the fetch is delayed, and checked again whenever one of its partitions changes.
+  0. Otherwise the fetch is delayed, and checked again whenever one of its partitions changes. As in Kafka, it returns
+  early when a log starts a new segment.
 - `max_bytes` and the partition limits are exact, so a partition's records can end with a partial batch, which clients
   must discard. The first batch is whole even if it exceeds them, so that a consumer always makes progress (KIP-74).
 - A consumer reads up to the high watermark (read_uncommitted) or the last stable offset (read_committed). The latter

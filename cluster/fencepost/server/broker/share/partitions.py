@@ -2,7 +2,10 @@
 
 Changes are persisted before the response. While the share coordinator is unavailable, acknowledgements wait and fetches
 are empty, because clients treat an error as fatal. If the retries run out, an acknowledgement is rolled back, and its
-records stay locked until they time out.
+records stay locked until they time out. The retries come after about 2, 6, 14 and 30 s.
+
+As in Kafka, a fetch that is already waiting does not get the records that a closed connection releases. Transaction
+markers and compacted offsets take locks, as records do.
 """
 
 from __future__ import annotations

@@ -9,6 +9,9 @@ A rebalance is a barrier with two phases. When member B joins a Stable group tha
 
 A dynamic member that does not rejoin within the rebalance timeout is removed. The first rebalance of an empty group
 also waits for `group.initial.rebalance.delay.ms`, so that members that start together share a generation.
+
+A completed rebalance restarts every member's session timeout. As in Kafka, a transactional offset commit does not, and
+neither does a repeated JoinGroup or SyncGroup in a Stable group.
 """
 
 from __future__ import annotations

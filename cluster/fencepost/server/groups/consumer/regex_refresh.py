@@ -1,7 +1,8 @@
 """Resolves a consumer group's regular expressions to topics (Kafka: `maybeUpdateRegularExpressions`).
 
 A heartbeat starts the resolution, and a later one returns the new partitions. A group resolves its expressions at most
-once in ten seconds, so a new topic can take that long, and a heartbeat interval more, to be assigned.
+once in ten seconds, so a new topic can take that long, and a heartbeat interval more, to be assigned. As in Kafka, the
+heartbeats of classic members start no resolution.
 """
 
 from __future__ import annotations

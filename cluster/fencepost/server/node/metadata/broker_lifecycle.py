@@ -1,4 +1,7 @@
-"""Registration, heartbeats, controlled shutdown and the clean shutdown file (Kafka: `BrokerLifecycleManager`)."""
+"""Registration, heartbeats, controlled shutdown and the clean shutdown file (Kafka: `BrokerLifecycleManager`).
+
+As in Kafka, if a broker crashes while it starts, before it has received metadata, its previous clean shutdown counts.
+"""
 
 from __future__ import annotations
 
