@@ -18,6 +18,15 @@ from fencepost.runtime.sim import SimEscape
 once = simulated(brokers=1, seeds=1)
 
 
+class Shop(Producer):
+    pass
+
+
+class ConfiguredShop(Producer):
+    def __init__(self):
+        super().__init__({"log_level": 0})
+
+
 async def crash() -> None:
     raise KeyError("order")
 
@@ -28,6 +37,8 @@ async def crash() -> None:
         (lambda: threading.Thread(target=int).start(), "a thread"),
         (lambda: sleep(1), "time.sleep"),
         (lambda: Producer({}), "confluent_kafka's Producer"),
+        (lambda: Shop({}), "Shop, which is a Producer of confluent_kafka"),
+        (lambda: ConfiguredShop().flush(), "ConfiguredShop, which is a Producer of confluent_kafka"),
         (KafkaProducer, "would leave the simulation"),
         (lambda: KafkaConsumer("orders").poll(1000), "would leave the simulation"),
     ],

@@ -35,6 +35,11 @@ _OWN_CLOCK = (
     "time_machine has no effect on the virtual clock of a simulated test, which starts on 1 January 2026. "
     "To let time pass, use `await asyncio.sleep()`."
 )
+_C_CLIENTS: list[Any] = [
+    getattr(confluent_kafka.cimpl, name)
+    for name in ("Producer", "Consumer", "ShareConsumer")
+    if hasattr(confluent_kafka.cimpl, name)
+]
 
 
 class TimeTravelIgnored(RuntimeWarning):
@@ -59,6 +64,7 @@ def application_guards() -> Iterator[None]:
         warn(_OWN_CLOCK, TimeTravelIgnored, stacklevel=1)
     patches = [
         *_rejections(),
+        *_subclass_rejections(),
         *_blocking_waits(),
         *_time_travel_warnings(),
         *_anyio_patches(),
@@ -84,6 +90,20 @@ def _rejections() -> Iterator[Patch]:
         (confluent_kafka.admin.AdminClient, "__init__", "confluent_kafka's AdminClient", _OWN_THREADS),
     ):
         yield owner, name, _rejecting(getattr(owner, name), what, remedy)
+
+
+def _subclass_rejections() -> Iterator[Patch]:
+    """An application's subclass of a client in C keeps its real base class, so reject the methods that it inherits.
+
+    Its own methods remain, because it may be a test double that never calls the library.
+    """
+    for client in _C_CLIENTS:
+        for subclass in client.__subclasses__():
+            what = f"{subclass.__name__}, which is a {client.__name__} of confluent_kafka"
+            for name, method in vars(client).items():
+                is_method = callable(method) and (name == "__init__" or not name.startswith("_"))
+                if is_method and getattr(subclass, name) is method:
+                    yield subclass, name, _rejecting(method, what, _OWN_THREADS)
 
 
 def _blocking_waits() -> Iterator[Patch]:
@@ -116,8 +136,7 @@ def _aliases() -> Aliases:
         initialize = _rejecting(client.__init__, f"confluent_kafka's {client.__name__}", _OWN_THREADS)
         return type(client.__name__, (client,), {"__init__": initialize})
 
-    available = (getattr(confluent_kafka.cimpl, name, None) for name in ("Producer", "Consumer", "ShareConsumer"))
-    clients = {client: guarded(client) for client in available if client is not None}
+    clients = {client: guarded(client) for client in _C_CLIENTS}
     return Aliases({**STAND_INS, **DATETIME_STAND_INS, **PROCESS_STAND_INS, **clients})
 
 
