@@ -61,12 +61,12 @@ def test_record_that_still_waits_at_the_end_is_pending_and_leaves_a_limit_open()
     assert delay_of(result, "billing").pending > 0 and outcomes(result, 2) == ["unknown", "violated"]
 
 
-def test_failed_send_ends_its_wait_and_its_group_is_out_meanwhile():
+def test_failed_send_leaves_a_limit_undecided_and_its_group_is_out_meanwhile():
     steps = "steps: [{id: s, at: 1s, isolate: shop, for: 4s}]" + expecting("delay(shop) < 2s", "outage(worker) < 3s")
     result = run(SHOP + WORKER + steps, ONE_REPLICA, SHORT_TIMEOUTS)
     shop = delay_of(result, "shop")
     assert shop.failed == result.failed + result.unknown == sum(shop.lane.failed) == shop.errors[0].count > 0
-    assert outcomes(result, 2) == ["holds", "violated"] and "failed" in result.checks[0].caveat
+    assert outcomes(result, 2) == ["unknown", "violated"] and "sends of shop failed" in result.checks[0].detail
 
 
 def test_producer_with_acks_0_has_arrivals_instead_of_a_delay():
@@ -312,3 +312,59 @@ def test_readable_record_waits_for_its_group_until_it_is_lost():
     assert result.lost and outcomes(result, 1) == ["violated"]
     (rewind,) = [anomaly for anomaly in result.anomalies if anomaly.name == "nonmonotonic-poll"]
     assert "no committed offset" not in rewind.reason, "that was the reason for its first position"
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("subject", ["shop", "group:billing"])
+def test_limit_is_inconclusive_if_the_application_cancels_its_wait(subject):
+    @once
+    async def test(sim):
+        async with (
+            AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **BILLING) as consumer,
+            AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop") as producer,
+        ):
+            await producer.send_and_wait("orders", b"first")
+            sim.processed(await consumer.getone())
+            await sim.hold("clients -> brokers", apis=["Produce"], for_="5s")
+            for _ in range(2):
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(producer.send_and_wait("orders", b"tea"), 0.5)
+            for _ in range(2):
+                sim.processed(await consumer.getone())
+            sim.check(f"delay({subject}) < 3s")
+
+    assert "some sends of shop failed" in outcome(test)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("group", "expected"), [("", "Inconclusive"), ("billing", "CheckFailed")])
+def test_limit_is_inconclusive_if_a_report_may_be_for_either_of_two_groups(group, expected):
+    @once
+    async def test(sim):
+        audit = BILLING | {"group_id": "audit", "client_id": "auditor"}
+        async with (
+            AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **BILLING) as consumer,
+            AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **audit) as auditor,
+        ):
+            await produce(sim, "orders")
+            record, _ = await consumer.getone(), await auditor.getone()
+            await asyncio.sleep(4)
+            sim.processed(record, group=group)
+            sim.check("delay(group:billing) < 3s")
+
+    assert outcome(test).startswith(expected)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("value", "values"), [("failed(app)", [b"x" * 100, b"tea"]), ("failed", [b"x" * 100])])
+def test_send_that_fails_before_its_client_id_is_known_is_counted(value, values):
+    @once
+    async def test(sim):
+        await produce(sim, "orders")
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, max_request_size=99) as producer:
+            for payload in values:
+                with suppress(KafkaError):
+                    await producer.send_and_wait("orders", payload)
+        sim.check(f"{value} == 0")
+
+    assert outcome(test).startswith("CheckFailed")

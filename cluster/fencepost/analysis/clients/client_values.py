@@ -40,7 +40,10 @@ def total(state: ClusterState, counter: str) -> int:
     """Return a counter's sum over all clients, except the run's own, such as the one that fills its topics."""
     workloads = (report for report in state.workloads.values() if not report.fills_topics)
     observed = (seen for name, seen in state.observed.items() if not (seen.is_verifier or state.reports_itself(name)))
-    return sum(getattr(client, counter) for client in (*workloads, *observed))
+    counted: int = sum(getattr(client, counter) for client in (*workloads, *observed))
+    # Brokers may have counted the same failures under a client ID, so they cannot be added.
+    unidentified = sum(errors["failed"] for errors in state.unidentified_errors.values()) if counter == "failed" else 0
+    return max(counted, unidentified)
 
 
 def rate(state: ClusterState, name: str, counter: str, now_us: int) -> float | None:

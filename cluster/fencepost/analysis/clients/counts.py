@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 from fencepost.analysis.clients.activity import Clients
 from fencepost.analysis.clients.model import Client, Delivery, Interruption, Send
 from fencepost.analysis.cluster.cluster_view import ClusterView
@@ -32,10 +34,18 @@ class Counts:
         if producer.source == "workload":
             self._on_workload_send(send)
         elif producer.source == "history":
-            if send.has_failed and send.count and producer.client_id:
-                self._state.observed_client(producer.client_id).send_errors[send.outcome] += 1
+            if producer.client_id and producer.name in self._state.unidentified_errors:
+                self._errors_of(producer).update(self._state.unidentified_errors.pop(producer.name))
+            if send.has_failed and send.count:
+                self._errors_of(producer)["failed" if send.is_rejected else send.outcome] += 1
             if not send.is_abandoned:
                 self._add_latency(producer, send.called_us, send.ended_us - send.late_us)
+
+    def _errors_of(self, producer: Client) -> Counter[str]:
+        """A history that states no client ID gets one with its first acknowledgement."""
+        if producer.client_id:
+            return self._state.observed_client(producer.client_id).send_errors
+        return self._state.unidentified_errors.setdefault(producer.name, Counter())
 
     def _on_workload_send(self, send: Send) -> None:
         report = self._state.client(send.producer.name)
@@ -51,9 +61,7 @@ class Counts:
             report.unknown += 1
 
     def _on_withdrawn(self, send: Send) -> None:
-        if send.producer.client_id:
-            errors = self._state.observed_client(send.producer.client_id).send_errors
-            errors[send.outcome] = max(0, errors[send.outcome] - 1)  # the client ID may have been unknown until now
+        self._errors_of(send.producer)[send.outcome] -= 1
 
     def _on_interrupted(self, interruption: Interruption) -> None:
         if interruption.cause != "paused":

@@ -33,6 +33,7 @@ _REJECTIONS = (
     "invalidtimestamp",
     "invalidtopic",
     "invalidrequiredacks",
+    "unknownpartition",
     "unsupportedversion",
 )
 """Each library has its own name for an error, such as RecordTooLargeException or MSG_SIZE_TOO_LARGE."""
@@ -79,7 +80,7 @@ class Client(Struct, eq=False):
     @property
     def names(self) -> set[str]:
         """The names that mean this client in a condition."""
-        return {self.name, self.stated_id, self.host} - {""}
+        return {self.name, self.client_id, self.stated_id, self.host} - {""}
 
     @property
     def is_simulated(self) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import count, takewhile
@@ -64,6 +64,8 @@ class ClusterView:
         self.declared = frozenset(self.workloads)
         self.observed: dict[str, ObservedClient] = {}
         """Every client by its client ID, as brokers saw it. This includes the built-in workloads."""
+        self.unidentified_errors: dict[str, Counter[str]] = {}
+        """By instance: the outcomes of the unsuccessful sends in a history whose client ID is not known yet."""
 
         self.meters: dict[str, dict[tuple[str, ...], Meter]] = defaultdict(partial(defaultdict, Meter))
         self.timers: dict[str, dict[tuple[str, ...], Timer]] = defaultdict(partial(defaultdict, Timer))

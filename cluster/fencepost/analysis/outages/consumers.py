@@ -71,9 +71,12 @@ class ConsumerOutages:
     def readers(self) -> Iterator[Reader]:
         """Yield the best reader of each subject."""
         for stages in self._subjects:
-            yield next(
-                (reader for reader in stages.values() if reader.progress or reader.is_built_in), stages["fetched"]
+            usable = (
+                reader
+                for reader in stages.values()
+                if reader.is_built_in or (reader.progress and not _lacks_reports(reader))
             )
+            yield next(usable, stages["fetched"])
 
     def named(self, kind: str, name: str) -> list[Reader]:
         """Return the readers that `group:NAME` or a client's name means. A member stands for its group."""
@@ -338,23 +341,28 @@ class ConsumerOutages:
         stages["polled"].finish(poll.partition, poll.offsets, consumer.host, poll.time_us)
 
     def _on_processed(self, report: Delivery) -> None:
-        if (reader := self._reporter_of(report)) is not None:
+        candidates = self._possible_reporters(report)
+        if len(candidates) == 1:
+            reader = candidates[0]["processed"]
             reader.is_unordered = True
             reader.finish(report.partition, report.offsets, report.consumer.host, report.time_us)
+            return
+        for stages in candidates:
+            for reader in stages.values():
+                reader.has_unattributed_reports = not reader.is_built_in
 
-    def _reporter_of(self, report: Delivery) -> Reader | None:
-        """Return the reader that a report of processing is for, or None if it may be for several.
+    def _possible_reporters(self, report: Delivery) -> list[_Readers]:
+        """Return the groups or consumers that a report of processing may be for.
 
         Without a group, it is for the only group that reads the partition, or else for the only consumer. Readers on
         the machine that made the report take precedence.
         """
         if report.consumer.group:
-            return self._of_group(report.consumer.group)["processed"]
-        readers = [stages["processed"] for stages in self._subjects if _may_have_received(stages, report)]
+            return [self._of_group(report.consumer.group)]
+        subjects = [stages for stages in self._subjects if _may_have_received(stages, report)]
         if report.consumer.host:
-            readers = [reader for reader in readers if report.consumer.host in reader.names] or readers
-        candidates = [reader for reader in readers if reader.kind == "group"] or readers
-        return candidates[0] if len(candidates) == 1 else None
+            subjects = [stages for stages in subjects if report.consumer.host in stages["processed"].names] or subjects
+        return [stages for stages in subjects if stages["processed"].kind == "group"] or subjects
 
     def _on_assignment_changed(self, traced: Traced, event: histories.AssignmentChanged) -> None:
         if (consumer := self._clients.histories.instances.get(traced.node)) is not None:
@@ -383,6 +391,11 @@ class ConsumerOutages:
                 reader.undecided_starts.discard(key)
             if key in reader.positions and offset > reader.positions[key].offset:
                 reader.skip_to(key, offset, traced.time_us)
+
+
+def _lacks_reports(reader: Reader) -> bool:
+    """Whether it counts processing, and records that it has processed may seem to wait forever."""
+    return reader.witness == "processed" and reader.has_unattributed_reports
 
 
 def _may_have_received(stages: _Readers, report: Delivery) -> bool:

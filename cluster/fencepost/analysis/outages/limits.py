@@ -53,11 +53,11 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int) -> 
     finished_us = [producer.delays.longest_us for producer in producers]
     finished_us += [reader.delays.longest_us for reader in readers]
     length_us = max([0, *finished_us, *(records.longest_us for records in waiting)])
-    uncertainty = _lack_of_evidence(shown(name), producers, readers)
+    uncertainty = _lack_of_evidence(shown(name), producers, readers) or _unrecorded_instance(tracker, kind, name)
     if not uncertainty and not all(producer.counts_records for producer in producers):
         uncertainty = f"only the brokers' times are known for {shown(name)}. Record its history"
-    uncertainty = uncertainty or _unknown_send_times(tracker, readers)
-    longest = Longest(length_us, uncertainty, caveat=_delay_caveat(tracker, shown(name), producers, readers))
+    uncertainty = uncertainty or _unknown_send_times(tracker, readers) or _failed_sends(tracker, producers, readers)
+    longest = Longest(length_us, uncertainty, caveat=_delay_caveat(tracker, shown(name), readers))
     if uncertainty:
         return longest
     if any(records.is_overdue for records in waiting):
@@ -78,7 +78,7 @@ def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int)
     producers, readers = _subjects(tracker, kind, name)
     periods = [period for producer in producers for period in producer.periods(now_us)]
     periods += [period for reader in readers for period in tracker.stalls(reader, now_us)]
-    uncertainty = _lack_of_evidence(shown(name), producers, readers)
+    uncertainty = _lack_of_evidence(shown(name), producers, readers) or _unrecorded_instance(tracker, kind, name)
     if not uncertainty and not all(producer.is_complete for producer in producers):
         uncertainty = f"{shown(name)} does not report all of its waits. Record its history, or limit outage(TOPIC)"
     longest = _longest_of(periods, uncertainty)._replace(
@@ -108,8 +108,16 @@ def _lack_of_evidence(name: str, producers: Sequence[ProducerWaits], readers: Se
         return f"{name} reports no offsets, as with acks=0, so it cannot tell whether its records arrive"
     if any(reader.is_ambiguous for reader in readers):
         return f"{name} shares a client ID with another group. Give each its own client.id"
+    if any(reader.has_unattributed_reports for reader in readers):
+        return f"a report of processing may be for {name} or for another reader. Pass group= to processed()"
     if unread := [key for reader in readers for key in reader.unread()]:
         return f"{name} received no record of {unread[0]}, which is assigned to it"
+    return ""
+
+
+def _unrecorded_instance(tracker: OutageTracker, kind: str, name: str) -> str:
+    if kind == "client" and tracker.has_unrecorded_instance(name):
+        return f"brokers acknowledged records of {shown(name)} that are in no history. Watch each of its instances"
     return ""
 
 
@@ -118,6 +126,22 @@ def _unknown_send_times(tracker: OutageTracker, readers: Sequence[Reader]) -> st
     if unlocated := [producer for reader in readers for producer in tracker.unlocated_producers(reader)]:
         return f"{shown(unlocated[0].name)} reports no offsets, as with acks=0, so its records count from their arrival"
     return ""
+
+
+def _failed_sends(tracker: OutageTracker, producers: Sequence[ProducerWaits], readers: Sequence[Reader]) -> str:
+    """Return why records may have waited on after their sends had failed or were cancelled, or an empty string.
+
+    The library may still deliver such a record, or the application may send it again. A reader would then count it
+    from its arrival or from the later call. A workload repeats no record, and each of its records can be recognized.
+    """
+    topics = {topic for reader in readers for topic in reader.topics}
+    recorded = (producer for producer in tracker.sends.producers.values() if producer.client.source == "history")
+    failing = [producer for producer in producers if producer.failed_topics]
+    failing += [producer for producer in recorded if producer.failed_topics & topics]
+    if not failing:
+        return ""
+    name = shown(failing[0].name)
+    return f"some sends of {name} failed, so it is not known how long their records waited. Limit outage() instead"
 
 
 def _with_late_reports(longest: Longest, name: str, producers: Sequence[ProducerWaits], now_us: int) -> Longest:
@@ -141,11 +165,7 @@ def _outage_caveat(
     return _unknown_send_times(tracker, readers)
 
 
-def _delay_caveat(
-    tracker: OutageTracker, name: str, producers: Sequence[ProducerWaits], readers: Sequence[Reader]
-) -> str:
-    if any(producer.has_failures for producer in producers):
-        return f"some sends of {name} failed, which ended their waits. Limit failed() and unknown() too"
+def _delay_caveat(tracker: OutageTracker, name: str, readers: Sequence[Reader]) -> str:
     if unrecorded := [producer for reader in readers for producer in tracker.unrecorded_producers(reader)]:
         return f"{shown(unrecorded[0].name)} has no history, so its records count from their arrival at a broker"
     if any(reader.witness != "processed" for reader in readers):

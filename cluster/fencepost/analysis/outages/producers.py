@@ -102,8 +102,9 @@ class ProducerWaits:
         return self.client.transactional_id
 
     @property
-    def has_failures(self) -> bool:
-        return any(writes.failures for writes in self.partitions.values())
+    def failed_topics(self) -> set[str]:
+        """The topics to which a send failed."""
+        return {key.topic for key, writes in self.partitions.items() if writes.failures}
 
     @property
     def records(self) -> int:
@@ -128,6 +129,8 @@ class ProducerWaits:
     def ended(self, send: Send) -> None:
         """Measure a send that has its outcome."""
         now_us = send.ended_us - send.late_us
+        if send.producer.client_id:  # a history may not have stated it
+            self.names.add(send.producer.client_id)
         if send.partition is NO_TOPIC:
             self._end_other_call(send)
             return

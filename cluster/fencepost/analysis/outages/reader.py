@@ -73,6 +73,8 @@ class Reader:
         self.names: set[str] = set()
         """The names, machines and client IDs of the members."""
         self.is_built_in = self.is_shared = self.is_unordered = self.reads_committed = self.is_ambiguous = False
+        self.has_unattributed_reports = False
+        """Whether a report of processing may have been for it or for another reader."""
         self.delay_us = 0
         self.ended_us: int | None = None
         """When the last member exited at the end of the run. `has_problem` if any was not working."""

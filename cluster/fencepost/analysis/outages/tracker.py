@@ -228,6 +228,21 @@ class OutageTracker:
         recorded = (producer for producer in self.sends.producers.values() if producer.client.source == "history")
         return [producer for producer in recorded if producer.is_unacknowledged and producer.topics & reader.topics]
 
+    def has_unrecorded_instance(self, client_id: str) -> bool:
+        """Whether brokers acknowledged more records of a client ID than its histories have, apart from retries."""
+        producers = self.sends.named(client_id)
+        if not any(producer.client.source == "history" and not producer.client.is_simulated for producer in producers):
+            return False
+        acknowledged = sum(
+            batch.event.count
+            for batch in self._model.ledger.writes.batches
+            if batch.event.client == client_id
+            and batch.created_us >= self.backlog.origin_us
+            and batch.acknowledged_us is not None
+            and not (batch.attempts or batch.possible_retries)
+        )
+        return acknowledged > sum(producer.records for producer in producers)
+
     def unrecorded_producers(self, reader: Reader) -> list[ProducerWaits]:
         """Return the producers of a reader's topics that only brokers saw."""
         producers = self.sends.producers.values()
