@@ -2,10 +2,13 @@
 
 import asyncio
 import gc
+import multiprocessing
+import os
 import pickle
 import signal
 import subprocess
 import sys
+import time
 from contextlib import closing, contextmanager, nullcontext
 
 import aiokafka
@@ -312,6 +315,98 @@ def test_unsent_history_fails_the_next_check_and_not_the_client(cluster, topic, 
         cluster.check()
     outbox.close_histories(cluster.name)
     assert pickle.loads(pickle.dumps(cluster)).is_true("acked == 1")
+
+
+def shop_config(cluster):
+    return {"bootstrap.servers": cluster.bootstrap, "client.id": "shop"}
+
+
+def test_instance_that_is_watched_without_its_config_counts_for_its_client_id(cluster, topic):
+    config = shop_config(cluster)
+    named, unnamed = (cluster.watch(confluent_kafka.Producer(config), given) for given in (config, None))
+    with pytest.raises(confluent_kafka.KafkaException):
+        unnamed.produce(topic, bytes(2_000_000))
+    with cluster.hold("clients -> brokers", apis=["Produce"], optional=True):
+        unnamed.produce(topic, b"tea")
+        time.sleep(1)  # the record's delay
+    unnamed.flush()
+    named.produce(topic, b"milk")
+    named.flush()
+    cluster.check("failed(shop) == 1")
+    with pytest.raises(fencepost.CheckFailed):
+        cluster.check("delay(shop) < 500ms")
+
+
+@pytest.mark.parametrize("value", ["outage", "delay"])
+def test_limit_is_inconclusive_if_only_one_instance_of_a_client_id_is_watched(cluster, topic, value):
+    config = shop_config(cluster)
+    for producer in (cluster.watch(confluent_kafka.Producer(config), config), confluent_kafka.Producer(config)):
+        producer.produce(topic, b"tea")
+        producer.flush()
+    with pytest.raises(fencepost.Inconclusive, match=r"no\s+history"):
+        cluster.check(f"{value}(shop) < 10m")
+
+
+@pytest.mark.parametrize("debug", [False, True])
+def test_rejections_that_an_asyncio_producer_reports_are_failed_sends(cluster, topic, debug):
+    async def main():
+        async with cluster.watch(AIOProducer(shop_config(cluster)), shop_config(cluster)) as producer:
+            futures = [await producer.produce(topic, value) for value in (b"tea", bytes(2_000_000))]
+            futures.append(await producer.produce(topic, b"milk", partition=7))
+            await producer.flush()
+            return [future.exception() is None for future in futures]
+
+    assert asyncio.run(main(), debug=debug) == [True, False, False]
+    cluster.check("acked(shop) == 1", "failed(shop) == 2", "unknown(shop) == 0")
+
+
+def test_batch_that_is_sent_again_after_a_full_queue_has_not_failed(cluster, topic):
+    config = shop_config(cluster) | {"queue.buffering.max.messages": 1}
+    producer = cluster.watch(confluent_kafka.Producer(config), config)
+    for first in range(len(ORDERS)):
+        assert producer.produce_batch(topic, [{"value": order} for order in ORDERS[first:]]) == 1
+        producer.flush()
+    cluster.check("acked(shop) == 3", "failed(shop) == 0")
+
+
+def test_subclass_that_intercepts_attributes_is_recorded(cluster, topic, recorded):
+    class Shop(confluent_kafka.Producer):
+        def __getattr__(self, name):
+            return "anything"
+
+        def __setattr__(self, name, value):
+            raise AttributeError("frozen")
+
+    producer = cluster.watch(Shop(shop_config(cluster)))
+    producer.produce(topic, b"tea")
+    producer.flush()
+    assert recorded("SendEnded", "offset") == [0]
+
+
+def send_and_exit(cluster, topic):
+    producer = cluster.watch(confluent_kafka.Producer(shop_config(cluster)), shop_config(cluster))
+    for _ in range(3000):
+        producer.produce(topic, b"tea")
+    producer.flush()
+    with pytest.raises(confluent_kafka.KafkaException):
+        producer.produce(topic, bytes(2_000_000))
+    os._exit(0)
+
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_forked_child_loses_no_event_and_does_not_close_the_history_of_its_parent(cluster, topic):
+    def close_copy_and_send():
+        inherited._fencepost.closed()  # as kafka-python's destructor does
+        send_and_exit(cluster, topic)
+
+    config = shop_config(cluster) | {"client.id": "parent", "linger.ms": 60_000}
+    inherited = cluster.watch(confluent_kafka.Producer(config), config)
+    inherited.produce(topic, b"milk")
+    child = multiprocessing.get_context("fork").Process(target=close_copy_and_send)
+    child.start()
+    child.join()
+    inherited.flush()
+    cluster.check("acked(shop) == 3000", "failed(shop) == 1", "delay(parent) < 10m")
 
 
 def test_other_objects_are_rejected(cluster):

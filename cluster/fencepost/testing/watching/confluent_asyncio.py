@@ -31,7 +31,8 @@ def watch(client: Any, recorder: Recorder) -> None:
     library: Any = library_class(client, "confluent_kafka")
     if recorder.opened.role == "producer":
         is_plain = library.produce is AIOProducer.produce  # AsyncSerializingProducer has other parameters
-        record_in_place(client, library, recorder, methods_of(_RecordedProducer), _fencepost_is_plain=is_plain)
+        methods = methods_of(_RecordedProducer)
+        record_in_place(client, library, recorder, methods, _fencepost_is_plain=is_plain, _fencepost_futures={})
     else:
         record_in_place(client, library, recorder, methods_of(_RecordedConsumer), _fencepost_state=ConsumerState())
 
@@ -46,6 +47,8 @@ class _RecordedClient(RecordingClass):
 
 class _RecordedProducer(_RecordedClient):
     _fencepost_is_plain: bool
+    _fencepost_futures: dict[int, asyncio.Future[Any]]
+    """By serial: the futures without a callback, whose outcomes are recorded after a poll or a flush."""
 
     async def produce(self, *arguments: Any, **keywords: Any) -> Any:
         recorder, is_plain = self._fencepost, self._fencepost_is_plain
@@ -59,18 +62,28 @@ class _RecordedProducer(_RecordedClient):
             recorder.send_failed(serial, error_name(error))
             raise
         recorder.queued(serial)
-        future.add_done_callback(partial(_record_outcome, recorder, serial))
+        # The library completes the future in another thread. In debug mode, that raises an error if it has a callback.
+        if future.get_loop().get_debug():
+            self._fencepost_futures[serial] = future
+        else:
+            future.add_done_callback(partial(_record_outcome, recorder, serial))
         return future
 
     async def poll(self, *arguments: Any, **keywords: Any) -> Any:
         served = await self._unwatched.poll(*arguments, **keywords)
-        self._fencepost.reports_served()
+        self._fencepost_served()
         return served
 
     async def flush(self, *arguments: Any, **keywords: Any) -> Any:
         remaining = await self._unwatched.flush(*arguments, **keywords)
-        self._fencepost.reports_served()
+        self._fencepost_served()
         return remaining
+
+    def _fencepost_served(self) -> None:
+        for serial, future in list(self._fencepost_futures.items()):
+            if future.done():
+                _record_outcome(self._fencepost, serial, self._fencepost_futures.pop(serial))
+        self._fencepost.reports_served()
 
     async def begin_transaction(self, *arguments: Any, **keywords: Any) -> Any:
         with on_error(partial(self._fencepost.call_failed, "begin_transaction")):
@@ -103,7 +116,8 @@ def _record_outcome(recorder: Recorder, serial: int, future: asyncio.Future[Any]
     if (error := error_of(future)) is None:
         record_delivery(recorder, serial, future.result())
     else:
-        recorder.send_failed(serial, error_name(error))
+        name = error_name(error)
+        recorder.send_failed(serial, name, may_be_stored=name != "_QUEUE_FULL")
 
 
 class _RecordedConsumer(_RecordedClient):

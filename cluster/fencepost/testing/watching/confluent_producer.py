@@ -8,13 +8,16 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from confluent_kafka import Producer, SerializingProducer
+from confluent_kafka import KafkaError, Producer, SerializingProducer
 
 from fencepost.base.trace.recorder import Recorder, checksum_of_data
 from fencepost.testing.watching.calls import RecordedTransactions, argument, error_name, number, on_error
 from fencepost.testing.watching.confluent_calls import offsets_of, record_delivery
 
 _Callback = Callable[..., Any]
+_Record = tuple[object, ...]
+"""Equal for a send and its repetition."""
+_Serials = dict[_Record, list[int]]
 _CALLBACK_POSITION = 4
 _BATCH_ERROR = "_error"
 """The documented key that `produce_batch` adds to a message that it could not queue."""
@@ -31,8 +34,16 @@ class ProducerState:
         self.served_s = 0.0
         self.unreported: set[int] = set()
         """The serials of the sends that the producer has queued and not reported."""
-        self.rejected: dict[int, tuple[int, tuple[object, ...]]] = {}
-        """The serial and the record of each thread's latest send, if a full queue rejected it."""
+        self._rejected: dict[int, _Serials] = {}
+        """By thread: the sends of its latest call that a full queue rejected."""
+
+    def add_rejected(self, record: _Record, serial: int) -> None:
+        """Remember that a full queue rejected a send of this thread."""
+        self._rejected.setdefault(threading.get_ident(), {}).setdefault(record, []).append(serial)
+
+    def take_rejected(self) -> _Serials:
+        """Return the sends that the current call of this thread may repeat. No later call can."""
+        return self._rejected.pop(threading.get_ident(), {})
 
 
 class _DeliveryReport:
@@ -81,10 +92,9 @@ class RecordedProducer(RecordedTransactions):
         topic, partition = str(given(0, "topic")), number(given(3, "partition"))
         timestamp = number(given(6 if is_plain else 5, "timestamp") or None)
 
-        record = (topic, partition, checksum) if checksum >= 0 else (topic, partition, _Same(key), _Same(value))
-        rejected_serial, rejected_record = state.rejected.pop(threading.get_ident(), (-1, None))
-        if rejected_record == record:
-            recorder.send_repeated(rejected_serial)
+        record = _record(topic, partition, checksum, key, value)
+        if repeated := state.take_rejected().get(record):
+            recorder.send_repeated(repeated[0])
         serial = recorder.send(topic, partition, checksum, timestamp)
 
         # The library ignores `on_delivery` if it also gets `callback`.
@@ -99,7 +109,7 @@ class RecordedProducer(RecordedTransactions):
         except BaseException as error:
             report.reject(error_name(error))
             if isinstance(error, BufferError):
-                state.rejected[threading.get_ident()] = serial, record
+                state.add_rejected(record, serial)
             raise
         recorder.queued(serial)
         return result
@@ -109,11 +119,16 @@ class RecordedProducer(RecordedTransactions):
         messages = given(1, "messages")
         if not isinstance(messages, list) or not all(isinstance(message, dict) for message in messages):
             return self._unwatched.produce_batch(*arguments, **keywords)  # it rejects them
-        reports, copies = [], []
+        topic, rejected = str(given(0, "topic")), self._fencepost_state.take_rejected()
+        records, reports, copies = [], [], []
         for message in messages:
             partition = number(message.get("partition", given(2, "partition")))
-            checksum = checksum_of_data(message.get("key"), message.get("value"))
-            serial = recorder.send(str(given(0, "topic")), partition, checksum)
+            key, value = message.get("key"), message.get("value")
+            checksum = checksum_of_data(key, value)
+            records.append(_record(topic, partition, checksum, key, value))
+            if repeated := rejected.get(records[-1]):
+                recorder.send_repeated(repeated.pop(0))
+            serial = recorder.send(topic, partition, checksum)
             callback = message.get("callback") or given(3, "callback") or given(4, "on_delivery")
             reports.append(_DeliveryReport(recorder, self._fencepost_state, serial, callback))
             copies.append(message | {"callback": reports[-1], _BATCH_ERROR: None})
@@ -127,12 +142,14 @@ class RecordedProducer(RecordedTransactions):
             for report in reports:
                 report.reject(error_name(error))
             raise
-        for message, copy, report in zip(messages, copies, reports, strict=True):
+        for message, copy, record, report in zip(messages, copies, records, reports, strict=True):
             if (rejection := copy[_BATCH_ERROR]) is None:
                 recorder.queued(report.serial)
             else:
                 message[_BATCH_ERROR] = rejection
                 report.reject(rejection.name())
+                if rejection.code() == KafkaError._QUEUE_FULL:
+                    self._fencepost_state.add_rejected(record, report.serial)
         return queued
 
     def poll(self, *arguments: Any, **keywords: Any) -> Any:
@@ -155,6 +172,10 @@ class RecordedProducer(RecordedTransactions):
         self._fencepost.offsets_sent("", offsets_of(argument(arguments, keywords, 0, "offsets")))
         with on_error(partial(self._fencepost.call_failed, "send_offsets_to_transaction")):
             return self._unwatched.send_offsets_to_transaction(*arguments, **keywords)
+
+
+def _record(topic: str, partition: int, checksum: int, key: object, value: object) -> _Record:
+    return (topic, partition, checksum) if checksum >= 0 else (topic, partition, _Same(key), _Same(value))
 
 
 class _Same:

@@ -36,4 +36,5 @@ def record_in_place(
     unwatched = property(lambda client: super(recorded, client))
     namespace = {**identity, **present, **attributes, "_fencepost": recorder, "_unwatched": unwatched}
     recorded: Any = type(own.__name__, (library,), namespace)
-    client.__class__ = recorded if own is library else type(own.__name__, (own, recorded), identity)
+    replacement = recorded if own is library else type(own.__name__, (own, recorded), identity)
+    object.__setattr__(client, "__class__", replacement)  # a subclass may reject or forward assignments

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import sys
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -37,7 +38,7 @@ def watched(client: Any, config: Mapping[str, Any] | None, open_recorder: Callab
     library, role = _kind_of(client)
     if config is not None and not isinstance(config, Mapping):
         raise TypeError(f"watch() takes the client's config as a dictionary, not {type(config).__name__}")
-    if hasattr(client, "_fencepost"):
+    if inspect.getattr_static(client, "_fencepost", None):  # a subclass's __getattr__ may accept any name
         return client
     config = client.config if library == "kafka" else config or {}
     opened = _opening(library, role, config)

@@ -6,17 +6,16 @@ this process is killed. `stream` describes the protocol.
 
 from __future__ import annotations
 
-import atexit
 import json
 import os
 import re
 import socket
+import sys
 import threading
 from collections import deque
 from collections.abc import Iterator
 from functools import partial
 from itertools import count
-from queue import SimpleQueue
 
 import msgspec
 
@@ -56,47 +55,35 @@ def close_histories(cluster: str) -> None:
         outbox.close()
 
 
-@atexit.register
-def _write_remaining_events() -> None:
-    for (pid, _), outbox in list(_outboxes.items()):
-        if pid == os.getpid():
-            outbox.write_backlog()
-
-
 class Outbox:
     """One connection to a supervisor. A client's call never fails because it is recorded.
 
-    If the supervisor falls behind, a poll waits for it. The events of other calls are left to a thread.
+    If the supervisor falls behind, calls wait for it. Otherwise their events would get late times, and would be lost if
+    the process ended without its exit handlers, as a child of `multiprocessing` does.
     """
 
     def __init__(self, cluster: str) -> None:
         self._cluster = cluster
+        self._pid = os.getpid()
         self._numbers = count(1)
         self._backlog: deque[bytes] = deque()
-        self._wakeups: SimpleQueue[None] = SimpleQueue()  # safe in destructors and signal handlers
-        self._writing = threading.Lock()
+        self._lock = threading.RLock()
+        self._is_busy = False
+        """Whether the holder of the lock is using the connection. A destructor or signal handler may interrupt it."""
         self._connection: socket.socket | None = None
         self._is_confirmed = True
         """Whether the supervisor has confirmed every event that was written."""
         self._error: LabError | None = None
         self._is_open = True
-        threading.Thread(target=self._run, name="fencepost-histories", daemon=True).start()
 
     def recorder(self, opened: ClientOpened) -> Recorder:
         """Return the recorder for a new instance."""
         label = re.sub(r"[^\w.-]", "_", opened.client or opened.group or opened.role)[:_NAME_MAX]
         return Recorder(partial(self._add, f"{label}#{os.getpid()}.{next(self._numbers)}"), opened)
 
-    def write_backlog(self) -> None:
-        """Write every waiting event."""
-        with self._writing:
-            self._write(waits=True)
-
     def flush(self) -> None:
         """Wait until the supervisor has every event so far. Raises LabError if any was not recorded."""
-        with self._writing:
-            self._write(waits=True)
-            self._confirm()
+        self._write_backlog(confirms=True)
         if self._error is not None:
             cause = f"The history of a watched client is incomplete. {self._error.cause}"
             error = LabError(cause, self._error.remedy)
@@ -105,46 +92,42 @@ class Outbox:
             raise error
 
     def close(self) -> None:
-        """End the thread and the connection."""
+        """End the connection."""
         self._is_open = False
-        self._wakeups.put(None)
-
-    def _add(self, instance: str, event: TraceEvent) -> None:
-        if not self._is_open:
-            return
-        is_poll = isinstance(event, RecordsPolled)
-        for part in _parts(event) if isinstance(event, RecordsPolled) else (event,):
-            self._backlog.append(_line(instance, part))
-        # A poll must not stay behind, or else a check could see the commit of its records without it.
-        if self._writing.acquire(blocking=is_poll):
-            try:
-                self._write(waits=is_poll)
-            finally:
-                self._writing.release()
-        if self._backlog:
-            self._wakeups.put(None)
-
-    def _run(self) -> None:
-        while self._is_open:
-            self._wakeups.get()
-            self.write_backlog()
-        with self._writing:
+        with self._lock:
             self._disconnect(LabError(_DISCONNECTED, ""))
 
-    def _write(self, *, waits: bool) -> None:
-        """Write the backlog, or without `waits` as much of it as the socket takes. The caller holds the lock."""
+    def _add(self, instance: str, event: TraceEvent) -> None:
+        # A forked child has copies of the connection, the lock and the clients, which it may close when it exits.
+        # While the interpreter shuts down, a daemon thread may have been stopped with the lock.
+        if self._is_open and os.getpid() == self._pid and not sys.is_finalizing():
+            for part in _parts(event) if isinstance(event, RecordsPolled) else (event,):
+                self._backlog.append(_line(instance, part))
+            self._write_backlog()
+
+    def _write_backlog(self, *, confirms: bool = False) -> None:
+        """Write every waiting event, unless this call has interrupted one that is going to."""
+        with self._lock:
+            while not self._is_busy:
+                try:
+                    self._is_busy = True
+                    self._write()
+                    if confirms:
+                        self._confirm()
+                finally:
+                    self._is_busy = False
+                if not self._backlog:
+                    return
+
+    def _write(self) -> None:
+        """Write the backlog. The caller holds the lock."""
         data = b"".join([self._backlog.popleft() for _ in range(len(self._backlog))])
         if not data or (self._connection is None and self._error is not None):
             return
         self._is_confirmed = False
         try:
             self._connection = self._connection or open_stream(self._cluster, "histories")
-            if waits:
-                self._connection.sendall(data)
-            elif (written := self._connection.send(data, socket.MSG_DONTWAIT)) < len(data):
-                self._backlog.appendleft(data[written:])
-        except BlockingIOError:
-            self._backlog.appendleft(data)
+            self._connection.sendall(data)
         except OSError:
             self._disconnect(LabError(_DISCONNECTED, "See `fencepost ps`."))
         except LabError as error:
