@@ -28,6 +28,14 @@ _LIMITS = (
     "CONTROLLERS_MAX",
 )
 
+_FOR_SECOND_OPINIONS = (
+    "fencepost.first.controller.id",
+    "fencepost.handoff.time.ms",
+    "fencepost.loading.time.ms",
+    "fencepost.replica.placement",
+)
+"""Configs that `--on sim,kafka` sets, and users do not. The page only names them."""
+
 _TEXT = Path(__file__).with_name("kafka_page_template.md").read_text()
 
 _CONFIGS = sorted(
@@ -43,6 +51,7 @@ def page() -> str:
     supported = [config for config in _CONFIGS if config.basis is Basis.EFFECTIVE]
     own = [config for config in supported if config.name in OWN_NAMES]
     kafkas = [config for config in supported if config not in own]
+    legacy = [config.name for config in own if config.name.startswith("legacy.")]
     timeouts = [config for config in kafkas if _default(config, "fast") != _default(config, "kafka")]
     per_topic = [config for config in kafkas if config.topic_name and config not in timeouts]
     others = [config for config in kafkas if config not in timeouts and config not in per_topic]
@@ -54,7 +63,9 @@ def page() -> str:
         timeouts=_described(timeouts),
         per_topic=", ".join(_with_topic_name(config) for config in per_topic),
         others=", ".join(_with_default(config) for config in others),
-        own=_described(own),
+        own=_described([config for config in own if config.name not in (*legacy, *_FOR_SECOND_OPINIONS)]),
+        legacy=", ".join(map(_code, legacy)),
+        second_opinion=", ".join(map(_code, _FOR_SECOND_OPINIONS)),
         ignored=_by_reason(Basis.IDLE),
         rejected=_by_reason(Basis.ABSENT),
         given=", ".join(_code(each.name) for each in _CONFIGS if each.basis is Basis.GIVEN),
