@@ -35,11 +35,14 @@ VARIABLES = {
 
 INTRODUCTION = """\
 A *scenario* is a YAML file with a cluster, clients, faults and checks, and a *variant* is a named change to it. Its
-*seed* determines every random choice of a simulated run. A *report* is the HTML page of a result. `fencepost test` runs
-your service without faults (the *baseline*), and then under each *schedule* of faults. It checks the output against a
-*contract*, your statement of what is correct. A *history* is a client's own record of its calls. A *moment* is a point
-at which a lesson stops and shows a text. The [glossary](glossary.md) has the other terms, such as *quorum*, the
-controllers that vote. A [dynamic](quorum.md) one can gain and lose voters."""
+*seed* determines every random choice of a simulated run, and its *backend* is the kind of cluster that runs it. A
+*report* is the HTML page of a result. A *history* is a client's own record of its calls. A *moment* is a point at which
+a lesson stops and shows a text. The *quorum* is the controllers that vote, and a [dynamic](quorum.md) one can change.
+
+`fencepost test` runs your service without faults (the *baseline*), and then under each *schedule* of faults. It checks
+the output against a *contract*, your statement of what is correct. It replaces a name in braces, such as `{id}`, by an
+[input's value](service-tests.md#records) or an [address](service-tests.md#placeholders). The [glossary](glossary.md)
+has the other terms."""
 
 KAFKA_TOOLS = "Kafka's command-line tools, with the same flags"
 """The section whose options Kafka documents. The page lists only its commands."""
