@@ -61,7 +61,8 @@ class Counts:
             report.unknown += 1
 
     def _on_withdrawn(self, send: Send) -> None:
-        self._errors_of(send.producer)[send.outcome] -= 1
+        errors = self._errors_of(send.producer)
+        errors[send.outcome] = max(0, errors[send.outcome] - 1)  # a mark may have reset the count since the failure
 
     def _on_interrupted(self, interruption: Interruption) -> None:
         if interruption.cause != "paused":

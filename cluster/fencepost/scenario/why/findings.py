@@ -191,7 +191,7 @@ def _conclusions(experiment: Experiment, changes: Sequence[Tested]) -> Iterator[
         texts = [
             f"step {steps[0]}" if len(steps) == 1 else f"steps {listed(steps)} together" for steps in sets if steps
         ]
-        others = "".join(f" So does {text}." if text.startswith("step ") else f" So do {text}." for text in texts[1:])
+        others = "".join(f" Another such set is {text}." for text in texts[1:])
         yield f"The smallest set that causes it with seed {experiment.seed} is {texts[0]}.{others}"
 
 
