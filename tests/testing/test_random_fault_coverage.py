@@ -4,7 +4,8 @@ import asyncio
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
-from tests.testing.test_random_faults import SMALL
+from tests.testing.test_random_faults import SMALL, produce
+from tests.testing.unguided_bugs import bill, clients
 
 from fencepost import Inconclusive, PartialPass, simulated
 
@@ -48,3 +49,64 @@ def test_group_on_the_tests_own_machine_is_no_plain_pass():
         test(has_client_machine=True)
     with pytest.warns(PartialPass, match="never killed"):
         test(has_client_machine=False)
+
+
+def fed_by_a_machine(keys, *, requeues=False, **options):
+    """Return a test of a correct application, and a list that counts the starts of its feeder in each run."""
+    starts = []
+
+    @simulated(brokers=1, topics={"orders": 1, "invoices": 1}, faults=["clients", "kill"], **SMALL, **options)
+    async def test(sim):
+        async def shop():
+            starts[-1] += 1
+            async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap) as producer:
+                for key in keys:
+                    await producer.send_and_wait("orders", b"tea", key)
+
+        async def billing():
+            if requeues:
+                await shop()
+            async with clients(sim) as (consumer, producer):
+                async for order in consumer:
+                    await bill(producer, order)
+                    await consumer.commit()
+
+        starts.append(0)
+        if not requeues:
+            await sim.client("shop", shop)
+        service = asyncio.create_task(sim.client("billing", billing))
+        await sim.verify(group="billing", input="orders", output="invoices")
+        service.cancel()
+
+    return test, starts
+
+
+KEYS = [b"order-%d" % number for number in range(30)]
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+def test_seed_whose_faults_repeat_the_input_draws_others_that_spare_the_feeder():
+    test, starts = fed_by_a_machine(KEYS, seeds=3)
+    test()
+    redrawn = len(starts) - 3
+    assert 0 < redrawn <= starts.count(1)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("keys", "requeues"), [([b"same", b"same"], False), (KEYS, True)])
+def test_input_that_the_test_or_the_application_repeats_stays_inconclusive(keys, requeues):
+    test, _ = fed_by_a_machine(keys, requeues=requeues, seeds=3)
+    with pytest.raises(Inconclusive, match="the same ID"):
+        test()
+
+
+@pytest.mark.parametrize("topic", [{"replication_factor": 1}, {"config": {"min.insync.replicas": 3}}])
+def test_brokers_stay_up_if_one_topic_needs_all_its_replicas(topic):
+    @simulated(seeds=2, faults=["brokers"], **SMALL)
+    async def test(sim):
+        await sim.create_topic("orders", **topic)
+        await produce(sim)
+
+    with pytest.raises(Inconclusive, match="no fault hit anything"):
+        test()

@@ -11,35 +11,44 @@ from tests.testing.test_pytest_fixtures import run_pytest
 from tests.testing.unguided_bugs import simulated_test
 
 from fencepost import CheckFailed, Inconclusive, simulated
-from fencepost.scenario.explore.application_faults import KINDS, MOMENTS, ApplicationFaultGenerator, Machine
-from fencepost.testing.random_faults.argument import faults_text, read_faults, verb_of
+from fencepost.scenario.explore.application_faults import KINDS, MOMENTS, ApplicationFaultGenerator, FaultPair, Machine
+from fencepost.testing.random_faults.argument import faults_text, read_faults
+from fencepost.testing.random_faults.pairs import pairs_for
 
 pytestmark = pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
 
 SMALL = {"config": {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}}
 
 
+def billing_machine(can_crash=True):
+    return Machine("billing", can_crash, ["invoices-0"], ["orders-0"], ["billing"], ["group:billing"], "billing-writer")
+
+
 def drawn(kinds=(), *, can_crash=True, has_spare_broker=True):
-    generator = ApplicationFaultGenerator(Random(1), kinds, has_spare_broker=has_spare_broker)
-    machine = Machine("billing", can_crash, ["invoices-0"], ["orders-0"], ["group:billing"], "billing-writer")
+    generator = ApplicationFaultGenerator(Random(1), kinds)
+    machine = billing_machine(can_crash)
+    pairs = pairs_for(machine)
     return [
-        fault for number in range(1, 40) for moment in MOMENTS for fault in generator.faults(machine, moment, number)
+        fault
+        for number in range(1, 60)
+        for moment in MOMENTS
+        for fault in generator.faults(machine, moment, number, pairs, has_spare_broker=has_spare_broker)
     ]
 
 
 def targets(faults):
-    return {fault.step[verb_of(fault)] for fault in faults if verb_of(fault) != "partition"}
+    return {fault.step[fault.verb] for fault in faults if fault.verb != "partition"}
 
 
 def test_drawn_faults_are_read_back_from_their_text():
     faults = drawn()
-    assert {verb_of(fault) for fault in faults} == set(KINDS[5:])
+    assert {fault.verb for fault in faults} == set(KINDS[5:])
     assert read_faults(literal_eval(faults_text(faults).removeprefix("faults="))).listed == tuple(faults)
 
 
 @pytest.mark.parametrize("verb", KINDS[5:])
 def test_list_restricts_the_verbs(verb):
-    assert {verb_of(fault) for fault in drawn([verb])} == {verb}
+    assert {fault.verb for fault in drawn([verb])} == {verb}
 
 
 def test_list_restricts_the_targets():
@@ -50,6 +59,23 @@ def test_list_restricts_the_targets():
 def test_lost_responses_spare_the_producer_that_feeds_the_test():
     writes = [fault.step for fault in drawn(["lose-reply"]) if fault.step["apis"] == ["Produce"]]
     assert {tuple(step["clients"]) for step in writes} == {("billing-writer",)}
+
+
+def test_pairs_are_those_of_the_service_schedules():
+    commits = ["OffsetCommit", "TxnOffsetCommit"]
+    writes_fail = {"fail": "brokers", "apis": ["Produce"], "error": "NOT_ENOUGH_REPLICAS"}
+    commits_fail = {"fail": "brokers", "apis": commits, "error": "COORDINATOR_LOAD_IN_PROGRESS"}
+    followers_lag = {"hold": "leader(invoices-0) -> followers(invoices-0)", "apis": ["Fetch"]}
+    assert pairs_for(billing_machine()) == [
+        FaultPair(followers_lag, {"kill": "leader(invoices-0)"}, 1500),
+        FaultPair(writes_fail, {"kill": "billing"}, 6000),
+        FaultPair(commits_fail, {"kill": "billing"}, 500),
+        FaultPair(writes_fail, {"stop": "billing"}, 1000),
+        FaultPair(commits_fail, {"stop": "billing"}, 500),
+        FaultPair({"hold": "brokers -> billing", "apis": ["OffsetCommit", "EndTxn"]}, {"kill": "billing"}, 0),
+        FaultPair({"hold": "brokers -> billing", "apis": ["Produce"]}, {"kill": "billing"}, 0),
+    ]
+    assert pairs_for(Machine("idle", can_crash=True)) == []
 
 
 def test_own_machine_and_a_broker_without_a_spare_stay_up():

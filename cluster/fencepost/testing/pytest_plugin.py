@@ -164,8 +164,8 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
         from fencepost.testing.random_faults.hits import hits_text
 
         terminalreporter.section("Fencepost faults")
-        for case, firings in seeds.items():
-            terminalreporter.write_line(f"{case}: {hits_text(firings)}")
+        for case, hits in seeds.items():
+            terminalreporter.write_line(f"{case}: {hits_text(hits)}")
 
 
 def _simulated_setup(item: pytest.Item) -> Any:

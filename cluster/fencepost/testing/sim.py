@@ -21,6 +21,7 @@ from fencepost.runtime.sim.loop import current_process
 from fencepost.scenario import Broken, Lab
 from fencepost.scenario.language.conditions.values import TOTALS
 from fencepost.testing.expectations import CheckFailed, CheckKeys, GoalKeys, Inconclusive, expectations, require_pass
+from fencepost.testing.goals.goal import Goal, read_goal
 from fencepost.testing.goals.in_simulation import simulated_result
 from fencepost.testing.pending_fault import PendingFault
 from fencepost.testing.processing import processed_event, require_partition
@@ -43,6 +44,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         self.bootstrap = lab.bootstrap
         self.report_paths: list[Path] = []
         self.crashed_clients: list[tuple[str, BaseException]] = []
+        self.goal_with_repeated_input: Goal | None = None
         self._lab = lab
         self._injected: dict[str, Broken] = {}
         self._context = copy_context()  # the lab machine's context, whose tasks outlive the test's
@@ -140,7 +142,9 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         __tracebackhide__ = True
         if self._end_faults is not None:
             await self._in_lab(partial(self._end_faults, goal.get("group")))
-        result = await self._in_lab(lambda: simulated_result(self._lab, self.seed, goal, timeout))
+        stated = read_goal(goal, sorted({key.topic for key in self._lab.partitions}))
+        result = await self._in_lab(lambda: simulated_result(self._lab, self.seed, stated, timeout))
+        self.goal_with_repeated_input = stated if result.has_repeated_input else None
         return require_pass(result.to_json(), result.text)
 
     def processed(

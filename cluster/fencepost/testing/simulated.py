@@ -10,7 +10,7 @@ import functools
 import inspect
 import os
 from collections.abc import Callable, Coroutine, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, cast
 
 import fencepost.server.node.node  # noqa: F401
@@ -31,6 +31,9 @@ SEED_VARIABLE = "FENCEPOST_SEED"
 """Selects a single seed."""
 
 _REPLICATION_FACTOR = 3
+_DRAWS_MAX = 5
+
+_NewRun = Callable[[int, FaultChoice | None], SimulatedRun]
 
 
 @dataclass(slots=True)
@@ -68,8 +71,23 @@ def _cluster_parameter(parameters: Sequence[inspect.Parameter]) -> inspect.Param
     return next(iter(named or annotated or own), None)
 
 
+def _execute(new_run: _NewRun, seed: int, choice: FaultChoice | None) -> tuple[SimulatedRun, BaseException | None]:
+    """Run one seed, and return the run with its failure.
+
+    Random faults can make the test's feeder store an input twice, and such a run shows nothing about the application.
+    The feeder is known only once `verify` has named the input, so the seed then draws other faults, which spare it.
+    """
+    while True:
+        run = new_run(seed, choice)
+        error = run.execute()
+        feeders = run.feeders_of_repeated_input()
+        if not feeders or choice is None or choice.listed is not None or choice.draw + 1 >= _DRAWS_MAX:
+            return run, error
+        choice = replace(choice, draw=choice.draw + 1, spared=choice.spared | feeders)
+
+
 def _lack_of_hits(
-    tally: FaultTally, seeds: Sequence[int], new_run: Callable[[int, FaultChoice], SimulatedRun], choice: FaultChoice
+    tally: FaultTally, seeds: Sequence[int], new_run: _NewRun, choice: FaultChoice
 ) -> BaseException | None:
     """Return the error for faults that hit nothing on any seed.
 
@@ -78,24 +96,20 @@ def _lack_of_hits(
     own_hits = tally.last
     for seed in seeds:
         if seed not in tally.seeds and tally.lack_of_hits() is not None:
-            run = new_run(seed, choice)
-            run.execute()  # that seed's own test reports a failure
+            run, _ = _execute(new_run, seed, choice)  # that seed's own test reports a failure
             assert run.faults is not None
-            tally.add(seed, run.faults.firings.values())
+            tally.add(seed, run.faults.injections.values())
     tally.last = own_hits
     return tally.lack_of_hits()
 
 
-def _run_seed(
-    setup: Setup, new_run: Callable[[int, FaultChoice | None], SimulatedRun], seed: int, choice: FaultChoice | None
-) -> None:
+def _run_seed(setup: Setup, new_run: _NewRun, seed: int, choice: FaultChoice | None) -> None:
     """Raise the failure of one seed. The last seed is also inconclusive if the faults hit nothing on any."""
     __tracebackhide__ = True
-    run = new_run(seed, choice)
-    error = run.execute()
+    run, error = _execute(new_run, seed, choice)
     if choice is not None and (player := run.faults) is not None:
         tally = setup.tallies.setdefault(setup.case, FaultTally(choice))
-        tally.add(seed, player.firings.values())
+        tally.add(seed, player.injections.values())
         if error is not None:
             run, error = shrunk_failure(run, error, functools.partial(new_run, seed), choice)
         else:

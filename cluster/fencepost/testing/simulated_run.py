@@ -70,6 +70,14 @@ class SimulatedRun:
             self._end_test(self._timeout(error) if isinstance(error, SimTimeExhausted) else error)
         return self._failure()
 
+    def feeders_of_repeated_input(self) -> frozenset[str]:
+        """Return the machines that fed the application, if `verify` ended the test because faults repeated an input."""
+        goal = self._sim.goal_with_repeated_input if self._sim else None
+        is_only_failure = isinstance(self._error, Inconclusive) and not self._crashes
+        if goal is None or not is_only_failure or self.faults is None or not self.faults.injections:
+            return frozenset()
+        return self.faults.feeders(goal.input, goal.group)
+
     def write_requested_reports(self) -> None:
         """Write the reports that the test asked for with `sim.report`."""
         for path in self._sim.report_paths if self._sim else ():

@@ -1,18 +1,19 @@
 """Draw faults for an application in a simulated test, timed by the moments of its own history.
 
 Nothing is known about the application before it runs. So when a machine first reaches a kind of moment, such as a
-commit, the generator may plan faults for that or a later moment of the kind. They include the pairs that the schedules
-of `fencepost test` use: a crash while a request is stuck, and the loss of a leader whose followers are behind.
+commit, the generator may plan faults for that or a later moment of the kind. It may also plan a pair from the schedules
+of `fencepost test`, such as a crash while a request is stuck.
 
 No fault destroys data, and a broker goes down only if the topics can do without it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from random import Random
 
+from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.scenario.explore.chains import CLIENT_TIMEOUT_MS
 from fencepost.scenario.explore.faults import FaultGenerator
 from fencepost.scenario.explore.steps import STRIKES, log_uniform
@@ -44,11 +45,10 @@ KINDS = (*TARGETS, *dict.fromkeys(verb for verbs in TARGETS.values() for verb in
 MOMENT_IN_PLAY = 0.45
 """The probability that a kind of moment of a machine gets a fault."""
 
-_WEIGHTS = {"clients": 4, "brokers": 1.5, "coordinators": 1, "links": 1.5, "requests": 2}
+_WEIGHTS = {"clients": 5.5, "brokers": 1.5, "coordinators": 1, "links": 1, "requests": 1}
 _NUMBER_MAX = 24
-_WITH_DELAY, _WITH_SECOND_FAULT = 0.2, 0.5
-_STUCK_MS = 8_000
-"""How long a request stays stuck before a crash: longer than the default interval of automatic commits."""
+_WITH_DELAY, _AS_PAIR = 0.2, 0.4
+_DELAY_MS_MAX = 2_000
 
 _COMMIT_APIS = ("OffsetCommit", "TxnOffsetCommit")
 
@@ -61,6 +61,8 @@ class Machine:
     can_crash: bool
     written: list[str] = field(default_factory=list)
     read: list[str] = field(default_factory=list)
+    groups: list[str] = field(default_factory=list)
+    """The group of each of its consumers, which is empty for a consumer without one."""
     coordinators: list[str] = field(default_factory=list)
     """The keys of its groups and transactions, such as `group:billing`."""
     producer: str = ""
@@ -77,16 +79,28 @@ class TimedFault:
     number: int
     delay_ms: int = 0
 
+    @property
+    def verb(self) -> str:
+        """The step's verb."""
+        return verb_of(self.step)
+
+
+@dataclass(frozen=True, slots=True)
+class FaultPair:
+    """A fault that opens a critical window, and one that strikes a process `delay_ms` after the window's first hit."""
+
+    window: Document
+    strike: Document
+    delay_ms: int
+
 
 class ApplicationFaultGenerator(FaultGenerator):
-    """`kinds` are words of KINDS, or empty for all. `has_spare_broker`: every topic stays writable without one."""
+    """`kinds` are words of KINDS, or empty for all."""
 
-    def __init__(self, rng: Random, kinds: Collection[str], *, has_spare_broker: bool) -> None:
+    def __init__(self, rng: Random, kinds: Collection[str]) -> None:
         super().__init__(rng)
-        targets = [target for target in TARGETS if target in kinds] or list(TARGETS)
-        verbs = {kind for kind in kinds if kind not in TARGETS}
-        self._verbs = {target: [verb for verb in TARGETS[target] if not verbs or verb in verbs] for target in targets}
-        self._has_spare_broker = has_spare_broker
+        self._verbs = allowed_verbs(kinds)
+        self._has_spare_broker = False
         self._machine = Machine("", can_crash=False)
         self._target = ""
 
@@ -94,18 +108,24 @@ class ApplicationFaultGenerator(FaultGenerator):
         """Choose which moment of a kind gets a fault, if any. Early ones are likelier, because every run has them."""
         return int(log_uniform(self.rng, 1, _NUMBER_MAX)) if self.rng.random() < MOMENT_IN_PLAY else None
 
-    def faults(self, machine: Machine, moment: str, number: int) -> list[TimedFault]:
-        """Return the faults for one moment: none if no kind applies to the machine, else one or a pair."""
-        self._machine = machine
+    def faults(
+        self, machine: Machine, moment: str, number: int, pairs: Sequence[FaultPair], *, has_spare_broker: bool
+    ) -> list[TimedFault]:
+        """Return the faults for one moment: none if no kind applies to the machine, else one fault or one of `pairs`.
+
+        `has_spare_broker` says that every partition stays writable without one of its replicas.
+        """
+        self._machine, self._has_spare_broker = machine, has_spare_broker
         targets = [target for target in self._verbs if self._allows(target)]
         if not targets:
             return []
         (target,) = self.rng.choices(targets, [_WEIGHTS[target] for target in targets])
-        step = self._step(target)
-        delay_ms = log_uniform(self.rng, 1, 2_000) if self.rng.random() < _WITH_DELAY else 0
-        timed = [(step, delay_ms)]
-        if self.rng.random() < _WITH_SECOND_FAULT:
-            timed = self._pair(target, step) or timed
+        allowed = [pair for pair in pairs if self._allows_pair(pair, target)]
+        if allowed and self.rng.random() < _AS_PAIR:
+            timed = self._timed(self.rng.choice(allowed))
+        else:
+            delay_ms = log_uniform(self.rng, 1, _DELAY_MS_MAX) if self.rng.random() < _WITH_DELAY else 0
+            timed = [(self._step(target), delay_ms)]
         return [TimedFault(step, machine.name, moment, number, round(delay_ms)) for step, delay_ms in timed]
 
     def _allows(self, target: str) -> bool:
@@ -118,6 +138,19 @@ class ApplicationFaultGenerator(FaultGenerator):
             "requests": bool(machine.written or machine.coordinators),
         }
         return applies[target] and bool(self._verbs.get(target))
+
+    def _allows_pair(self, pair: FaultPair, target: str) -> bool:
+        """Whether a pair strikes this kind of target, and has only permitted verbs."""
+        strike = verb_of(pair.strike)
+        struck = "clients" if pair.strike[strike] == self._machine.name else "brokers"
+        window_verbs = [*self._verbs.get("links", ()), *self._verbs.get("requests", ())]
+        return struck == target and strike in self._verbs[target] and verb_of(pair.window) in window_verbs
+
+    def _timed(self, pair: FaultPair) -> list[tuple[Document, float]]:
+        """Return a pair's steps with their delays. A schedule waits for the window's first hit, whose time is drawn."""
+        delay_ms = log_uniform(self.rng, 100, _DELAY_MS_MAX) + pair.delay_ms
+        window = {**pair.window, "for": _duration(delay_ms + 1_000)}
+        return [(window, 0), ({**pair.strike, "for": _duration(self._lasts_ms())}, delay_ms)]
 
     def _step(self, target: str) -> Document:
         self._target = target
@@ -143,18 +176,6 @@ class ApplicationFaultGenerator(FaultGenerator):
             return {"apis": list(_COMMIT_APIS), "error": "COORDINATOR_LOAD_IN_PROGRESS"}
         return {"apis": ["OffsetCommit", "EndTxn"]}
 
-    def _pair(self, target: str, step: Document) -> list[tuple[Document, float]]:
-        """Return a fault that opens a window and one that strikes inside it, or nothing if the kinds lack either."""
-        if target in ("links", "requests") and self._allows("clients"):
-            stuck = {key: value for key, value in step.items() if key != "count"} | {"for": _duration(_STUCK_MS)}
-            return [(stuck, 0), (self._step("clients"), self.rng.uniform(100, _STUCK_MS))]
-        if target == "brokers" and "hold" in self._verbs.get("links", ()):
-            leader = step[self._kind]
-            link = f"{leader} -> {leader.replace('leader(', 'followers(', 1)}"
-            behind_ms = log_uniform(self.rng, 500, 3_000)
-            return [({"hold": link, "apis": ["Fetch"], "for": _duration(behind_ms + 1_000)}, 0), (step, behind_ms)]
-        return []
-
     def _broker(self) -> str:
         return "brokers"
 
@@ -177,6 +198,18 @@ class ApplicationFaultGenerator(FaultGenerator):
         apis = self.rng.choice(choices)
         link = self._one_of(f"{machine.name} -> brokers", f"brokers -> {machine.name}")
         return {self._kind: link, **({"apis": apis} if apis else {})}
+
+
+def allowed_verbs(kinds: Collection[str]) -> dict[str, list[str]]:
+    """Return the targets that some words of KINDS allow, each with its allowed verbs."""
+    targets = [target for target in TARGETS if target in kinds] or list(TARGETS)
+    verbs = {kind for kind in kinds if kind not in TARGETS}
+    return {target: [verb for verb in TARGETS[target] if not verbs or verb in verbs] for target in targets}
+
+
+def verb_of(step: Document) -> str:
+    """Return a fault's verb."""
+    return next(key for key in step if key in BY_VERB)
 
 
 def _duration(milliseconds: float) -> str:

@@ -25,6 +25,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.cluster.wording import count
 from fencepost.base.config.configs import DEFINITIONS
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
@@ -281,6 +282,11 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     def bootstrap(self) -> str:
         """Kafka's `bootstrap.servers` of the cluster."""
         return self._target.bootstrap
+
+    @property
+    def state(self) -> ClusterState:
+        """The cluster's state now. Do not change it."""
+        return self._observer.view
 
     @property
     def partitions(self) -> Collection[TopicPartition]:

@@ -2,25 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
 
 from fencepost.analysis.report import RunResult
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.parsing import duration_us
 from fencepost.scenario import Lab
 from fencepost.scenario.run.evaluation import evaluate_trace
-from fencepost.testing.goals.goal import read_goal
+from fencepost.testing.goals.goal import Goal
 from fencepost.testing.goals.observation import Observation
 from fencepost.testing.goals.report import GoalResult
 from fencepost.testing.goals.verdict import GoalOutcome, check_goal, invariants_of
 from fencepost.testing.goals.waiting import final_result
 
 
-async def simulated_result(lab: Lab, seed: int, keys: Mapping[str, Any], limit: str) -> GoalResult:
+async def simulated_result(lab: Lab, seed: int, goal: Goal, limit: str) -> GoalResult:
     """Return the goal's result once it is final, or after the virtual time `limit`. Raises LabError."""
-    goal = read_goal(keys, sorted({key.topic for key in lab.partitions}))
     target = lab.target
     since_us = target.now_us() - lab.now_us()
     observation = Observation(goal, target.spec, since_us)

@@ -27,6 +27,10 @@ class Unmatchable(Exception):
     """The IDs do not show which output belongs to which input. The message has the cause and the remedy."""
 
 
+class RepeatedInput(Unmatchable):
+    """Two inputs have the same ID."""
+
+
 def place(record: ServiceRecord) -> str:
     """Return a record's position and its value, for a message."""
     value = readable_value(record)
@@ -116,7 +120,7 @@ class _InputTable:
             return
         first = self.entries[self._numbers[text]]
         if not goal.first_per or field_texts(record, goal.first_per) != field_texts(first.record, goal.first_per):
-            raise Unmatchable(
+            raise RepeatedInput(
                 f"{place(first.record)} and {place(record)} have the same ID in {shown(goal.id)}. {_ID_HINT}. "
                 "If the application must drop such a repeat, set first_per to that field, and require exactly-once"
             )

@@ -25,6 +25,8 @@ class GoalResult:
 
     run: RunResult
     findings: Sequence[ServiceFinding] = ()
+    has_repeated_input: bool = False
+    """Whether the goal is undecided because two inputs have the same ID."""
 
     @property
     def is_final(self) -> bool:

@@ -31,7 +31,7 @@ from fencepost.service.verdict.evaluation import evaluate
 from fencepost.service.verdict.state_checks import check_state
 from fencepost.testing.goals.goal import Goal
 from fencepost.testing.goals.observation import Observation
-from fencepost.testing.goals.recording import Unmatchable, place, record_test, with_sent_batches
+from fencepost.testing.goals.recording import RepeatedInput, Unmatchable, place, record_test, with_sent_batches
 
 GOAL = "goal"
 """The ID of a goal's own check."""
@@ -52,6 +52,7 @@ class GoalOutcome:
 
     check: CheckResult
     findings: Sequence[ServiceFinding] = ()
+    has_repeated_input: bool = False
 
 
 def invariants_of(goal: Goal) -> list[PlannedCheck]:
@@ -77,7 +78,7 @@ def check_goal(goal: Goal, observation: Observation, *, is_last: bool) -> GoalOu
     try:
         return _GoalCheck(goal, observation, is_last).outcome()
     except Unmatchable as error:
-        return _unknown(goal, str(error), pending=False)
+        return replace(_unknown(goal, str(error), pending=False), has_repeated_input=isinstance(error, RepeatedInput))
 
 
 def with_invariants(goal: Goal, outcome: GoalOutcome, run: RunResult) -> GoalOutcome:

@@ -55,4 +55,6 @@ def combined(goal: Goal, outcome: GoalOutcome, run: RunResult) -> GoalResult:
     """Add the goal's outcome to the result of its invariants."""
     outcome = with_invariants(goal, outcome, run)
     checks = (outcome.check, *run.checks)
-    return GoalResult(replace(run, checks=checks, verdict=verdict_of(checks)), outcome.findings)
+    return GoalResult(
+        replace(run, checks=checks, verdict=verdict_of(checks)), outcome.findings, outcome.has_repeated_input
+    )

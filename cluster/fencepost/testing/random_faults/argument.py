@@ -12,7 +12,7 @@ from pydantic import ValidationError
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.quantities import parse_duration_us
-from fencepost.scenario.explore.application_faults import KINDS, MOMENTS, TARGETS, TimedFault
+from fencepost.scenario.explore.application_faults import KINDS, MOMENTS, TARGETS, TimedFault, allowed_verbs
 from fencepost.scenario.language.keys.steps import FullStep
 from fencepost.scenario.language.validation_errors import describe_error_detail
 
@@ -26,10 +26,20 @@ _STEP_ONLY = ("id", "at", "after", "when", "every")
 
 @dataclass(frozen=True, slots=True)
 class FaultChoice:
-    """Random faults of some `kinds` (of all if there are none), or else the `listed` faults."""
+    """Random faults of some `kinds` (of all if there are none), or else the `listed` faults.
+
+    A seed can have several numbered draws. The `spared` machines trigger no random faults.
+    """
 
     kinds: tuple[str, ...] = ()
     listed: tuple[TimedFault, ...] | None = None
+    draw: int = 0
+    spared: frozenset[str] = frozenset()
+
+    @property
+    def may_crash_clients(self) -> bool:
+        """Whether the kinds include a kill, a stop or a pause of a machine."""
+        return bool(allowed_verbs(self.kinds).get("clients"))
 
 
 def read_faults(given: FaultsArgument) -> FaultChoice:
@@ -41,7 +51,7 @@ def read_faults(given: FaultsArgument) -> FaultChoice:
         return FaultChoice(listed=tuple(map(_read_fault, items)))
     if not items or not all(item in KINDS for item in items):
         raise ValueError(f"faults={given!r} is not valid. {_VALID}")
-    targets = [kind for kind in items if kind in TARGETS] or list(TARGETS)
+    targets = list(allowed_verbs(items))
     for verb in items:
         if verb not in TARGETS and not any(verb in TARGETS[target] for target in targets):
             valid = ", ".join(dict.fromkeys(verb for target in targets for verb in TARGETS[target]))
@@ -64,11 +74,6 @@ def _read_fault(given: Mapping[str, Any]) -> TimedFault:
     except ValueError as error:
         raise ValueError(f"faults: {given!r}: {error}") from None
     return TimedFault(step, trigger["machine"], trigger["moment"], int(trigger["number"]), delay_ms)
-
-
-def verb_of(fault: TimedFault) -> str:
-    """Return a fault's verb."""
-    return next(key for key in fault.step if key in BY_VERB)
 
 
 def fault_text(fault: TimedFault) -> str:

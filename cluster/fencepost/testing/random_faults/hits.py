@@ -9,8 +9,8 @@ from fencepost.analysis.cluster.wording import count
 from fencepost.base.plain_text import shown
 from fencepost.scenario.explore.application_faults import TimedFault
 from fencepost.testing.expectations import Inconclusive, PartialPass, warn
-from fencepost.testing.random_faults.argument import FaultChoice, fault_text, verb_of
-from fencepost.testing.random_faults.player import FaultPlayer, Firing
+from fencepost.testing.random_faults.argument import FaultChoice, fault_text
+from fencepost.testing.random_faults.player import FaultPlayer, Injection
 
 SeedHits = list[tuple[str, bool]]
 """The verb of each fault of one seed, and whether it hit."""
@@ -25,14 +25,14 @@ class FaultTally:
         self.last: SeedHits = []
         self.seeds: set[int] = set()
 
-    def add(self, seed: int, firings: Iterable[Firing]) -> None:
+    def add(self, seed: int, injections: Iterable[Injection]) -> None:
         """Count one seed."""
         self.seeds.add(seed)
         self.last = []
-        for firing in firings:
-            self.last.append((verb_of(firing.fault), firing.has_hit))
-            if firing.has_hit:
-                self._hit.append(firing.fault)
+        for injection in injections:
+            self.last.append((injection.fault.verb, injection.has_hit))
+            if injection.has_hit:
+                self._hit.append(injection.fault)
 
     def take_last(self) -> SeedHits:
         """Return the faults of the latest seed, once."""
@@ -67,15 +67,15 @@ def spared_application(player: FaultPlayer, choice: FaultChoice) -> Inconclusive
     place, remedy = f"Group {shown(group)} runs on the test's own machine", "Start it with sim.client(...)."
     if player.has_client_machine:
         return Inconclusive(f"{place}, so the faults were aimed only at the machines of sim.client. {remedy}")
-    if not choice.kinds:
+    if choice.may_crash_clients:
         warn(f"{place}, so it was never killed, stopped or paused. {remedy}", PartialPass, stacklevel=1)
     return None
 
 
 def hits_text(seeds: Sequence[SeedHits]) -> str:
     """Summarize the faults of some seeds, such as `5 of 6 faults hit in 2 seeds: kill 3, hold 2`."""
-    fired = Counter(verb for firings in seeds for verb, _ in firings)
-    hit = Counter(verb for firings in seeds for verb, has_hit in firings if has_hit)
+    fired = Counter(verb for injections in seeds for verb, _ in injections)
+    hit = Counter(verb for injections in seeds for verb, has_hit in injections if has_hit)
     verbs = ", ".join(f"{verb} {hit[verb]} of {number}" for verb, number in fired.most_common())
     return f"{hit.total()} of {count(fired.total(), 'fault')} hit in {count(len(seeds), 'seed')}" + (
         verbs and f": {verbs}"

@@ -64,6 +64,8 @@ class Moments:
     def _open(self, instance: str, opened: ClientOpened) -> None:
         machine = self.machines.setdefault(opened.host, Machine(opened.host, can_crash=opened.host != APPLICATION))
         self._hosts[instance], self._groups[instance] = machine, opened.group
+        if opened.role == "consumer":
+            _add(machine.groups, opened.group)
         for kind, key in (("group", opened.group), ("txn", opened.transactional_id)):
             if key and is_selectable(key):
                 _add(machine.coordinators, f"{kind}:{key}")

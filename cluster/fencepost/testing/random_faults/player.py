@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextvars import copy_context
 from dataclasses import dataclass
 from functools import wraps
@@ -12,7 +12,6 @@ from typing import Any
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 
-from fencepost.base.config.configs import Configs
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.units import US_PER_SECOND
@@ -23,14 +22,15 @@ from fencepost.scenario import Lab, ScenarioError
 from fencepost.scenario.explore.application_faults import ApplicationFaultGenerator, Machine, TimedFault
 from fencepost.scenario.explore.steps import STRIKES
 from fencepost.testing.aiokafka_history import Method
-from fencepost.testing.random_faults.argument import FaultChoice, fault_text, verb_of
+from fencepost.testing.random_faults.argument import FaultChoice, fault_text
 from fencepost.testing.random_faults.moments import Moments, is_selectable
+from fencepost.testing.random_faults.pairs import pairs_for
 
 FAULTS_MAX = 4
-"""A run draws no more faults once it has this many."""
+"""Once a run has this many faults, it draws more only for a machine that has had none."""
 
 _LAST_CHANCE = 0.35
-"""The probability that a moment gets a fault if `verify` is waiting and there has been none."""
+"""The probability that a moment gets a fault if `verify` is waiting and its machine has had none."""
 
 _QUIET_S = 15
 """Without a moment for this long, the application has finished or is stuck. It outlasts a default session."""
@@ -40,7 +40,7 @@ _FAULTS_S_MAX = 120
 
 
 @dataclass(slots=True)
-class Firing:
+class Injection:
     """A fault whose moment has come. `has_hit` says that it affected a process, a message or a request."""
 
     fault: TimedFault
@@ -51,7 +51,7 @@ class FaultPlayer:
     """The faults of one run. Drawn and listed faults fire in the same way, so a list of the drawn ones repeats it."""
 
     def __init__(self, choice: FaultChoice, seed: int) -> None:
-        self.firings: dict[str, Firing] = {}
+        self.injections: dict[str, Injection] = {}
         self._choice = choice
         self._seed = seed
         self._moments = Moments(self._on_moment)
@@ -69,9 +69,20 @@ class FaultPlayer:
     @property
     def group_on_own_machine(self) -> str:
         """The group that `verify` waited for, if all its consumers ran on the test's machine. Otherwise empty."""
-        key = f"group:{self._verified_group}"
-        hosts = [machine for machine in self._moments.machines.values() if key in machine.coordinators]
+        hosts = self._hosts_of(self._verified_group)
         return self._verified_group if hosts and not any(machine.can_crash for machine in hosts) else ""
+
+    def _hosts_of(self, group: str) -> list[Machine]:
+        return [machine for machine in self._moments.machines.values() if group in machine.groups]
+
+    def feeders(self, topics: Collection[str], group: str) -> frozenset[str]:
+        """Return the machines that wrote a group's input, or none if the group's own machines wrote some of it."""
+        writers = frozenset(
+            machine.name
+            for machine in self._moments.machines.values()
+            if any(partition.rpartition("-")[0] in topics for partition in machine.written)
+        )
+        return frozenset() if any(host.name in writers for host in self._hosts_of(group)) else writers
 
     def patches(self) -> Iterator[Patch]:
         """Yield the replacements of the calls that commit, whose start has no trace event."""
@@ -82,9 +93,9 @@ class FaultPlayer:
         @wraps(commit)
         async def call(*arguments: Any, **keywords: Any) -> Any:
             if (process := PROCESS.get(None)) is not None:
-                fired = len(self.firings)
+                fired = len(self.injections)
                 self._moments.reach(process.name, "before-commit")
-                if len(self.firings) > fired:
+                if len(self.injections) > fired:
                     await asyncio.sleep(1 / US_PER_SECOND)  # the fault takes effect before the request is sent
             return await commit(*arguments, **keywords)
 
@@ -93,17 +104,14 @@ class FaultPlayer:
     def start(self, lab: Lab) -> None:
         """Begin to follow a run. Call it on the lab's machine, whose tasks outlive the application's."""
         self._lab, self._context, self._is_armed = lab, copy_context(), True
-        spec = lab.target.spec
-        broker = Configs.of(spec.properties, spec.profile)
-        has_spare_broker = broker.integer("default.replication.factor") > broker.integer("min.insync.replicas")
-        rng = Random(f"{self._seed}/faults")
-        self._generator = ApplicationFaultGenerator(rng, self._choice.kinds, has_spare_broker=has_spare_broker)
+        rng = Random(f"{self._seed}/faults/{self._choice.draw}")
+        self._generator = ApplicationFaultGenerator(rng, self._choice.kinds)
         lab.target.subscribe(self._on_event)
 
     def _on_event(self, traced: Traced) -> None:
         event = traced.event
-        if isinstance(event, FaultHits) and event.hits and event.step in self.firings:
-            self.firings[event.step].has_hit = True
+        if isinstance(event, FaultHits) and event.hits and event.step in self.injections:
+            self.injections[event.step].has_hit = True
         elif self._is_armed:
             self._moments.on_event(traced)
 
@@ -114,30 +122,42 @@ class FaultPlayer:
         listed = self._choice.listed
         for fault in self._draw(machine, moment, number) if listed is None else listed:
             if (fault.machine, fault.moment, fault.number) == (machine.name, moment, number):
-                fault_id = f"fault-{len(self.firings) + 1}"
-                self.firings[fault_id] = Firing(fault)
+                fault_id = f"fault-{len(self.injections) + 1}"
+                self.injections[fault_id] = Injection(fault)
                 fire = self._fire(fault_id, fault)
                 self._tasks.append(asyncio.get_running_loop().create_task(fire, context=self._context.copy()))
 
     def _draw(self, machine: Machine, moment: str, number: int) -> list[TimedFault]:
         is_test_driver = self.has_client_machine and not machine.can_crash
-        drawn = sum(
-            self._moments.machines[firing.fault.machine].can_crash == machine.can_crash
-            for firing in self.firings.values()
-        )
-        if is_test_driver or drawn >= FAULTS_MAX:
+        if is_test_driver or machine.name in self._choice.spared:
+            return []
+        triggers = [self._moments.machines[injection.fault.machine] for injection in self.injections.values()]
+        if machine in triggers and sum(trigger.can_crash == machine.can_crash for trigger in triggers) >= FAULTS_MAX:
             return []
         if number == 1:
             self._drawn_numbers[machine.name, moment] = self._generator.later_number()
-        is_last_chance = self._is_awaited and not drawn and self._generator.rng.random() < _LAST_CHANCE
+        is_last_chance = self._is_awaited and machine not in triggers and self._generator.rng.random() < _LAST_CHANCE
         if is_last_chance or number == self._drawn_numbers.get((machine.name, moment)):
-            return self._generator.faults(machine, moment, number)
+            has_spare_broker = self._has_spare_broker()
+            return self._generator.faults(
+                machine, moment, number, pairs_for(machine), has_spare_broker=has_spare_broker
+            )
         return []
+
+    def _has_spare_broker(self) -> bool:
+        """Whether every partition has more replicas than it needs for a write, including those of internal topics."""
+        state = self._lab.state
+        assignments = ((key.topic, state.replicas(key)) for key in state.partitions)
+        return all(
+            len(replicas) > state.min_isr(replicas[0], topic, len(replicas))
+            for topic, replicas in assignments
+            if replicas
+        )
 
     async def _fire(self, fault_id: str, fault: TimedFault) -> None:
         if fault.delay_ms:
             await self._lab.pass_us(fault.delay_ms * 1000)
-        verb = verb_of(fault)
+        verb = fault.verb
         target = fault.step[verb]
         strikes_broker = verb in STRIKES and target not in self._moments.machines
         if strikes_broker and (self._is_broker_down or not self._lab.is_true("isr-full")):
@@ -147,7 +167,7 @@ class FaultPlayer:
         self._is_broker_down |= strikes_broker
         try:
             broken = await self._lab.do(verb, target, fault_id, **options)
-            self.firings[fault_id].has_hit |= broken.hits is None and verb not in ("kill", "stop", "pause")
+            self.injections[fault_id].has_hit |= broken.hits is None and verb not in ("kill", "stop", "pause")
             await self._lab.pass_us(parse_duration_us(options.get("for", "0s")))
         except TimeoutError:
             pass  # the selector matched nothing, so the fault is reported without a hit
@@ -172,7 +192,7 @@ class FaultPlayer:
                 break
         self._is_armed = False
         await asyncio.gather(*self._tasks)
-        for fault_id in filter(lab.active, self.firings):
+        for fault_id in filter(lab.active, self.injections):
             await lab.heal(fault_id)
 
     def _has_caught_up(self, group: object) -> bool:

@@ -36,12 +36,14 @@ def shrunk_failure(
 ) -> Failed:
     """Return the run to report and its error, with a note on the faults. Listed faults are reported as they are."""
     assert run.faults is not None
-    firings = list(run.faults.firings.values())
-    hit = [firing.fault for firing in firings if firing.has_hit]
-    lines = [f"  {'hit' if firing.has_hit else 'hit nothing'}: {fault_text(firing.fault)}" for firing in firings]
-    drawn = "\n".join([f"{len(hit)} of this seed's {count(len(firings), 'fault')} hit something:", *lines])
+    injections = list(run.faults.injections.values())
+    hit = [injection.fault for injection in injections if injection.has_hit]
+    lines = [
+        f"  {'hit' if injection.has_hit else 'hit nothing'}: {fault_text(injection.fault)}" for injection in injections
+    ]
+    drawn = "\n".join([f"{len(hit)} of this seed's {count(len(injections), 'fault')} hit something:", *lines])
     if choice.listed is not None or not hit:
-        error.add_note(drawn if firings else "No fault had fired.")
+        error.add_note(drawn if injections else "No fault had fired.")
         return run, error
     smallest: Failed | None = None
 
@@ -57,7 +59,7 @@ def shrunk_failure(
     def first_alike(candidates: Sequence[Document]) -> int | None:
         return next((number for number, kept in enumerate(candidates) if fails_alike(kept["steps"])), None)
 
-    fired = [firing.fault for firing in firings]
+    fired = [injection.fault for injection in injections]
     needed = shrink({"steps": fired}, first_alike, tries_max=_TRIES_MAX, reductions=_REDUCTIONS).document["steps"]
     if not needed:  # the first run is the one to trust
         conclusion = (
@@ -75,8 +77,9 @@ def shrunk_failure(
 
 
 def _signature(error: BaseException) -> tuple[object, ...]:
-    """Return what makes two failures alike: the same violated checks, or the same exception from the same line."""
+    """Return what makes two failures alike: the same violated checks and findings, or the same exception and line."""
     if isinstance(error, CheckFailed | Inconclusive) and error.result:
-        checks = error.result["checks"]
-        return type(error), {check["id"] for check in checks if check["outcome"] == "violated"}
+        checks = {check["id"] for check in error.result["checks"] if check["outcome"] == "violated"}
+        findings = {finding["kind"] for finding in error.result.get("findings", ()) if finding["severity"] == "fail"}
+        return type(error), checks, findings
     return type(error), [(frame.filename, frame.lineno) for frame in extract_tb(error.__traceback__)[-1:]]
