@@ -15,11 +15,16 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
+from functools import cache
 from pathlib import Path
+from statistics import median
 
-from tests.bench.baseline import programs
+from tests.bench.baseline import in_turn, programs
 
 WHY_COST_MAX = 10
+
+_environments = ExitStack()
 
 BILLING = """
 import asyncio, time
@@ -61,12 +66,14 @@ if __name__ == "__main__":
 SHRINKING = """
 import logging, sys, time
 
+import fencepost.runtime.without_hypothesis
+
 import pytest
 
 sys.path.insert(0, sys.argv[1])
-from explore_benchmark import MUTANTS, run_seed, scenario_for
+from explore_benchmark import MUTANTS, scenario_for
 
-from fencepost.scenario import Exploration, fails_alike
+from fencepost.scenario import Exploration, explored, fails_alike, try_document
 
 
 class Here:
@@ -77,11 +84,14 @@ class Here:
 
 
 logging.disable()
-mutant = next(mutant for mutant in MUTANTS if mutant.name == "commit-what-the-leader-has")
+mutant = next(mutant for mutant in MUTANTS if mutant.name == "commit-below-min-isr")
 mutant.plant(pytest.MonkeyPatch())
-trial = run_seed(mutant.feature, 1)
+scenario = scenario_for(mutant.feature)
+trials = (try_document(explored(scenario, seed), seed, "") for seed in range(1, 10))
+trial = next(trial for trial in trials if trial.failure)
 began_s = time.process_time()
-Exploration(scenario_for(mutant.feature), Here(), str).shrink(trial, trial.failure)
+shrunk = Exploration(scenario, Here(), str).shrink(trial, trial.failure)
+print(f"Seed {trial.seed}: {shrunk.steps} steps are left. {shrunk.shrinking}", file=sys.stderr)
 print(time.process_time() - began_s)
 """
 
@@ -98,16 +108,28 @@ def _run(command: Sequence[object], **environment: str) -> tuple[float, str]:
 
 
 def billing_seed(program: Path) -> float:
-    return float(_run([program.with_name("python"), "test_billing.py"])[1])
+    return float(_run([_new_environment(program) / "bin" / "python", "test_billing.py"], PYTHONPYCACHEPREFIX="")[1])
+
+
+@cache
+def _new_environment(program: Path) -> Path:
+    """Install a checkout and pytest as a user would, and return the environment's folder.
+
+    A developer's `.venv` has other pytest plugins. With Hypothesis, which kio imports, they double a first run.
+    """
+    folder = Path(_environments.enter_context(tempfile.TemporaryDirectory()))
+    uv, python = Path(sys.executable).with_name("uv"), folder / "bin" / "python"
+    _run([uv, "venv", "--quiet", "--python", sys.executable, folder])
+    _run([uv, "pip", "install", "--quiet", "--link-mode=copy", "--python", python, program.parents[2], "pytest"])
+    _run([python, "-m", "pytest", "--assert=plain"], PYTHONPYCACHEPREFIX="")  # compiles the modules, as pip does
+    return folder
 
 
 def first_pytest_run(program: Path) -> float:
-    """As after `pip install`, Python has compiled the modules. pytest has cached nothing."""
-    python = program.with_name("python")
-    with tempfile.TemporaryDirectory() as cache:
-        _run([python, "-c", "import pytest, test_billing; test_billing.test_billing()"], PYTHONPYCACHEPREFIX=cache)
-        _run([python, "-m", "pytest", "--assert=plain", "--collect-only"], PYTHONPYCACHEPREFIX=cache)
-        return _run([python, "-m", "pytest"], PYTHONPYCACHEPREFIX=cache)[0]
+    folder = _new_environment(program)
+    for rewritten in list(folder.rglob("*-pytest-*.pyc")):
+        rewritten.unlink()
+    return _run([folder / "bin" / "python", "-m", "pytest"], PYTHONPYCACHEPREFIX="")[0]
 
 
 def shrinking(program: Path) -> float:
@@ -115,11 +137,20 @@ def shrinking(program: Path) -> float:
     return float(_run([program.with_name("python"), "-c", SHRINKING, mutants])[1])
 
 
-ROWS: dict[str, tuple[Callable[[Path], float], float]] = {
-    "billing seed": (billing_seed, 2.5),
-    "first pytest run": (first_pytest_run, 2),
-    "shrinking a failure": (shrinking, 1.3),
+ROWS: dict[str, tuple[Callable[[Path], float], int, float]] = {
+    "billing seed": (billing_seed, 3, 2.5),
+    "first pytest run": (first_pytest_run, 3, 2),
+    "shrinking a failure": (shrinking, 1, 1.3),
 }
+"""How to measure each row, how many times, and the target of its ratio."""
+
+
+def _medians(measure: Callable[[Path], float], installed: Sequence[Path], repeats: int) -> list[float]:
+    figures: list[list[float]] = [[] for _ in installed]
+    for repeat in range(repeats):
+        for index in in_turn(len(installed), repeat):
+            figures[index].append(measure(installed[index]))
+    return list(map(median, figures))
 
 
 def why_cost(program: Path) -> tuple[float, float]:
@@ -136,9 +167,9 @@ def main(*selected: str) -> None:
     """Print the table in Markdown."""
     installed = [Path(program) for program in programs()]
     print("| CPU, s | this | compared with | ratio | target |\n| --- | ---: | ---: | ---: | ---: |")
-    for name, (measure, target) in ROWS.items():
+    for name, (measure, repeats, target) in ROWS.items():
         if name.startswith(selected or ""):
-            ours, *theirs = map(measure, installed)
+            ours, *theirs = _medians(measure, installed, repeats)
             comparison = f"{theirs[0]:.2f} | {theirs[0] / ours:.2f}" if theirs else "|"
             print(f"| {name} | {ours:.2f} | {comparison} | at least {target} |", flush=True)
     if "why".startswith(selected or ""):
@@ -149,4 +180,5 @@ def main(*selected: str) -> None:
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    with _environments:
+        main(*sys.argv[1:])

@@ -12,7 +12,7 @@ from tests.testing.unguided_bugs import application, main
 
 
 async def serve(sim, ack_policy, timeout_s=None):
-    broker = KafkaBroker(sim.bootstrap, enable_idempotence=True, logger=None)
+    broker = KafkaBroker(sim.bootstrap.split(","), enable_idempotence=True, logger=None)
 
     @broker.subscriber("orders", group_id="billing", auto_offset_reset="earliest", ack_policy=ack_policy)
     async def bill(order: bytes, message: KafkaMessage):
