@@ -4,22 +4,44 @@ import base64
 import json
 
 import pytest
+from tests.service.verdict.output_shapes import BROKEN, COPIES, CORRECT, DEAD_LETTERS, DROPPED, IDS, output
 from tests.service.verdict.test_deletes_windows_and_fields import COUNT, FIRST_ID, check  # noqa: F401
 
-from fencepost.service.recording.records import ServiceRecord
-
 # ruff: noqa: F811
-IDS = list(range(FIRST_ID, FIRST_ID + COUNT))
-DROPPED = IDS[2::10]
-COPIES = "expect: {out: 1}\n"
-DEAD_LETTERS = f"{COPIES}dead-letter: dead\n"
 ROWS = "results: [rows]\nexpect: {results: 1}\n"
 
 
-def output(value, key=None, topic="out", **headers):
-    text = value if isinstance(value, str) else json.dumps(value)
-    pairs = tuple((name, str(content).encode()) for name, content in headers.items())
-    return ServiceRecord(key and str(key).encode(), text.encode(), pairs, topic)
+def verdict(result):
+    if result.status == "inconclusive" or result.possible_failure:
+        return "undecided"
+    is_assumed = result.status == "warn" and [finding.cause.code for finding in result.findings] == ["assumed-match"]
+    return "assumed" if is_assumed else result.status
+
+
+@pytest.mark.parametrize("name", CORRECT)
+def test_correct_service_passes_without_a_stated_location(check, name):
+    expected, outputs = CORRECT[name]
+    assert verdict(check(f"{DEAD_LETTERS}guarantee: exactly-once", lambda _: outputs, healed_us=2)) == expected
+
+
+@pytest.mark.parametrize("name", BROKEN)
+def test_service_that_drops_inputs_is_no_plain_pass(check, name):
+    expected, outputs = BROKEN[name]
+    assert verdict(check(DEAD_LETTERS, lambda _: outputs, healed_us=2)) == expected
+
+
+@pytest.mark.parametrize(
+    ("name", "stated"),
+    [
+        ("two kinds", "value"),
+        ("errors among outputs", "value"),
+        ("pairs", "value"),
+        ("pairs in text", "value"),
+        ("deletes", "key"),
+    ],
+)
+def test_stated_location_replaces_an_assumption(check, name, stated):
+    assert check(f"{COPIES}output-id: {stated}", lambda _: CORRECT[name][1]).status == "pass"
 
 
 CHAINS = {
@@ -75,22 +97,11 @@ def test_input_with_its_own_output_lends_its_fields_to_the_one_with_its_key(chec
     assert check(COPIES + settings, lambda _: lines, topics="orders").status == status
 
 
-@pytest.mark.parametrize(
-    ("outputs", "stated"),
-    [
-        ([output({"approved" if number % 3 else "rejected": number}) for number in IDS], "value"),
-        ([output({"buy": number, "sell": number + 1}) for number in IDS[::2]], "value"),
-        (
-            [output({"id": n, "recent": IDS[max(0, at - 2) : at + 1]}) for at, n in enumerate(IDS) if at != 2],
-            "field:recent",
-        ),
-    ],
-    ids=["two shapes", "pairs", "sliding window"],
-)
-def test_contract_that_holds_only_by_an_uncertain_location_is_no_pass_unless_it_is_stated(check, outputs, stated):
+def test_sliding_list_that_hides_a_loss_is_undecided_unless_it_is_stated(check):
+    outputs = [output({"id": n, "recent": IDS[max(0, at - 2) : at + 1]}) for at, n in enumerate(IDS) if at != 2]
     result = check(COPIES, lambda _: outputs)
     assert (result.findings[0].cause.code, result.possible_failure) == ("id-location", "may have lost records")
-    assert check(f"{COPIES}output-id: {stated}", lambda _: outputs).status == "pass"
+    assert check(f"{COPIES}output-id: field:recent", lambda _: outputs).status == "pass"
 
 
 def poll_of(number):
@@ -119,7 +130,7 @@ def test_dropped_input_that_other_records_mention_is_no_pass(check, name, droppe
     settings, service = MENTIONS[name]
     assert check(settings, lambda _: service(IDS), required=30).status == "pass"
     broken = check(settings, lambda _: service([number for number in IDS if number != dropped]), required=30)
-    assert broken.status == "fail" or broken.possible_failure
+    assert verdict(broken) in (["assumed"] if name == "second output" else ["fail", "undecided"])
 
 
 @pytest.mark.parametrize("name", ["poll", "array"])
@@ -149,16 +160,16 @@ def test_stated_location_overrides_the_best_one(check):
 @pytest.mark.parametrize(
     ("notice", "status"),
     [
-        (lambda number: output({"warning": f"skipped {number}"}), "fail"),
+        (lambda number: output({"warning": f"skipped {number}"}), "assumed"),
         (lambda number: output({"order": number + 1, "skipped": number}), "fail"),
-        (lambda number: output(f"order {number + 1} follows a gap at {number}", topic="dead"), "inconclusive"),
-        (lambda number: output({"order": number + 1, "previous": number}, topic="dead"), "warn"),
+        (lambda number: output(f"order {number + 1} follows a gap at {number}", topic="dead"), "undecided"),
+        (lambda number: output({"order": number + 1, "previous": number}, topic="dead"), "undecided"),
         (lambda number: output({"failed": number, "first": DROPPED[0]}, topic="dead"), "pass"),
     ],
 )
 def test_notice_about_a_dropped_input_is_no_output(check, notice, status):
     invoices = [output({"order": number}) for number in IDS if number not in DROPPED]
-    assert check(DEAD_LETTERS, lambda _: [*invoices, *map(notice, DROPPED)], healed_us=2).status == status
+    assert verdict(check(DEAD_LETTERS, lambda _: [*invoices, *map(notice, DROPPED)], healed_us=2)) == status
 
 
 @pytest.mark.parametrize(

@@ -9,15 +9,14 @@ from __future__ import annotations
 import base64
 import re
 from collections.abc import Callable, Iterator, Sequence
-from itertools import pairwise
 from typing import NamedTuple, Protocol
 
 from fencepost.scenario.language.programs.contract import DeadLetterEncoding
+from fencepost.service.recording.id_texts import IdText
 from fencepost.service.recording.records import IdMatch, ServiceRecord, readable_value
 from fencepost.service.recording.tracker import TrackedInput
 from fencepost.service.recording.value_formats import json_field, json_text, row_columns
 
-_WORD = re.compile(r"[^\W\d_]+")
 _DEPTH_MAX = 50
 
 DECODERS: dict[DeadLetterEncoding, Callable[[str], bytes]] = {
@@ -44,11 +43,14 @@ class IdField(NamedTuple):
 
     name: str
     numbers: tuple[int, ...]
-    is_bare: bool
-    """Whether it has only IDs, and no words between or around them."""
-
+    text: IdText
     copied: tuple[int, ...] = ()
     """The inputs whose whole value is in the field. Only dead letters are searched for these."""
+
+    @property
+    def is_bare(self) -> bool:
+        """Whether it has only IDs, and no words between or around them."""
+        return self.text.is_bare
 
 
 class FieldFinder:
@@ -86,8 +88,8 @@ class FieldFinder:
         copied = tuple(number for number in numbers if self._is_copied(number, text)) if is_wrapped else ()
         # An ID may be outside of every part, as when a pattern includes the name of its field.
         if not set(numbers) <= {number for field in inner for number in field.numbers}:
-            return [IdField(name, numbers, _is_bare(text, matches), copied)]
-        return [IdField(name, (), is_bare=False, copied=copied), *inner] if copied else inner
+            return [IdField(name, numbers, IdText(text, matches), copied)]
+        return [IdField(name, (), IdText(text, ()), copied), *inner] if copied else inner
 
     def _is_copied(self, number: int, text: str) -> bool:
         value = readable_value(self._inputs[number].record)
@@ -126,13 +128,3 @@ def _decoded(text: str, encoding: DeadLetterEncoding) -> str:
         return DECODERS[encoding](text).decode(errors="replace")
     except ValueError:  # other fields, such as the error, are plain text
         return ""
-
-
-def _is_bare(text: str, matches: Sequence[IdMatch]) -> bool:
-    """Whether a text is an ID or a list of them. Each may have the same prefix, as in `order-1,order-2`."""
-    before, after = text[: matches[0].start], text[matches[-1].end :]
-    if len(matches) == 1:
-        return len(f"{before}0{after}".split()) == 1
-    prefix = _WORD.findall(before)[-1:]
-    gaps = (text[previous.end : following.start] for previous, following in pairwise(matches))
-    return all(_WORD.findall(gap) in ([], prefix) for gap in gaps)

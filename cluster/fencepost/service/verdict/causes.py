@@ -222,7 +222,7 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
         return Cause("one-bootstrap-server", text, "list several brokers in bootstrap.servers.")
     if len(exits) > 1:
         text = f"the service exits again after each restart: {exits[-1].last_line}"
-        fix = "handle the error; send unreadable records to a dead-letter topic."
+        fix = "handle the error. If an unreadable record causes it, send that to a dead-letter topic."
         return because("crash-loop", text, fix, *RunFacts(activity).exits[-1:])
     if known := librdkafka_hang(activity):
         return known

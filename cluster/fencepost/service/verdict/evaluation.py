@@ -4,7 +4,7 @@ Each kind of contract has its own checker:
 
     expect, one-of, pattern, ignore, first-per    findings.Comparison
     dead-letter                                   dead_letters
-    the location of the ID                        id_findings
+    the location of the ID                        id_findings, unclear_losses
     latest, totals                                state_checks
     require                                       required_fields
     check                                         the user's command, whose answer is an argument
@@ -40,6 +40,7 @@ from fencepost.service.verdict.like_baseline.final_values import value_findings
 from fencepost.service.verdict.missing_output import MissingOutput
 from fencepost.service.verdict.producer_findings import producer_findings
 from fencepost.service.verdict.state_checks import check_state
+from fencepost.service.verdict.unclear_losses import unclear_losses
 
 
 def evaluate(recording: Recording, verify: Verify, answer: CheckAnswer | None = None) -> ServiceResult:
@@ -66,7 +67,7 @@ class _Evaluation:
         if self._equal_outputs is not None:
             self._tracker.equal_outputs = frozenset(map(verify.topic_of, self._equal_outputs))
         missing = self._classify_missing()
-        unclear, self._why_unmatched = id_findings.unclear_losses(self._assessment, missing.lost)
+        unclear, self._why_unmatched = unclear_losses(self._assessment, missing.lost)
         self._missing = replace(missing, lost=[entry for entry in missing.lost if entry not in unclear])
         self._unresumed = self._assessment.unresumed(self._ending.healed_us)
         self._dropped_in, self._dropped = self._assessment.dropped_for_good(self._ending.healed_us)

@@ -1,4 +1,15 @@
-"""Report the location of the ID in each destination, and the results that depend on an uncertain one."""
+"""Report the location of the ID in each destination, and the results that depend on more than that location.
+
+Some correct services write the same records as one that drops an input and mentions it. There are two such results:
+
+    assumed     Nothing in the recording shows a mention: no ID is left over or repeated. The run passes with a warning
+                that states the assumption. An example is `{"approved": 1}` beside `{"rejected": 2}`.
+    uncertain   The recording also has a sign of a mention, so the run has no verdict until the user states the
+                location. An example is `{"order": 2}` beside `{"skipped": 1, "next": 2}`.
+
+One sign is the order of the inputs. A record that names a later input was written after the service had moved on, so it
+may be a notice about a gap. A record that names only earlier inputs is about the last one.
+"""
 
 from __future__ import annotations
 
@@ -7,12 +18,12 @@ from collections.abc import Iterator, Sequence
 
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.programs.contract import RESULTS
-from fencepost.service.recording.id_fields import DECODERS, FieldFinder
+from fencepost.service.recording.id_fields import IdField
 from fencepost.service.recording.records import ServiceRecord, readable_value
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, counted
 from fencepost.service.verdict.assessment import Assessment
-from fencepost.service.verdict.id_locations import SEVERAL_FIELDS, Location, Route
+from fencepost.service.verdict.id_locations import SEVERAL_FIELDS, Route
 
 _QUOTED_MAX = 120
 
@@ -20,141 +31,235 @@ _QUOTED_MAX = 120
 def id_locations(assessment: Assessment) -> dict[str, str]:
     """Return the location in each destination that has IDs. A join has one for each input topic."""
     by_destination: dict[str, dict[str, None]] = defaultdict(dict)
-    for route, location in sorted(assessment.matcher.locations.items()):
-        by_destination[route.destination or RESULTS][str(location)] = None
+    for route in sorted(assessment.matcher.locations):
+        by_destination[route.destination or RESULTS][_RouteCheck(assessment, route).location_name()] = None
     return {destination: " and ".join(locations) for destination, locations in by_destination.items()}
 
 
 def location_warnings(assessment: Assessment) -> Iterator[ServiceFinding]:
     """Warn where the outputs meet the contract only by IDs that may be mere mentions."""
-    verify, matcher = assessment.verify, assessment.matcher
-    counted_topics = {topic for entry in assessment.tracker.inputs for topic in assessment.tracker.due(entry)}
-    for route, location in matcher.locations.items():
-        name, output_id = route.destination or RESULTS, verify.setting_name("output-id")
-        if route.destination in assessment.tracker.dead_letter_topics:
-            if verify.effective_contract.dead_letter_id is None:
-                yield from _dead_letter_warning(assessment, route, location)
-        elif counted_topics.isdisjoint({route.destination, ANYWHERE}):
-            continue
-        elif rival := matcher.rivals.get(route):
-            evidence = f"Outputs in {name} were matched by {shown(str(location))}."
+    tracker = assessment.tracker
+    counted_topics = {topic for entry in tracker.inputs for topic in tracker.due(entry)}
+    for route in assessment.matcher.locations:
+        warning = None
+        if route.destination in tracker.dead_letter_topics:
+            warning = _RouteCheck(assessment, route).dead_letter_warning()
+        elif not counted_topics.isdisjoint({route.destination, ANYWHERE}):
+            warning = _RouteCheck(assessment, route).output_warning()
+        if warning is not None:
+            yield warning
+
+
+def quoted(record: ServiceRecord) -> str:
+    """Return the start of a record's value, for a message."""
+    return shown(readable_value(record), _QUOTED_MAX)
+
+
+class _RouteCheck:
+    """The records of one destination that have IDs from one input topic."""
+
+    def __init__(self, assessment: Assessment, route: Route) -> None:
+        self._assessment, self._route = assessment, route
+        self._verify, self._tracker, self._matcher = assessment.verify, assessment.tracker, assessment.matcher
+        self._location = self._matcher.locations[route]
+        self._name = route.destination or RESULTS
+        self._output_id = self._verify.setting_name("output-id")
+        in_destination = (record for record in self._tracker.outputs if record.topic == route.destination)
+        self._records = [record for record in in_destination if self._fields(record)]
+
+    def location_name(self) -> str:
+        """Return the location in words. The name of a JSON list already shows that all its items count."""
+        location = self._location
+        is_text = location.part == "all" and location != SEVERAL_FIELDS and "*" not in location.field
+        has_batches = is_text and any(location.numbers(self._fields(record))[1:] for record in self._records)
+        return f"every ID in {location}" if has_batches else str(location)
+
+    # --- outputs -----------------------------------------------------------------------------------
+
+    def output_warning(self) -> ServiceFinding | None:
+        """Return the warning for a destination whose outputs the contract counts, if it needs one."""
+        if rival := self._matcher.rivals.get(self._route):
+            evidence = f"Outputs in {self._name} were matched by {shown(self.location_name())}."
             evidence += f" By {shown(str(rival))}, some inputs have no output."
-            yield _warning(evidence, f"set {output_id} to the location that identifies the input.")
-        elif verify.output_id is not None:
-            continue
-        elif location == SEVERAL_FIELDS:
-            evidence = f"Outputs in {name} have IDs in several fields, and each was counted."
-            yield _warning(evidence, f"set {output_id} to the field that counts, or to `value` if all do.")
-        elif elsewhere := _only_elsewhere(assessment, route):
-            inputs = counted(len(elsewhere), "input")
-            evidence = f"Of the outputs in {name}, some for {inputs} have no ID in {shown(str(location))}."
-            evidence += f" They were matched by another field, as in {_quoted(elsewhere[0])}"
-            yield _warning(evidence, f"set {output_id} to the field that counts, or to `value` if all do.")
+            return _uncertain(evidence, f"set {self._output_id} to the location that identifies the input.")
+        if self._verify.output_id is not None:
+            return None
+        return self._notices() or self._guessed_batches() or self._other_kinds() or self._tombstones()
+
+    def _guessed_batches(self) -> ServiceFinding | None:
+        """Warn if an output counts for several inputs that are not in one list."""
+        misfit = self._matcher.guesses.get(self._route)
+        fields = (field for record in self._records for field in self._fields(record))
+        is_list = any(field.name == self._location.field and field.text.is_enumeration for field in fields)
+        if misfit is None or (is_list and not misfit.surplus):
+            return None
+        batch = next((record for record in self._records if self._matched(record)[1:]), self._records[0])
+        evidence = f"Outputs in {self._name} have several IDs that are not in one list, as in {quoted(batch)}"
+        if misfit.surplus:
+            return _uncertain(f"{evidence}. Each was counted, but some are in several outputs.", self._any_field_fix())
+        return _assumed(
+            evidence, "an output is for every input that it names, since no ID repeats.", self._any_field_fix()
+        )
+
+    def _other_kinds(self) -> ServiceFinding | None:
+        """Warn if some inputs have their output only in records without an ID in the location."""
+        outputs = {entry: entry.outputs_to(self._route.destination) for entry in self._checked()}
+        unlocated = {
+            entry: [record for record in records if entry.number not in self._matcher.located(record)]
+            for entry, records in outputs.items()
+        }
+        located_counts = {entry: len(outputs[entry]) - len(unlocated[entry]) for entry in outputs if outputs[entry]}
+        # If every input has two kinds of output, such as a debit and a credit, none has fewer than usual.
+        usual = max(counts := Counter(located_counts.values()), key=counts.__getitem__, default=1)
+        shortages = {entry: max(1, min(usual, self._due(entry))) - count for entry, count in located_counts.items()}
+        if not (dependent := [entry for entry, shortage in shortages.items() if shortage > 0 and unlocated[entry]]):
+            return None
+        mention_fields = {
+            field.name
+            for entry, shortage in shortages.items()
+            if shortage <= 0 and not self._assessment.was_repeated(entry)
+            for record in unlocated[entry]
+            for field in self._fields(record)
+            if entry.number in field.numbers
+        }
+
+        def is_own(entry: TrackedInput, record: ServiceRecord) -> bool:
+            names = {field.name for field in self._fields(record) if entry.number in field.numbers}
+            return self._matched(record) == [entry] and not names <= mention_fields
+
+        doubtful = [
+            entry
+            for entry in dependent
+            if sum(is_own(entry, record) for record in unlocated[entry]) < min(shortages[entry], len(unlocated[entry]))
+        ]
+        suspects = [unlocated[entry][0] for entry in doubtful] or list(filter(self._names_later_input, self._records))
+        evidence = f"The outputs in {self._name} for {counted(len(dependent), 'input')} have no ID in"
+        evidence += f" {shown(str(self._location))}"
+        if suspects:
+            evidence += f", and this may be a mere notice: {quoted(suspects[0])}"
+            return _uncertain(evidence, self._any_field_fix())
+        evidence += f", as in {quoted(unlocated[dependent[0]][0])}"
+        return _assumed(
+            evidence, "such a record is an output of another kind, and no mere notice.", self._any_field_fix()
+        )
+
+    def _notices(self) -> ServiceFinding | None:
+        """Warn if each text with several IDs also names a later input, which has a record with no other ID."""
+        if not self._location.is_part_of_text:
+            return None
+        shared = [record for record in self._records if self._quoted_inputs(record)]
+
+        def is_notice(record: ServiceRecord) -> bool:
+            later = (other for other in self._quoted_inputs(record) if self._is_after_all(other, record))
+            outputs = (output for other in later for output in other.outputs_to(record.topic))
+            return not all(map(self._quoted_inputs, outputs))
+
+        def has_unknown_order(record: ServiceRecord) -> bool:
+            pairs = [(other, entry) for other in self._quoted_inputs(record) for entry in self._matched(record)]
+            return not any(self._is_later(other, entry) or self._is_later(entry, other) for other, entry in pairs)
+
+        notices = list(filter(is_notice, shared))
+        if not notices or not all(is_notice(record) or has_unknown_order(record) for record in shared):
+            return None
+        evidence = f"Outputs in {self._name} were matched by {shown(str(self._location))}, but some also name a later"
+        return _uncertain(f"{evidence} input that has its own, as in {quoted(notices[0])}", self._any_field_fix())
+
+    def _tombstones(self) -> ServiceFinding | None:
+        """Warn if some inputs with a value have only a tombstone, and no setting says that keys may be deleted."""
+        verify = self._verify
+        if verify.id != "auto" or verify.contract.latest or all(record.value is None for record in self._records):
+            return None
+        deleted = [
+            entry
+            for entry in self._checked()
+            if entry.record.value is not None and self._due(entry) and not self._tracker.dead_letters(entry)
+            if {record.value for record in entry.outputs_to(self._route.destination)} == {None}
+        ]
+        if not deleted:
+            return None
+        evidence = f"The only output in {self._name} for {counted(len(deleted), 'input')} is a tombstone,"
+        evidence += f" as for ID {self._tracker.id_text(deleted[0])}."
+        fix = f"set {self._output_id} to `key` if a tombstone counts, or else to a field of the value."
+        return _assumed(evidence, "a tombstone is an output, although its input has a value.", fix)
+
+    def _any_field_fix(self) -> str:
+        return f"set {self._output_id} to the field that counts, or to `value` if all do."
+
+    # --- dead letters ------------------------------------------------------------------------------
+
+    def dead_letter_warning(self) -> ServiceFinding | None:
+        """Warn if the dead letters also name inputs that have their output, because they may be about those."""
+        location = self._location
+        if self._verify.effective_contract.dead_letter_id is not None or location.is_inputs_own:
+            return None
+        processed = {
+            letter: [other for other in self._quoted_inputs(letter) if self._tracker.outputs_of(other, ANYWHERE)]
+            for letter in self._records
+            if self._matched(letter)
+        }
+        # A dead letter that names no such input shows where the ID is. In a text, its only ID is also the first one.
+        is_location_shown = not all(processed.values()) and location.part not in ("last", "labeled")
+        if is_location_shown or not any(processed.values()):
+            return None
+        evidence = f"Dead letters were matched by {shown(str(location))}, but they also name"
+        fix = f"set {self._verify.setting_name('dead-letter-id')} to the location of the input that failed."
+        pairs = [(letter, other) for letter, others in processed.items() for other in others]
+        if notices := [letter for letter, other in pairs if self._is_after_all(other, letter)]:
+            return _uncertain(f"{evidence} later inputs that have their output, as in {quoted(notices[0])}", fix)
+        if any(self._is_later(entry, other) for letter, other in pairs for entry in self._matched(letter)):
+            return None
+        evidence += f" inputs that have their output, as in {quoted(pairs[0][0])}"
+        return _assumed(evidence, "a dead letter is for the input that has no output.", fix)
+
+    # --- queries -----------------------------------------------------------------------------------
+
+    def _fields(self, record: ServiceRecord) -> Sequence[IdField]:
+        return self._matcher.fields(record).get(self._route.input_topic, ())
+
+    def _checked(self) -> list[TrackedInput]:
+        return [entry for entry in self._assessment.comparison.checked() if self._is_from_topic(entry)]
+
+    def _is_from_topic(self, entry: TrackedInput) -> bool:
+        return entry.record.topic == self._route.input_topic
+
+    def _due(self, entry: TrackedInput) -> int:
+        due = self._tracker.due(entry)
+        return due.get(self._route.destination, due.get(ANYWHERE, 1))
+
+    def _matched(self, record: ServiceRecord) -> list[TrackedInput]:
+        """Return the inputs that a record counts for."""
+        entries = (self._tracker.inputs[number] for number in self._matcher.numbers(record))
+        return list(filter(self._is_from_topic, entries))
+
+    def _quoted_inputs(self, record: ServiceRecord) -> list[TrackedInput]:
+        """Return the other inputs that a record may be about. A list that has its own input too is only its batch."""
+        own, fields = set(self._matcher.numbers(record)), self._fields(record)
+        lists = {field.name for field in fields if field.is_bare and own.intersection(field.numbers)}
+        candidates = (field for field in fields if field.name not in lists or field.name == self._location.field)
+        return [self._tracker.inputs[number] for number in SEVERAL_FIELDS.numbers(candidates) if number not in own]
+
+    def _names_later_input(self, record: ServiceRecord) -> bool:
+        return any(self._is_after_all(other, record) for other in self._quoted_inputs(record))
+
+    def _is_after_all(self, entry: TrackedInput, record: ServiceRecord) -> bool:
+        """Whether the service got an input after those that a record counts for."""
+        return {self._is_later(entry, own) for own in self._matched(record)} == {True}
+
+    def _is_later(self, entry: TrackedInput, other: TrackedInput) -> bool:
+        """Whether the recording shows that the service got an input after another. Partitions have no common order."""
+        if self._assessment.was_repeated(other):
+            return False
+        if entry.source == other.source:
+            return entry.number > other.number
+        fetches = self._assessment.activity.deliveries(other.source, other.offsets[0]) if other.offsets else ()
+        return bool(fetches) and fetches[0].time_us < entry.sent_us
 
 
-def _only_elsewhere(assessment: Assessment, route: Route) -> list[ServiceRecord]:
-    """Return an output of each input that has fewer than the others with its ID in the chosen location.
-
-    If every input has two kinds of output, such as a debit and a credit, none has fewer.
-    """
-    located_counts: dict[TrackedInput, int] = {}
-    elsewhere: dict[TrackedInput, ServiceRecord] = {}
-    for entry in assessment.comparison.checked():
-        for output in entry.outputs_to(route.destination) if entry.record.topic == route.input_topic else ():
-            is_located = entry.number in assessment.matcher.located(output)
-            located_counts[entry] = located_counts.get(entry, 0) + is_located
-            if not is_located:
-                elsewhere.setdefault(entry, output)
-    usual = max(counts := Counter(located_counts.values()), key=counts.__getitem__, default=1)
-
-    def needed(entry: TrackedInput) -> int:
-        due = assessment.tracker.due(entry)
-        return max(1, min(usual, due.get(route.destination, due.get(ANYWHERE, 1))))
-
-    return [output for entry, output in elsewhere.items() if located_counts[entry] < needed(entry)]
-
-
-def _dead_letter_warning(assessment: Assessment, route: Route, location: Location) -> Iterator[ServiceFinding]:
-    """Warn if every dead letter also names an input that has its output, because it may be about that one."""
-    tracker, matcher = assessment.tracker, assessment.matcher
-
-    def names_processed_input(letter: ServiceRecord) -> bool:
-        others = (tracker.inputs[number] for number in {*matcher.mentioned(letter)} - {*matcher.numbers(letter)})
-        return any(other.record.topic == route.input_topic and tracker.outputs_of(other, ANYWHERE) for other in others)
-
-    letters = [output for output in tracker.outputs if output.topic == route.destination and matcher.numbers(output)]
-    if letters and not location.is_inputs_own and all(map(names_processed_input, letters)):
-        evidence = f"Dead letters were matched by {shown(str(location))}, but each also names an input that has"
-        fix = f"set {assessment.verify.setting_name('dead-letter-id')} to the location of the input that failed."
-        yield _warning(f"{evidence} its output, as in {_quoted(letters[0])}", fix)
-
-
-def _warning(evidence: str, fix: str) -> ServiceFinding:
+def _uncertain(evidence: str, fix: str) -> ServiceFinding:
     cause = Cause("id-location", "the outputs do not show which of their IDs identifies the input.", fix)
     return ServiceFinding("match", "warn", 1, "uncertain location of the ID", cause, evidence)
 
 
-def unclear_losses(assessment: Assessment, lost: Sequence[TrackedInput]) -> tuple[list[TrackedInput], str]:
-    """Return the lost inputs that may have a record which could not be matched, and the reason.
-
-    A dead letter without an ID may be for any input. A record with several IDs may be for more than one of them.
-    """
-    if not lost or assessment.verify.guarantee == "at-most-once":
-        return [], ""
-    tracker, matcher = assessment.tracker, assessment.matcher
-    letters = [output for output in tracker.outputs if output.topic in tracker.dead_letter_topics]
-    # Each malformed input leaves a dead letter without an ID.
-    if not assessment.verify.injects_malformed and (
-        unmatched := [out for out in letters if not matcher.mentioned(out)]
-    ):
-        reason = f"{counted(len(lost), 'record')} without output may be among {counted(len(unmatched), 'dead letter')}"
-        reason += f" in {unmatched[0].topic} with no input's ID, such as {_quoted(unmatched[0])}"
-        return list(lost), f"{reason}. {_decoding_remedy(assessment, unmatched)}"
-    quotations = _unclear_quotations(assessment)
-    if not (unclear := [entry for entry in lost if entry.number in quotations]):
-        return [], ""
-    record, name = quotations[unclear[0].number], tracker.id_text(unclear[0])
-    is_dead_letter = record.topic in tracker.dead_letter_topics
-    subject = "a dead letter" if is_dead_letter else "an output"
-    remedy = "write one record for each input, or put their IDs in one JSON array"
-    if is_dead_letter:
-        remedy += f". If it is for only one, set {assessment.verify.setting_name('dead-letter-id')}"
-    return unclear, f"{subject} in {record.topic or RESULTS} has several IDs, and may only quote ID {name}; {remedy}"
-
-
-def _unclear_quotations(assessment: Assessment) -> dict[int, ServiceRecord]:
-    """Return, by input, a record that is matched to another input, but may be for both.
-
-    That is so for a dead letter, and for an output's text. It is not if the other IDs in that destination include one
-    of an input with its own record there, because they are then known to be mentions.
-    """
-    tracker, matcher = assessment.tracker, assessment.matcher
-    quotations: dict[tuple[str, int], ServiceRecord] = {}
-    is_dead_letter_id_stated = assessment.verify.effective_contract.dead_letter_id is not None
-    for record in tracker.outputs:
-        is_dead_letter = record.topic in tracker.dead_letter_topics
-        for input_topic, fields in matcher.fields(record).items():
-            location = matcher.locations[Route(input_topic, record.topic)]
-            is_guessed = is_dead_letter and not is_dead_letter_id_stated and not location.is_inputs_own
-            is_unmatched_letter = is_dead_letter and not matcher.numbers(record)
-            is_unclear = is_guessed or is_unmatched_letter or location.part in ("first", "last")
-            others = {*SEVERAL_FIELDS.numbers(fields)} - {*matcher.numbers(record)} if is_unclear else ()
-            quotations |= {(record.topic, number): record for number in others}
-    with_mentions = {topic for topic, number in quotations if tracker.inputs[number].outputs_to(topic)}
-    return {number: record for (topic, number), record in quotations.items() if topic not in with_mentions}
-
-
-def _decoding_remedy(assessment: Assessment, letters: Sequence[ServiceRecord]) -> str:
-    verify = assessment.verify
-    for encoding in DECODERS:
-        finder = FieldFinder(assessment.id_scheme, assessment.tracker.inputs, encoding)
-        if any(finder.fields(letter, is_wrapped=True) for letter in letters):
-            return f"To decode them, set {verify.setting_name('dead-letter-encoding')} to {encoding}"
-    return (
-        f"Give it the key or a header of its input, or set {verify.setting_name('dead-letter-id')} to the field with "
-        f"the ID. If that is in base64 or hex, set {verify.setting_name('dead-letter-encoding')}"
-    )
-
-
-def _quoted(record: ServiceRecord) -> str:
-    return shown(readable_value(record), _QUOTED_MAX)
+def _assumed(evidence: str, assumption: str, fix: str) -> ServiceFinding:
+    cause = Cause("assumed-match", f"the result assumes that {assumption} Otherwise some inputs are lost.", fix)
+    return ServiceFinding("match", "warn", 1, "outputs matched by an assumption", cause, evidence)

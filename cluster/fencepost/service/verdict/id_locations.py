@@ -1,20 +1,23 @@
 """Match outputs to inputs by one location of the ID in each destination. A mention elsewhere counts for nothing.
 
-A *location* is a key, a header, a field, a column, or the items of one list. If the outputs have different IDs in
-several locations, the contract is tried with each, and the one that leaves the fewest inputs without output is used.
-Each input topic has its own location, because a join puts the IDs of two topics into two fields.
+A *location* is a key, a header, a field, a column, one position in a text, or the items of one list. If the outputs
+have different IDs in several locations, the contract is tried with each, and the one that leaves the fewest inputs
+without output is used. Each input topic has its own location, because a join puts the IDs of two topics into two
+fields.
 
 For example, a service drops order 2, and writes `{"order": 1, "previous": 0}` and `{"order": 3, "previous": 2}`. By
 `order`, input 2 lacks output. By `previous`, inputs 1 and 3 do. So the location is `order`, and input 2 is lost.
 
-A destination may also hold several kinds of records. One without an ID in the chosen location is matched by a field
-that has only IDs, unless that field is known to mention other inputs. `id_findings.py` reports such matches.
+A destination may also hold several kinds of records. One without an ID in the chosen location belongs to the only input
+that it names, or to those in a field that has only IDs. A field that has held a mention never counts.
+`id_findings.py` reports such matches.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Final, Literal, NamedTuple
 
 from fencepost.scenario.language.programs.program import Verify
@@ -32,9 +35,13 @@ class Location(NamedTuple):
     """A field, and the part of it that counts if it is a text or a list with several IDs."""
 
     field: str
-    part: Literal["all", "first", "last", "copy", "first item", "last item"] = "all"
+    part: Literal["all", "first", "last", "labeled", "copy", "first item", "last item"] = "all"
+    label: str = ""
+    """For the part `labeled`, one of `IdText.labels`."""
 
     def __str__(self) -> str:
+        if self.label:
+            return f"the ID {self.label} in {self.field}"
         prefixes = {"all": "", "first": "the first ID in ", "last": "the last ID in ", "copy": "the input's copy in "}
         return prefixes.get(self.part, f"the {self.part} of ") + self.field
 
@@ -43,11 +50,20 @@ class Location(NamedTuple):
         """Whether a dead letter repeats its input here, which no mention of another input does."""
         return self.part == "copy" or self.field == "key"
 
+    @property
+    def is_part_of_text(self) -> bool:
+        """Whether the field has other IDs, which do not count."""
+        return self.part in ("first", "last", "labeled")
+
     def numbers(self, fields: Iterable[IdField]) -> tuple[int, ...]:
         """Return the inputs whose IDs a record has here."""
         numbers: list[int] = []
-        for name, ids, _, copied in fields:
-            if self.field in (name, SEVERAL_FIELDS.field):
+        for name, ids, text, copied in fields:
+            if self.field not in (name, SEVERAL_FIELDS.field):
+                continue
+            if self.label:
+                numbers += (number for number in text.labels.get(self.label, ()) if number in ids)
+            else:
                 numbers += {"first": ids[:1], "last": ids[-1:], "copy": copied}.get(self.part, ids)
         return tuple(dict.fromkeys({"first item": numbers[:1], "last item": numbers[-1:]}.get(self.part, numbers)))
 
@@ -99,6 +115,9 @@ class OutputMatcher:
         self.rivals: dict[Route, Location] = {}
         """A location that fits the outputs as well as the chosen one, but by which some inputs lack output."""
 
+        self.guesses: dict[Route, Misfit] = {}
+        """How well the outputs fit, where several IDs of each were counted although they are not in one list."""
+
         self._verify = verify
         self._tracker = tracker
         self._finder = finder
@@ -107,17 +126,18 @@ class OutputMatcher:
         self._mentions: dict[Route, set[str]] = {}
         """The fields that have had another ID than the chosen location of the same record."""
 
-    def is_wrapped(self, record: ServiceRecord) -> bool:
-        """Whether a record is a dead letter or a retry, which may contain its input in any way."""
-        is_destination = record.topic in ("", *self._verify.output, *self._verify.sinks)
-        return record.topic in self._tracker.dead_letter_topics or not is_destination
+    def _holds_wrapped(self, topic: str) -> bool:
+        """Whether a topic has dead letters or retries, which may contain their input in any way."""
+        is_destination = topic in ("", *self._verify.output, *self._verify.sinks)
+        return topic in self._tracker.dead_letter_topics or not is_destination
 
     def fields(self, record: ServiceRecord) -> Mapping[str, Sequence[IdField]]:
         """Return the fields with IDs, by the topic of their inputs."""
         if self._verify.compare == "values":
             return {}
         if record not in self._fields:
-            self._fields[record] = self._by_input_topic(self._finder.fields(record, is_wrapped=self.is_wrapped(record)))
+            found = self._finder.fields(record, is_wrapped=self._holds_wrapped(record.topic))
+            self._fields[record] = self._by_input_topic(found)
         return self._fields[record]
 
     def mentioned(self, record: ServiceRecord) -> tuple[int, ...]:
@@ -141,17 +161,20 @@ class OutputMatcher:
     def _likely_fields(self, record: ServiceRecord, fields: Sequence[IdField]) -> Sequence[IdField]:
         """Without a location, leave out the error text of a dead letter or a retry, which may quote other inputs."""
         bare = [field for field in fields if field.is_bare]
-        return bare if bare and self.is_wrapped(record) else fields
+        return bare if bare and self._holds_wrapped(record.topic) else fields
 
     def _matched_otherwise(self, record: ServiceRecord) -> tuple[int, ...]:
         for input_topic, fields in self.fields(record).items():
-            mentions = self._mentions.get(Route(input_topic, record.topic), ())
-            is_about_one_input = len(SEVERAL_FIELDS.numbers(fields)) == 1
-            for field in fields:
-                is_clear = field.is_bare or (is_about_one_input and self.is_wrapped(record))
-                if field.numbers and is_clear and field.name not in mentions:
-                    return Location(field.name).numbers(fields)
+            if name := self._other_field(Route(input_topic, record.topic), fields):
+                return Location(name).numbers(fields)
         return ()
+
+    def _other_field(self, route: Route, fields: Sequence[IdField]) -> str:
+        """Return the field that identifies a record without an ID in the chosen location, or an empty string."""
+        mentions = self._mentions.get(route, ())
+        is_about_one_input = len(SEVERAL_FIELDS.numbers(fields)) == 1
+        clear = (field for field in fields if field.numbers and (field.is_bare or is_about_one_input))
+        return next((field.name for field in clear if field.name not in mentions), "")
 
     def _by_input_topic(self, fields: Sequence[IdField]) -> dict[str, list[IdField]]:
         inputs = self._tracker.inputs
@@ -174,7 +197,7 @@ class OutputMatcher:
             for input_topic, fields in self.fields(record).items():
                 outputs[Route(input_topic, record.topic)].append(fields)
         candidates = {route: self._candidates(route, records) for route, records in outputs.items()}
-        self.locations, self.rivals, self._mentions = {}, {}, {}
+        self.locations, self.rivals, self.guesses, self._mentions = {}, {}, {}, {}
         for route, (locations, _) in candidates.items():
             self._use(route, locations[0], outputs[route])
         undecided = [route for route, (locations, guesses) in candidates.items() if len(locations) > 1 or guesses]
@@ -202,22 +225,57 @@ class OutputMatcher:
         records: Sequence[Sequence[IdField]],
     ) -> None:
         # A rare location in the output must not win by the records that are matched otherwise.
-        numbers_of = self.numbers if route.destination in self._tracker.dead_letter_topics else self.located
-        misfits: dict[Location, Misfit] = {}
-        for location in (*locations, *guesses):
-            self._use(route, location, records)
-            self._tracker.match_again(numbers_of)
-            misfits[location] = self._misfit(route, sum(not location.numbers(fields) for fields in records))
+        is_dead_letter = route.destination in self._tracker.dead_letter_topics
+        misfits = {
+            location: self._try(route, location, records, matches_otherwise=is_dead_letter)
+            for location in (*locations, *guesses)
+        }
         # Mentions always leave fewer inputs without output. Unlike the items of a batch, they also repeat IDs.
         closest = min(misfits, key=lambda location: misfits[location].total)
         best = min(locations, key=lambda location: (misfits[location].overdue, misfits[location].total))
         is_part_of_best = closest.field == best.field and closest.part not in _ITEMS  # the text is no list after all
         if closest in guesses or is_part_of_best:
             best = closest
-        self._use(route, best, records)
         self.rivals.pop(route, None)
+        self.guesses.pop(route, None)
+        if misfits[best].total and (of_one_kind := self._location_in_one_kind(route, best, locations, records)):
+            self._use(route, of_one_kind, records)
+            return
+        self._use(route, best, records)
+        if best in guesses:
+            self.guesses[route] = misfits[best]
         if rivals := [location for location in (closest, *locations) if misfits[location].is_rival_of(misfits[best])]:
             self.rivals[route] = rivals[0]
+
+    def _location_in_one_kind(
+        self, route: Route, best: Location, locations: Sequence[Location], records: Sequence[Sequence[IdField]]
+    ) -> Location | None:
+        """Return a location that only some records have, if it fits better once the others are matched otherwise.
+
+        Among `{"approved": 2, "previous": 1}` and `{"rejected": 3, "previous": 2}`, only the mention is in all records.
+        """
+        whole_fields = (location for location in locations if location.part == "all")
+        id_counts = {location: {len(location.numbers(fields)) for fields in records} for location in whole_fields}
+        partial = [location for location, counts in id_counts.items() if counts == {0, 1}]
+        if route.destination in self._tracker.dead_letter_topics or not set(partial) - {best}:
+            return None
+        current = self._try(route, best, records, matches_otherwise=True)
+        for location in partial:
+            misfit = self._try(route, location, records, matches_otherwise=True)
+            if not misfit.surplus and misfit.overdue <= current.overdue and misfit.total < current.total:
+                return location
+        return None
+
+    def _try(
+        self, route: Route, location: Location, records: Sequence[Sequence[IdField]], *, matches_otherwise: bool
+    ) -> Misfit:
+        """Match all outputs with a location, and return how far they then are from the contract."""
+        self._use(route, location, records)
+        self._tracker.match_again(self.numbers if matches_otherwise else self.located)
+        unmatched = [fields for fields in records if not location.numbers(fields)]
+        if matches_otherwise:
+            unmatched = [fields for fields in unmatched if not self._other_field(route, fields)]
+        return self._misfit(route, len(unmatched))
 
     def _use(self, route: Route, location: Location, records: Iterable[Sequence[IdField]]) -> None:
         self.locations[route] = location
@@ -235,25 +293,28 @@ class OutputMatcher:
         A guess takes IDs for the items of a batch, although they are not in one list.
         """
         is_dead_letter = route.destination in self._tracker.dead_letter_topics
+        by_name: dict[str, list[IdField]] = defaultdict(list)
+        for field in chain.from_iterable(records):
+            by_name[field.name].append(field)
         locations = dict.fromkeys(
-            location for fields in records for field in fields for location in _locations_in(field, is_dead_letter)
+            location for fields in records for field in fields for location in _locations_in(field)
         )
+        locations |= dict.fromkeys(location for fields in by_name.values() for location in _labeled_locations(fields))
         if not is_dead_letter and self._verify.output_id is None:  # a list may be a row with one ID and a mention
             lists = [location for location in locations if location.field.endswith("*")]
-            locations |= {Location(field, part): None for field, _ in lists for part in _ITEMS}
-        in_prose = {field.name for fields in records for field in fields if field.numbers[1:] and not field.is_bare}
+            locations |= {Location(location.field, part): None for location in lists for part in _ITEMS}
+        with_several = {name for name, fields in by_name.items() if any(field.numbers[1:] for field in fields)}
+        not_lists = {name for name in with_several if not _is_list(by_name[name])}
         matches = {location: tuple(map(location.numbers, records)) for location in (*locations, SEVERAL_FIELDS)}
-
-        with_several = {field.name for fields in records for field in fields if field.numbers[1:]}
 
         def likelihood(location: Location) -> tuple[int, bool, bool]:
             return sum(map(bool, matches[location])), location.part == "copy", location.field not in with_several
 
         ranked = sorted(locations, key=likelihood, reverse=True)
-        proven = [location for location in ranked if location.part != "all" or location.field not in in_prose]
+        proven = [location for location in ranked if location.part != "all" or location.field not in not_lists]
         are_batches = 2 * sum(len(numbers) > 1 for numbers in matches[SEVERAL_FIELDS]) > len(records)
         may_guess = (are_batches or self._verify.output_id is not None) and not is_dead_letter
-        guesses = [*map(Location, sorted(in_prose)), SEVERAL_FIELDS] if may_guess else []
+        guesses = [*map(Location, sorted(not_lists)), SEVERAL_FIELDS] if may_guess else []
         distinct: dict[tuple[tuple[int, ...], ...], Location] = {}
         for location in (*proven, *guesses):
             distinct.setdefault(matches[location], location)
@@ -285,13 +346,30 @@ def _is_in_value(field: IdField) -> bool:
     return not field.name.startswith(("key", "header:"))
 
 
-def _locations_in(field: IdField, is_dead_letter: bool) -> Iterator[Location]:
-    """Yield the locations that a field offers. An error text names its own input before those that it quotes."""
+def _is_list(fields: Sequence[IdField]) -> bool:
+    """Whether a field's texts are lists of IDs. A list grows with its items, but a row always has the same columns."""
+    column_counts = {field.text.column_count for field in fields}
+    is_row = (
+        len(column_counts) == 1 and 0 not in column_counts and len({len(field.text.matches) for field in fields}) > 1
+    )
+    return not is_row and all(field.is_bare for field in fields if field.numbers[1:])
+
+
+def _locations_in(field: IdField) -> Iterator[Location]:
+    """Yield the locations in a field, the likeliest first. A text names its own input before those that it quotes."""
     if field.copied:
         yield Location(field.name, "copy")
     if field.numbers:
         yield Location(field.name)
     if len(field.numbers) > 1:
         yield Location(field.name, "first")
-        if not is_dead_letter:
-            yield Location(field.name, "last")
+        yield Location(field.name, "last")
+
+
+def _labeled_locations(fields: Sequence[IdField]) -> list[Location]:
+    """Return the positions at which each text of a field has one ID, if some have an ID between two others."""
+    texts = [field.text for field in fields if field.numbers]
+    if not any(text.matches[2:] for text in texts):
+        return []
+    common = (label for label in texts[0].labels if all(len(text.labels.get(label, ())) == 1 for text in texts))
+    return [Location(fields[0].name, "labeled", label) for label in common]

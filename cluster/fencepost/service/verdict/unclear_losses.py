@@ -1,0 +1,76 @@
+"""Find the losses that are not proven, because a record that could not be matched may be for the lost input."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from fencepost.scenario.language.programs.contract import RESULTS
+from fencepost.service.recording.id_fields import DECODERS, FieldFinder
+from fencepost.service.recording.records import ServiceRecord
+from fencepost.service.recording.tracker import TrackedInput
+from fencepost.service.result import counted
+from fencepost.service.verdict.assessment import Assessment
+from fencepost.service.verdict.id_findings import quoted
+from fencepost.service.verdict.id_locations import SEVERAL_FIELDS, Route
+
+
+def unclear_losses(assessment: Assessment, lost: Sequence[TrackedInput]) -> tuple[list[TrackedInput], str]:
+    """Return the lost inputs that may have a record which could not be matched, and the reason.
+
+    A dead letter without an ID may be for any input. A record with several IDs may be for more than one of them.
+    """
+    if not lost or assessment.verify.guarantee == "at-most-once":
+        return [], ""
+    tracker, matcher = assessment.tracker, assessment.matcher
+    letters = [output for output in tracker.outputs if output.topic in tracker.dead_letter_topics]
+    # Each malformed input leaves a dead letter without an ID.
+    if not assessment.verify.injects_malformed and (
+        unmatched := [out for out in letters if not matcher.mentioned(out)]
+    ):
+        reason = f"{counted(len(lost), 'record')} without output may be among {counted(len(unmatched), 'dead letter')}"
+        reason += f" in {unmatched[0].topic} with no input's ID, such as {quoted(unmatched[0])}"
+        return list(lost), f"{reason}. {_decoding_remedy(assessment, unmatched)}"
+    quotations = _unclear_quotations(assessment)
+    if not (unclear := [entry for entry in lost if entry.number in quotations]):
+        return [], ""
+    record, name = quotations[unclear[0].number], tracker.id_text(unclear[0])
+    is_dead_letter = record.topic in tracker.dead_letter_topics
+    subject = "a dead letter" if is_dead_letter else "an output"
+    remedy = "write one record for each input, or put their IDs in one JSON array"
+    if is_dead_letter:
+        remedy += f". If it is for only one, set {assessment.verify.setting_name('dead-letter-id')}"
+    return unclear, f"{subject} in {record.topic or RESULTS} has several IDs, and may only quote ID {name}; {remedy}"
+
+
+def _unclear_quotations(assessment: Assessment) -> dict[int, ServiceRecord]:
+    """Return, by input, a record that is matched to another input, but may be for both.
+
+    That is so for a dead letter, and for an output's text. It is not if the other IDs in that destination include one
+    of an input with its own record there, because they are then known to be mentions.
+    """
+    tracker, matcher = assessment.tracker, assessment.matcher
+    quotations: dict[tuple[str, int], ServiceRecord] = {}
+    is_dead_letter_id_stated = assessment.verify.effective_contract.dead_letter_id is not None
+    for record in tracker.outputs:
+        is_dead_letter = record.topic in tracker.dead_letter_topics
+        for input_topic, fields in matcher.fields(record).items():
+            location = matcher.locations[Route(input_topic, record.topic)]
+            is_guessed = is_dead_letter and not is_dead_letter_id_stated and not location.is_inputs_own
+            is_unmatched_letter = is_dead_letter and not matcher.numbers(record)
+            is_unclear = is_guessed or is_unmatched_letter or location.is_part_of_text
+            others = {*SEVERAL_FIELDS.numbers(fields)} - {*matcher.numbers(record)} if is_unclear else ()
+            quotations |= {(record.topic, number): record for number in others}
+    with_mentions = {topic for topic, number in quotations if tracker.inputs[number].outputs_to(topic)}
+    return {number: record for (topic, number), record in quotations.items() if topic not in with_mentions}
+
+
+def _decoding_remedy(assessment: Assessment, letters: Sequence[ServiceRecord]) -> str:
+    verify = assessment.verify
+    for encoding in DECODERS:
+        finder = FieldFinder(assessment.id_scheme, assessment.tracker.inputs, encoding)
+        if any(finder.fields(letter, is_wrapped=True) for letter in letters):
+            return f"To decode them, set {verify.setting_name('dead-letter-encoding')} to {encoding}"
+    return (
+        f"Give it the key or a header of its input, or set {verify.setting_name('dead-letter-id')} to the field with "
+        f"the ID. If that is in base64 or hex, set {verify.setting_name('dead-letter-encoding')}"
+    )
