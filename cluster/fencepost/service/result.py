@@ -36,7 +36,7 @@ def counted(count: int, noun: str, plural: str = "") -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class HistoryLine:
+class TimelineLine:
     """One fact, `at_s` seconds after the schedule began."""
 
     kind: str
@@ -46,11 +46,11 @@ class HistoryLine:
 
 
 @dataclass(frozen=True, slots=True)
-class InputHistory:
+class InputTimeline:
     """What happened to one input. `proof` has the indexes of the lines that prove its cause."""
 
     id: str
-    lines: tuple[HistoryLine, ...]
+    lines: tuple[TimelineLine, ...]
     proof: tuple[int, ...] = ()
 
 
@@ -61,7 +61,7 @@ class Cause:
     code: CauseCode
     text: str
     fix: str = ""
-    proof: tuple[HistoryLine, ...] = field(default=(), compare=False)
+    proof: tuple[TimelineLine, ...] = field(default=(), compare=False)
 
     @property
     def look_for(self) -> str:
@@ -101,8 +101,8 @@ class ServiceFinding:
     ids: tuple[int, ...] = ()
     partition: str = ""
     cells: tuple[Cell, ...] = ()
-    histories: tuple[InputHistory, ...] = ()
-    """Those of the first inputs."""
+    histories: tuple[InputTimeline, ...] = ()
+    """The timelines of the first inputs. JSON results and recordings have this name."""
 
     def to_json(self) -> dict[str, Any]:
         """Return the finding's object in a JSON result."""
@@ -115,7 +115,7 @@ class CheckAnswer(NamedTuple):
     """What the check command reported. `error` says why it reported nothing."""
 
     failures: Sequence[str] = ()
-    doubt: str = ""
+    inconclusive: str = ""
     error: str = ""
 
 
@@ -259,9 +259,9 @@ SERVICE_FIELDS = JsonFields(
             duration_s log_tail profile was_killed dead_lettered is_error destinations id_locations""",
         ServiceFinding: "kind severity count summary cause evidence ids partition cells histories",
         Cause: "code text fix proof",
-        HistoryLine: "kind at_s seen_by text",
+        TimelineLine: "kind at_s seen_by text",
         Cell: "id offset expected outputs affected",
-        InputHistory: "id lines proof",
+        InputTimeline: "id lines proof",
         Span: "label start_s end_s is_outage",
         Profile: """
             client_ids groups capabilities yields shared_resources start_s memory_bytes unused_outputs cycle record_s

@@ -1,7 +1,7 @@
 """Waits follow what the baseline shows, and logs have a limit."""
 
 import pytest
-from tests.service.service_histories import COMMIT, FETCH, activity_of
+from tests.service.service_traces import COMMIT, FETCH, activity_of
 
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.processes.logs import trim_log

@@ -1,7 +1,7 @@
 """A loss is explained by the last place in which its input was seen, and by the dependency that was failing."""
 
 import pytest
-from tests.service.service_histories import (
+from tests.service.service_traces import (
     COMMIT,
     FETCH,
     RESTART,

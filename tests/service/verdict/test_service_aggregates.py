@@ -1,7 +1,7 @@
 """Output without IDs is compared with the baseline's by the final value of each key."""
 
 import pytest
-from tests.service.service_histories import COMMIT, FETCH, activity_of
+from tests.service.service_traces import COMMIT, FETCH, activity_of
 
 from fencepost.base.trace.groups import GroupAssigned, OffsetFetched
 from fencepost.scenario.language.programs.program import Verify

@@ -1,7 +1,7 @@
 """Counts, sums and joins whose output carries an ID are compared with the baseline's output for the same input."""
 
 import pytest
-from tests.service.service_histories import FETCH, activity_of
+from tests.service.service_traces import FETCH, activity_of
 
 from fencepost.base.trace.groups import GroupAssigned, OffsetFetched
 from fencepost.scenario.language.programs.program import Verify

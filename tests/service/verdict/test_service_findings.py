@@ -1,10 +1,10 @@
-"""Verdicts and causes for constructed histories: each anomaly is found, and a similar harmless history passes."""
+"""Verdicts and causes for constructed timelines: each anomaly is found, and a similar harmless timeline passes."""
 
 import zlib
 from types import SimpleNamespace
 
 import pytest
-from tests.service.service_histories import (
+from tests.service.service_traces import (
     COMMIT,
     FETCH,
     RESET_OF_RETRIES,

@@ -5,7 +5,7 @@ from collections import Counter
 from dataclasses import asdict, replace
 
 import pytest
-from tests.service.service_histories import COMMIT, FETCH, RESTART, activity_of
+from tests.service.service_traces import COMMIT, FETCH, RESTART, activity_of
 
 from fencepost.base.trace.groups import GroupAssigned, OffsetFetched
 from fencepost.scenario.language.programs.program import Verify

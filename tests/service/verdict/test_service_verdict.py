@@ -1,7 +1,7 @@
 """The rule that decides whether missing output is lost or late."""
 
 import pytest
-from tests.service.service_histories import (
+from tests.service.service_traces import (
     COMMIT,
     FETCH,
     OUTPUT_US,

@@ -75,5 +75,7 @@ async def run_check(recording: Recording, verify: Verify, cwd: str | None) -> Ch
         cause = with_output("The check command's output is not a verdict.", printed)
         return CheckAnswer(error=f"{cause}\n{_PROTOCOL}")
     reasons = [(word, shown(reason.strip(), _REASON_MAX) or "no reason given") for word, _, reason in lines]
-    doubts = (f"the check command cannot decide: {reason}" for word, reason in reasons if word == "inconclusive")
-    return CheckAnswer([reason for word, reason in reasons if word == "fail"], next(doubts, ""))
+    inconclusive_reasons = (
+        f"the check command cannot decide: {reason}" for word, reason in reasons if word == "inconclusive"
+    )
+    return CheckAnswer([reason for word, reason in reasons if word == "fail"], next(inconclusive_reasons, ""))

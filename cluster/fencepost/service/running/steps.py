@@ -71,8 +71,8 @@ class StepProgress:
         """Return the faults so far."""
         found: list[InjectedFault] = []
         outage = self._steps.get(OUTAGE)
-        for name, firing in self._fired.items():
-            step, fired, start_us = self._steps.get(base_step(name)), firing.event, firing.fired_us
+        for name, execution in self._fired.items():
+            step, fired, start_us = self._steps.get(base_step(name)), execution.event, execution.fired_us
             if step is not None and isinstance(step.action, FaultAction):
                 settings = step.action.settings
                 label = f"{step.verb} {', '.join(settings.get('apis') or fired.targets)}"
@@ -83,7 +83,7 @@ class StepProgress:
                         label,
                         is_outage and self._dependencies.isdisjoint(fired.targets),
                         start_us,
-                        firing.ended_us if BY_VERB[step.verb].is_lasting else start_us,
+                        execution.ended_us if BY_VERB[step.verb].is_lasting else start_us,
                         affects_traffic=BY_VERB[step.verb].ends_process == "no" and step.verb != "pause",
                     )
                 )

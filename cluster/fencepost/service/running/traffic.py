@@ -189,14 +189,14 @@ class Traffic:
         self._output(request)
 
     def on_response(self, request: ServiceRecord, status: int, has_effect: bool) -> None:
-        """Add any request to a sink to the histories of its inputs."""
+        """Add any request to a sink to the timelines of its inputs."""
         line, numbers = readable(request.key), self.seen.numbers(request)
         if numbers:
-            sighting = SinkRequest(self._target.now_us(), request.topic, line, status, has_effect, numbers)
-            self._activity.sightings.requests.append(sighting)
+            observed = SinkRequest(self._target.now_us(), request.topic, line, status, has_effect, numbers)
+            self._activity.sightings.requests.append(observed)
 
     def on_log_line(self, source: str, line: str) -> None:
-        """Add a line of the service's log to the histories of the inputs whose IDs it has."""
+        """Add a line of the service's log to the timelines of the inputs whose IDs it has."""
         for number in self.records.numbers_in(line, len(self.tracker.inputs)):
             start = max(0, line.find(str(self.records.first_id + number)) - _LOG_LINE_MAX // 2)
             start = 0 if len(line) <= _LOG_LINE_MAX else start
@@ -207,7 +207,7 @@ class Traffic:
             if len(lines) > _LOG_LINES_MAX:
                 del lines[_LOG_LINES_MAX // 2]
 
-    def complete_histories(self) -> None:
+    def complete_timelines(self) -> None:
         """Record where the inputs were seen, once the service has stopped."""
         activity = self._activity
         self.seen.matcher.choose(self._target.now_us())

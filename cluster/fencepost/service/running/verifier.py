@@ -152,7 +152,7 @@ class Verifier:
                 inconclusive="Fencepost's own clients could not write the input or read it back in time"
             )
         await self._target.settle()
-        self.traffic.complete_histories()
+        self.traffic.complete_timelines()
         progress_us, has_waited = self._timer.since_us, self._has_waited_fully or stall is not None
         ending = Ending(
             healed_us, ended_us, progress_us, stall, self._stall, self._hangs, self._has_awaited_state, has_waited

@@ -17,7 +17,7 @@ from fencepost.scenario.language.programs.contract import Contract
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.result import SERVICE_FIELDS, ServiceResult, Status, counted
 from fencepost.service.suite.pages import CLUSTER_PAGE, PAGE, render
-from fencepost.service.suite.wording import contract_sentence, harm_sentence, locations_sentence, short_history
+from fencepost.service.suite.wording import contract_sentence, harm_sentence, locations_sentence, short_timeline
 from fencepost.service.verdict.proposal import one_line, unchecked
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ class ScheduleOutcome:
         shown_in_full = next((each for each in problems if each.severity == "fail" and each.histories), None)
         for finding in problems:
             details += [f"Evidence: {finding.evidence}"] if finding.evidence else []
-            details += short_history(finding.histories[0]) if finding is shown_in_full else []
+            details += short_timeline(finding.histories[0]) if finding is shown_in_full else []
             parts = {"Cause": finding.cause.text, "Look for": finding.cause.look_for, "Fix": finding.cause.fix}
             details += [f"{title}: {text}" for title, text in parts.items() if text]
         head = f"{TEST_LABELS[result.status]}  {self.name:{name_width}}  {prefix}{summary}"
@@ -115,12 +115,12 @@ class SuiteReport:
         """The totals in one sentence."""
         failed, unsure, warned, passed, skipped = (len(self.named(status)) for status in _BY_SEVERITY)
         ran = counted(len(self.outcomes) - skipped, "schedule")
-        doubtful = Counter(filter(None, (outcome.result.possible_failure for outcome in self.outcomes)))
-        warned -= doubtful.total()
+        undecided = Counter(filter(None, (outcome.result.possible_failure for outcome in self.outcomes)))
+        warned -= undecided.total()
         first = f"{failed} of {ran} failed" if failed else f"{passed + warned} of {ran} passed"
         others = {
             "with warnings": warned,
-            **doubtful,
+            **undecided,
             "inconclusive": unsure,
             "skipped": skipped,
         }

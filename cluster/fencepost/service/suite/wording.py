@@ -1,4 +1,4 @@
-"""Put a contract, a schedule's outcome and a history into words, for the terminal and the pages."""
+"""Put a contract, a schedule's outcome and a timeline into words, for the terminal and the pages."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from fencepost.scenario.language.programs.contract import Contract
 from fencepost.scenario.language.programs.program import Verify
-from fencepost.service.result import InputHistory, ServiceResult, counted
+from fencepost.service.result import InputTimeline, ServiceResult, counted
 
 _SHORT_LINES, _SHORT_LOG_LINES = 10, 3
 
@@ -54,14 +54,14 @@ def locations_sentence(locations: Mapping[str, str]) -> str:
     return f"IDs were read from {_listed(places)}." if places else ""
 
 
-def short_history(history: InputHistory) -> list[str]:
-    """Return the lines of a history for a terminal. A long one keeps its ends, its proof and its last log lines."""
-    lines, everything = history.lines, range(len(history.lines))
+def short_timeline(timeline: InputTimeline) -> list[str]:
+    """Return the lines of a timeline for a terminal. A long one keeps its ends, its proof and its last log lines."""
+    lines, everything = timeline.lines, range(len(timeline.lines))
     logged = [at for at in everything if lines[at].seen_by == "your log"][-_SHORT_LOG_LINES:]
-    kept = sorted(list(dict.fromkeys([0, everything[-1], *history.proof, *logged, *everything]))[:_SHORT_LINES])
+    kept = sorted(list(dict.fromkeys([0, everything[-1], *timeline.proof, *logged, *everything]))[:_SHORT_LINES])
     share = f" ({len(kept)} of {len(lines)} events)" if len(kept) < len(lines) else ""
     rows = (f"{lines[at].at_s:7.2f} s  {'Log: ' * (lines[at].seen_by == 'your log')}{lines[at].text}" for at in kept)
-    return [f"History of ID {history.id}{share}:", *rows]
+    return [f"History of ID {timeline.id}{share}:", *rows]
 
 
 def _places(counts: Mapping[str, int]) -> str:

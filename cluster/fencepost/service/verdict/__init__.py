@@ -6,13 +6,13 @@ A verdict takes four steps:
 2. Count the outputs of each input against the contract (`expectation`, `findings`), and compare final values
    (`state_checks`). A dead letter settles its input (`dead_letters`).
 3. Decide whether missing output is lost or late (`missing_output`). It is lost only if the service has moved past it.
-4. Explain each finding from the history of its input (`history`, `loss_causes`, `duplicate_causes`). A cause names the
-   facts that prove it. Without them it is unknown.
+4. Explain each finding from the timeline of its input (`timeline`, `loss_causes`, `duplicate_causes`). A cause names
+   the facts that prove it. Without them it is unknown.
 
 A failure stands on its own. A pass also needs evidence, so `evaluation` lists the reasons for an inconclusive result.
 
 For example, the contract is `expect: {invoices: 1}`, and orders 7, 8 and 9 are at those offsets of one partition. The
 invoices have the IDs of 7 and 9 in the field `order`, so order 8 lacks output. The service has committed offset 10, and
-order 9 has its invoice, so order 8 is lost and not late. Its history shows that a write with its ID was rejected, and
+order 9 has its invoice, so order 8 is lost and not late. Its timeline shows that a write with its ID was rejected, and
 that no other followed. The result is "1 record lost", with the cause `delivery-error`.
 """

@@ -43,7 +43,7 @@ def not_recovered(assessment: Assessment, entries: Sequence[TrackedInput], stall
     finding = ServiceFinding(
         "stall", stall.severity, len(ids), "did not recover", explain_no_recovery(assessment.activity), evidence, ids
     )
-    return assessment.comparison.with_histories(finding, entries)
+    return assessment.comparison.with_timelines(finding, entries)
 
 
 def may_be_extra_output(assessment: Assessment, entries: Sequence[TrackedInput]) -> bool:
@@ -73,7 +73,7 @@ def provoked_rejections(assessment: Assessment) -> list[WriteRejected]:
     if not rejected_dead_letter(assessment):
         return []
     rejected = (
-        write for write in assessment.comparison.histories.writes.unidentified if isinstance(write, WriteRejected)
+        write for write in assessment.comparison.timelines.writes.unidentified if isinstance(write, WriteRejected)
     )
     return [write for write in rejected if write.partition.topic in assessment.tracker.dead_letter_topics]
 
@@ -112,4 +112,4 @@ def _warning(
     evidence = f"ID {tracker.id_text(first)} has output in {destination}, and {dead_letter}."
     summary = f"{counted(len(ids), 'record')} {outcome}"
     finding = ServiceFinding("partial", "warn", len(ids), summary, cause, evidence, ids)
-    return assessment.comparison.with_histories(finding, entries)
+    return assessment.comparison.with_timelines(finding, entries)

@@ -1,4 +1,4 @@
-"""Explain surplus and reordered output from the history of its input."""
+"""Explain surplus and reordered output from the timeline of its input."""
 
 from __future__ import annotations
 
@@ -12,34 +12,34 @@ from fencepost.service.result import Cause
 from fencepost.service.verdict import causes, facts
 from fencepost.service.verdict.advice import setting
 from fencepost.service.verdict.facts import because
-from fencepost.service.verdict.history import Histories, History
+from fencepost.service.verdict.timeline import Timeline, Timelines
 from fencepost.service.verdict.write_facts import batch_key
 
 
-def explain_duplicate(histories: Histories, history: History) -> Cause:
-    """Explain why an input has too many outputs in the destination of its history."""
-    if history.entry.injection == "duplicate":
+def explain_duplicate(timelines: Timelines, timeline: Timeline) -> Cause:
+    """Explain why an input has too many outputs in the destination of its timeline."""
+    if timeline.entry.injection == "duplicate":
         text = "the input held these records twice, as after a retry upstream, and the service processed both copies."
-        return because("duplicate-input", text, "deduplicate by ID.", *history.select(facts.InputStored))
-    topics = [output.topic for output in histories.tracker.outputs_of(history.entry, history.topic)]
-    kept = [write for write in history.select(facts.WriteStored) if write.outcome == "kept"]
+        return because("duplicate-input", text, "deduplicate by ID.", *timeline.select(facts.InputStored))
+    topics = [output.topic for output in timelines.tracker.outputs_of(timeline.entry, timeline.topic)]
+    kept = [write for write in timeline.select(facts.WriteStored) if write.outcome == "kept"]
     copies = [write for write in kept if write.partition.topic in topics]
-    cause = _repeated(histories.activity, history, copies) or _retried_dependency(history, copies)
+    cause = _repeated(timelines.activity, timeline, copies) or _retried_dependency(timeline, copies)
     if cause is None:
         return causes.UNKNOWN
-    if topics[0] in histories.verify.sinks:
+    if topics[0] in timelines.verify.sinks:
         fix = "send the same idempotency key with each attempt, and name it in the sink's `idempotency-key`."
         return replace(cause, fix=fix)
     return cause
 
 
-def _repeated(activity: Activity, history: History, copies: list[facts.WriteStored]) -> Cause | None:
+def _repeated(activity: Activity, timeline: Timeline, copies: list[facts.WriteStored]) -> Cause | None:
     """Explain copies by a producer's retry, a second fetch, or a restart."""
-    first_us, last_us = (copies[0].time_us, copies[-1].time_us) if copies else (history.entry.sent_us, NEVER_US)
-    fetches = [fetch for fetch in history.select(facts.Fetched, end_us=last_us) if fetch.is_again]
+    first_us, last_us = (copies[0].time_us, copies[-1].time_us) if copies else (timeline.entry.sent_us, NEVER_US)
+    fetches = [fetch for fetch in timeline.select(facts.Fetched, end_us=last_us) if fetch.is_again]
     # Without a second fetch, only a process that keeps its own queue, such as an outbox, repeats after a restart.
-    may_have_own_queue = bool(copies) or not history.entry.offsets
-    exits = history.select(facts.ProcessEnded, first_us, last_us) if may_have_own_queue else []
+    may_have_own_queue = bool(copies) or not timeline.entry.offsets
+    exits = timeline.select(facts.ProcessEnded, first_us, last_us) if may_have_own_queue else []
     repeats_us = [fact.time_us for fact in fetches or exits]
     for original, copy in pairwise(copies):
         is_idempotent = original.write.event.producer_id >= 0
@@ -78,10 +78,10 @@ def _is_of_other_producer(activity: Activity, original: facts.WriteStored, copy:
     return producer_id != original.write.event.producer_id and producer_id in earlier
 
 
-def _retried_dependency(history: History, copies: list[facts.WriteStored]) -> Cause | None:
-    calls = history.select(facts.SinkCalled)
-    last_us = max((attempt.time_us for attempt in copies or calls), default=history.entry.output_us or NEVER_US)
-    if not (outages := history.select(facts.DependencyFailed, end_us=last_us)):
+def _retried_dependency(timeline: Timeline, copies: list[facts.WriteStored]) -> Cause | None:
+    calls = timeline.select(facts.SinkCalled)
+    last_us = max((attempt.time_us for attempt in copies or calls), default=timeline.entry.output_us or NEVER_US)
+    if not (outages := timeline.select(facts.DependencyFailed, end_us=last_us)):
         return None
     text = f"these records were processed while {outages[0].clause}"
     if copies:  # a unique key in the database cannot take back a record
@@ -107,23 +107,23 @@ def _explain_reprocessing(activity: Activity, *, writes_to_kafka: bool) -> Cause
     return Cause("reprocessed", text, "send the next offset to read, with the consumer's current group metadata.")
 
 
-def explain_second_outcome(history: History) -> Cause:
+def explain_second_outcome(timeline: Timeline) -> Cause:
     """Explain an input that took two alternative routes."""
-    if not (again := [fetch for fetch in history.select(facts.Fetched) if fetch.is_again]):
+    if not (again := [fetch for fetch in timeline.select(facts.Fetched) if fetch.is_again]):
         return causes.UNKNOWN
     text = "the service fetched them again, and decided differently the second time."
     fix = "store each decision by ID, and repeat it for an input that comes again."
     return because("reprocessed", text, fix, again[0])
 
 
-def explain_reordering(histories: Histories, history: History) -> Cause:
+def explain_reordering(timelines: Timelines, timeline: Timeline) -> Cause:
     """Explain an output that was stored after that of a later input."""
-    retried = {batch_key(stored.write.event) for stored in history.select(facts.WriteStored)}
-    for rejected in history.select(facts.WriteRejected):
+    retried = {batch_key(stored.write.event) for stored in timeline.select(facts.WriteStored)}
+    for rejected in timeline.select(facts.WriteRejected):
         # Idempotence does not order a record that the application sends again in a new batch.
         if rejected.event.producer_id < 0 and batch_key(rejected.event) in retried:
             client = causes.client_name(rejected.event.client)
             text = f"{client} is not idempotent, and later writes overtook one that failed."
-            fix = f"set {setting(histories.activity, 'idempotence')}, or allow one request in flight."
-            return because("retry", text, fix, rejected, *history.select(facts.WriteStored)[:1])
+            fix = f"set {setting(timelines.activity, 'idempotence')}, or allow one request in flight."
+            return because("retry", text, fix, rejected, *timeline.select(facts.WriteStored)[:1])
     return causes.UNKNOWN

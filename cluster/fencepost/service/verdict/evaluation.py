@@ -109,7 +109,7 @@ class _Evaluation:
             return None
         if self._missing.stalled:
             stall = replace(stall, summary=f"stalled with {counted(len(self._missing.stalled), 'record')} waiting")
-            return assessment.comparison.with_histories(stall, self._missing.stalled)
+            return assessment.comparison.with_timelines(stall, self._missing.stalled)
         is_drained = assessment.total is None or assessment.is_drained(self._recording.stopped_us, needs_commit=False)
         has_resumed = bool(assessment.fresh_outputs_us(healed_us)) and is_drained
         if self._misfit or has_resumed:
@@ -129,7 +129,7 @@ class _Evaluation:
         )
         cause = explain_no_recovery(self._activity, "dropping")
         finding = ServiceFinding("stall", stall.severity, len(ids), "did not recover", cause, evidence, ids)
-        return self._assessment.comparison.with_histories(finding, self._dropped, self._dropped_in)
+        return self._assessment.comparison.with_timelines(finding, self._dropped, self._dropped_in)
 
     def result(self) -> ServiceResult:
         recording, assessment, tracker = self._recording, self._assessment, self._tracker
@@ -217,7 +217,7 @@ class _Evaluation:
         if findings and not self._ending.has_awaited_state and not has_commits:
             return [], f"the run did not wait for final values, and {findings[0].evidence.rstrip('.')}; run it again"
         unchanged = self._unchanged_destination() if findings else ""
-        return findings, reason or self._answer.doubt or self._untouched_partition() or unchanged
+        return findings, reason or self._answer.inconclusive or self._untouched_partition() or unchanged
 
     def _unchanged_destination(self) -> str:
         """Name a destination of final values that may never have resumed. At-most-once permits each single loss."""

@@ -1,4 +1,4 @@
-"""The facts in the history of one input. In their texts, "it" is that input."""
+"""The facts in the timeline of one input. In their texts, "it" is that input."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from fencepost.base.trace.facts import Fact
 from fencepost.base.trace.programs import BatchReceived, ProgramExited
 from fencepost.service.recording.activity import NEVER_US, LostWrite, Write
 from fencepost.service.recording.sightings import LogLine, SinkRequest
-from fencepost.service.result import Cause, HistoryLine, SeenBy, counted
+from fencepost.service.result import Cause, SeenBy, TimelineLine, counted
 
 _LOG_LINE_MAX = 1_000
 
 
 class InputFact(Fact, frozen=True):
-    """A fact whose text leaves out its time, which a history shows in a column."""
+    """A fact whose text leaves out its time, which a timeline shows in a column."""
 
     seen_by: ClassVar[SeenBy] = "broker"
 
@@ -29,13 +29,13 @@ class InputFact(Fact, frozen=True):
         return self.when.time_us
 
     @property
-    def line(self) -> HistoryLine:
+    def line(self) -> TimelineLine:
         """The fact as a result holds it."""
-        return HistoryLine(type(self).__name__, self.when.at_s, self.seen_by, self.text)
+        return TimelineLine(type(self).__name__, self.when.at_s, self.seen_by, self.text)
 
 
 def because(code: CauseCode, text: str, fix: str, *proof: InputFact | None) -> Cause:
-    """Return a cause with its facts. None stands for a fact that the history does not have."""
+    """Return a cause with its facts. None stands for a fact that the timeline does not have."""
     return Cause(code, text, fix, proof=tuple(fact.line for fact in proof if fact is not None))
 
 

@@ -30,17 +30,17 @@ from fencepost.service.verdict import causes
 from fencepost.service.verdict.duplicate_causes import explain_duplicate, explain_reordering, explain_second_outcome
 from fencepost.service.verdict.expectation import is_ignored
 from fencepost.service.verdict.facts import WriteDropped, describe_status
-from fencepost.service.verdict.history import Histories, History
 from fencepost.service.verdict.loss_causes import destination_to_explain, explain_loss
 from fencepost.service.verdict.required_fields import explain_wrong_field, why_fields_are_unchecked, wrong_fields
+from fencepost.service.verdict.timeline import Timeline, Timelines
 
 _CELLS, _CELLS_BEFORE = 24, 4
-HISTORIES_MAX = 50
+TIMELINES_MAX = 50
 """Per finding."""
 
 
 class _Explained(NamedTuple):
-    history: History
+    timeline: Timeline
     cause: Cause
 
 
@@ -53,9 +53,9 @@ class Comparison:
         self._activity = activity
 
     @cached_property
-    def histories(self) -> Histories:
-        """The histories of the inputs, which only a finding needs."""
-        return Histories(self._verify, self._tracker, self._activity)
+    def timelines(self) -> Timelines:
+        """The timelines of the inputs, which only a finding needs."""
+        return Timelines(self._verify, self._tracker, self._activity)
 
     def checked(self) -> list[TrackedInput]:
         """Return the inputs to account for. Those before a topic's first fetch count only with `backlog`."""
@@ -115,12 +115,12 @@ class Comparison:
         """Return why the required fields were not checked, or an empty string."""
         return why_fields_are_unchecked(self._verify, self._tracker)
 
-    def with_histories(
+    def with_timelines(
         self, finding: ServiceFinding, entries: Sequence[TrackedInput], topic: str = ANYWHERE
     ) -> ServiceFinding:
-        """Add the histories of the first inputs that a finding concerns."""
-        found = (self.histories.of(entry, topic) for entry in entries[:HISTORIES_MAX])
-        return replace(finding, histories=tuple(self.histories.shown(history, finding.cause) for history in found))
+        """Add the timelines of the first inputs that a finding concerns."""
+        found = (self.timelines.of(entry, topic) for entry in entries[:TIMELINES_MAX])
+        return replace(finding, histories=tuple(self.timelines.shown(timeline, finding.cause) for timeline in found))
 
     def outcomes(self) -> tuple[DestinationOutcomes, ...]:
         """Return what became of the checked inputs in each destination. Alternatives count as one."""
@@ -142,47 +142,47 @@ class Comparison:
         )
 
     def _by_cause(
-        self, places: Iterable[tuple[TrackedInput, str]], explain: Callable[[Histories, History], Cause]
+        self, places: Iterable[tuple[TrackedInput, str]], explain: Callable[[Timelines, Timeline], Cause]
     ) -> list[list[_Explained]]:
         """Explain each input in its destination, and group them by the code of their cause."""
         groups: dict[str, list[_Explained]] = defaultdict(list)
         for entry, topic in places:
-            history = self.histories.of(entry, topic)
-            cause = explain(self.histories, history)
-            groups[cause.code].append(_Explained(history, cause))
+            timeline = self.timelines.of(entry, topic)
+            cause = explain(self.timelines, timeline)
+            groups[cause.code].append(_Explained(timeline, cause))
         return list(groups.values())
 
     def _lost(self, lost: Sequence[TrackedInput]) -> Iterator[ServiceFinding]:
-        places = ((entry, destination_to_explain(self.histories, entry)) for entry in lost)
+        places = ((entry, destination_to_explain(self.timelines, entry)) for entry in lost)
         for group in self._by_cause(places, explain_loss):
-            history, cause = group[0]
-            first, commit = history.entry, history.stages[-1].commit if history.stages else None
+            timeline, cause = group[0]
+            first, commit = timeline.entry, timeline.stages[-1].commit if timeline.stages else None
             proof = f"the service committed offset {commit.offset}" if commit else "later records were processed"
             if commit and commit.partition != first.source:
                 proof += f" of {commit.partition}, to which it had forwarded the record"
-            has_row_only = bool(history.topic and first.outputs_to(""))
-            if not history.stages or has_row_only:  # only a wait can show that an outbox will not retry
+            has_row_only = bool(timeline.topic and first.outputs_to(""))
+            if not timeline.stages or has_row_only:  # only a wait can show that an outbox will not retry
                 proof += (
                     f". If the service retries after a long delay, raise {self._verify.setting_name('stall-timeout')}"
                 )
             summary, severity = f"{counted(len(group), 'record')} lost", loss_severity(self._verify, cause)
             if severity == "allowed" and cause.code == "unknown" and self._has_unidentified_weak_write():
                 severity = "warn"
-            yield self._finding("lost", severity, summary, group, evidence=f"{self._lack(history)}, but {proof}")
+            yield self._finding("lost", severity, summary, group, evidence=f"{self._lack(timeline)}, but {proof}")
 
     def _has_unidentified_weak_write(self) -> bool:
         """Whether `acks` lost some output, although the recording does not show whose."""
         return any(
             write.lost.is_due_to_acks if isinstance(write, WriteDropped) else write.event.acks == 0
-            for write in self.histories.writes.unidentified
+            for write in self.timelines.writes.unidentified
             if write.partition.topic in (*self._verify.output, *self._verify.via)
         )
 
-    def _lack(self, history: History) -> str:
-        tracker, entry, topic = self._tracker, history.entry, history.topic
+    def _lack(self, timeline: Timeline) -> str:
+        tracker, entry, topic = self._tracker, timeline.entry, timeline.topic
         if not entry.outputs or topic == ANYWHERE:
             return "lacks output"
-        if len(self.histories.alternatives(topic)) > 1 and not any(map(entry.outputs_to, tracker.routes)):
+        if len(self.timelines.alternatives(topic)) > 1 and not any(map(entry.outputs_to, tracker.routes)):
             return f"has no output in {' or '.join(name or RESULTS for name in tracker.routes)}"
         return f"has {tracker.count(entry, topic)} of {tracker.due(entry)[topic]} outputs in {topic or RESULTS}"
 
@@ -203,8 +203,8 @@ class Comparison:
         tracker = self._tracker
         surplus = {(entry, topic): count for entry in tracker.inputs for topic, count in self._surplus(entry).items()}
         for group in self._by_cause(surplus, explain_duplicate):
-            history, cause = group[0]
-            first, topic = history.entry, history.topic
+            timeline, cause = group[0]
+            first, topic = timeline.entry, timeline.topic
             count = sum(surplus[affected.entry, affected.topic] for affected, _ in group)
             evidence = f"has {len(tracker.outputs_of(first, topic))} outputs"
             evidence += f" in {topic or RESULTS}" if topic != ANYWHERE and len(self._verify.destinations) > 1 else ""
@@ -242,12 +242,12 @@ class Comparison:
             cause = causes.explain_phantom(self._activity, self._verify.input_topics)
             summary = counted(len(ids), "phantom record")
             finding = ServiceFinding("phantom", "fail", len(ids), summary, cause, evidence, ids)
-            yield self.with_histories(finding, aborted)
+            yield self.with_timelines(finding, aborted)
 
     def _wrong_fields(self) -> Iterator[ServiceFinding]:
         problems = wrong_fields(self._verify, self._tracker)
         for group in self._by_cause(problems, explain_wrong_field):
-            first, summary = group[0].history, f"{counted(len(group), 'output')} with a wrong field"
+            first, summary = group[0].timeline, f"{counted(len(group), 'output')} with a wrong field"
             evidence = problems[first.entry, first.topic]
             yield self._finding("value", "fail", summary, group, evidence=evidence, count=len(group))
 
@@ -268,12 +268,12 @@ class Comparison:
         place = "" if topic == ANYWHERE else f" in {topic or RESULTS}"
         evidence = f"has output{place}, but {'the contract allows' if is_stated else 'the baseline had'} none for it"
         first = next(iter(found))
-        group = [_Explained(self.histories.of(*place), causes.UNKNOWN) for place in found.items()]
+        group = [_Explained(self.timelines.of(*place), causes.UNKNOWN) for place in found.items()]
         routes = {verify.topic_of(name) for alternative in verify.effective_contract.one_of for name in alternative}
         taken = [name for name in sorted(routes) if tracker.due(first).get(name) and first.outputs_to(name)]
         if taken and topic in routes:
             evidence = f"has output in both {taken[0] or RESULTS} and {topic or RESULTS}, which are alternatives"
-            group = [_Explained(history, explain_second_outcome(history)) for history, _ in group]
+            group = [_Explained(timeline, explain_second_outcome(timeline)) for timeline, _ in group]
         severity: Severity = "fail" if is_stated or has_two_routes else "warn"
         summary = counted(len(found), "unexpected output")
         yield self._finding("phantom", severity, summary, group, evidence=evidence)
@@ -319,9 +319,9 @@ class Comparison:
         evidence: str,
         count: int = 0,
     ) -> ServiceFinding:
-        entries, cause = list(dict.fromkeys(explained.history.entry for explained in group)), group[0].cause
-        histories = tuple(
-            self.histories.shown(*explained) for explained in group[: 1 if severity == "allowed" else HISTORIES_MAX]
+        entries, cause = list(dict.fromkeys(explained.timeline.entry for explained in group)), group[0].cause
+        timelines = tuple(
+            self.timelines.shown(*explained) for explained in group[: 1 if severity == "allowed" else TIMELINES_MAX]
         )
         tracker, first, affected = self._tracker, entries[0], set(entries)
         ids, count = tuple(tracker.first_id + entry.number for entry in entries), count or len(entries)
@@ -329,7 +329,7 @@ class Comparison:
         if not first.offsets:
             subject = f"ID {name}, which the service acknowledged," if first.is_acknowledged else f"ID {name}"
             return ServiceFinding(
-                kind, severity, count, summary, cause, f"{subject} {evidence}.", ids, histories=histories
+                kind, severity, count, summary, cause, f"{subject} {evidence}.", ids, histories=timelines
             )
         row = [entry for entry in tracker.inputs if entry.offsets and entry.source == first.source]
         cells = tuple(
@@ -337,7 +337,7 @@ class Comparison:
             for e in row[max(0, row.index(first) - _CELLS_BEFORE) :][:_CELLS]
         )
         evidence = f"{first.source} offset {first.offsets[0]} (ID {name}) {evidence}."
-        return ServiceFinding(kind, severity, count, summary, cause, evidence, ids, str(first.source), cells, histories)
+        return ServiceFinding(kind, severity, count, summary, cause, evidence, ids, str(first.source), cells, timelines)
 
 
 def crash_findings(verify: Verify, activity: Activity) -> Iterator[ServiceFinding]:

@@ -127,12 +127,12 @@ class _RouteCheck:
             names = {field.name for field in self._fields(record) if entry.number in field.numbers}
             return self._matched(record) == [entry] and not names <= mention_fields
 
-        doubtful = [
+        unproven = [
             entry
             for entry in dependent
             if sum(is_own(entry, record) for record in unlocated[entry]) < min(shortages[entry], len(unlocated[entry]))
         ]
-        suspects = [unlocated[entry][0] for entry in doubtful] or list(filter(self._names_later_input, self._records))
+        suspects = [unlocated[entry][0] for entry in unproven] or list(filter(self._names_later_input, self._records))
         evidence = f"The outputs in {self._name} for {counted(len(dependent), 'input')} have no ID in"
         evidence += f" {shown(str(self._location))}"
         if suspects:

@@ -1,4 +1,4 @@
-"""Explain missing output from the history of its input.
+"""Explain missing output from the timeline of its input.
 
 The writes that carry the input's ID decide first. If none failed, the cause is what interrupted the service between its
 last fetch of the input and the commit, unless the service also loses records without any fault.
@@ -24,7 +24,7 @@ from fencepost.service.result import Cause, Kind
 from fencepost.service.verdict import causes, facts
 from fencepost.service.verdict.advice import setting
 from fencepost.service.verdict.facts import because
-from fencepost.service.verdict.history import Histories, History, Stage
+from fencepost.service.verdict.timeline import Stage, Timeline, Timelines
 from fencepost.service.verdict.write_facts import batch_key
 
 _TIMER_INTERVAL_US = 500_000
@@ -34,82 +34,82 @@ _RETRIABLE_ERRORS = frozenset(code.name for code in RETRIABLE)
 _RETRY_OR_EXIT = "retry until the write succeeds, or exit without committing."
 
 
-def destination_to_explain(histories: Histories, entry: TrackedInput) -> str:
+def destination_to_explain(timelines: Timelines, entry: TrackedInput) -> str:
     """Choose among the destinations that lack an input: one to which a write of it failed, or one with a cause."""
 
     def evidence(topic: str) -> tuple[bool, bool]:
-        loss = _Loss(histories, histories.of(entry, topic))
+        loss = _Loss(timelines, timelines.of(entry, topic))
         return bool(loss.attempts), loss.cause("lost").code != "unknown"
 
-    topics = histories.tracker.incomplete(entry) or [ANYWHERE]
+    topics = timelines.tracker.incomplete(entry) or [ANYWHERE]
     return max(topics, key=evidence) if len(topics) > 1 else topics[0]
 
 
-def explain_loss(histories: Histories, history: History) -> Cause:
-    """Explain why an input has no output, or too little, in the destination of its history."""
-    entry, verify = history.entry, histories.verify
+def explain_loss(timelines: Timelines, timeline: Timeline) -> Cause:
+    """Explain why an input has no output, or too little, in the destination of its timeline."""
+    entry, verify = timeline.entry, timelines.verify
     has_disappeared = entry.output_us is not None and not entry.outputs
-    brokers_lost_output = bool(verify.output and histories.activity.lost_batches())
+    brokers_lost_output = bool(verify.output and timelines.activity.lost_batches())
     if has_disappeared and verify.results is not None and not brokers_lost_output:
         text = "the results command printed their IDs during the run, but not after the service had stopped."
         fix = "store them durably, and read them in a way that needs no service."
-        return because("rows-disappeared", text, fix, *history.select(facts.RowSeen))
-    cause = _cause_for_any_group(histories, history, "lost")
-    if cause.code in ("unknown", "dependency-error") and (topic := _unlisted_topic(histories, history)):
+        return because("rows-disappeared", text, fix, *timeline.select(facts.RowSeen))
+    cause = _cause_for_any_group(timelines, timeline, "lost")
+    if cause.code in ("unknown", "dependency-error") and (topic := _unlisted_topic(timelines, timeline)):
         hint = f"the service wrote their IDs to {topic}. If that is a dead-letter topic, name it with "
         hint += f"{verify.setting_name('dead-letter')}."
         return replace(cause, fix=f"{hint} Otherwise, {cause.fix}" if cause.fix else hint)
     return cause
 
 
-def explain_lost_update(histories: Histories, entry: TrackedInput, topic: str) -> tuple[History, Cause]:
+def explain_lost_update(timelines: Timelines, entry: TrackedInput, topic: str) -> tuple[Timeline, Cause]:
     """Explain an input that left its key's value unchanged.
 
     Later output may lack IDs, so the input is pending until the commit after its own.
     """
-    history = histories.of(entry, topic)
-    if not history.stages or (commit := history.stages[-1].commit) is None:
-        return history, causes.UNKNOWN
-    following = histories.activity.commit_past(commit.partition, commit.offset)
-    history = histories.of(entry, topic, (following or commit).time_us)
-    return history, _cause_for_any_group(histories, history, "value")
+    timeline = timelines.of(entry, topic)
+    if not timeline.stages or (commit := timeline.stages[-1].commit) is None:
+        return timeline, causes.UNKNOWN
+    following = timelines.activity.commit_past(commit.partition, commit.offset)
+    timeline = timelines.of(entry, topic, (following or commit).time_us)
+    return timeline, _cause_for_any_group(timelines, timeline, "value")
 
 
-def _cause_for_any_group(histories: Histories, history: History, kind: Kind) -> Cause:
+def _cause_for_any_group(timelines: Timelines, timeline: Timeline, kind: Kind) -> Cause:
     """Return the cause, unless the fastest and the slowest group's commits lead to different ones.
 
     Brokers cannot see which of several groups writes a destination.
     """
-    first = _Loss(histories, history).cause(kind)
-    if all(stage.commit == stage.last_commit for stage in history.stages):
+    first = _Loss(timelines, timeline).cause(kind)
+    if all(stage.commit == stage.last_commit for stage in timeline.stages):
         return first
-    slowest = [replace(stage, commit=stage.last_commit) for stage in history.stages]
-    last = _Loss(histories, replace(history, stages=slowest)).cause(kind)
+    slowest = [replace(stage, commit=stage.last_commit) for stage in timeline.stages]
+    last = _Loss(timelines, replace(timeline, stages=slowest)).cause(kind)
     if first.code == "unknown":
         return last
     return first if last.code in (first.code, "unknown") else causes.SEVERAL_GROUPS
 
 
-def _unlisted_topic(histories: Histories, history: History) -> str:
+def _unlisted_topic(timelines: Timelines, timeline: Timeline) -> str:
     """Return a topic that no client reads, and to which the service wrote the input."""
-    read = {*histories.verify.output, *histories.verify.via, *histories.fetched_topics}
-    topics = (write.partition.topic for write in history.select(facts.WriteStored))
+    read = {*timelines.verify.output, *timelines.verify.via, *timelines.fetched_topics}
+    topics = (write.partition.topic for write in timeline.select(facts.WriteStored))
     return next((topic for topic in topics if topic not in read), "")
 
 
 class _Loss:
     """The last attempt of the service to process an input: from its last fetch until it was passed over."""
 
-    def __init__(self, histories: Histories, history: History) -> None:
-        self._histories = histories
-        self._activity = histories.activity
-        self._history = history
-        self._entry = entry = history.entry
+    def __init__(self, timelines: Timelines, timeline: Timeline) -> None:
+        self._timelines = timelines
+        self._activity = timelines.activity
+        self._timeline = timeline
+        self._entry = entry = timeline.entry
         self._carriers = self._find_carriers()
         self._failed = self._failed_writes()
         self._stage = stage = self._responsible_stage()
         self._commit = stage.commit if stage else None
-        self._due_us = self._commit.time_us if self._commit else history.passed_us
+        self._due_us = self._commit.time_us if self._commit else timeline.passed_us
         self._fetches = [fetch for fetch in stage.fetches if fetch.time_us <= self._due_us] if stage else []
         self._first_us = self._fetches[0].time_us if self._fetches else entry.sent_us
         self._last_us = self._fetches[-1].time_us if self._fetches else entry.sent_us
@@ -119,12 +119,12 @@ class _Loss:
         """The failed writes and requests with the input's ID."""
 
     def cause(self, kind: Kind) -> Cause:
-        """Return the first cause that the history proves."""
+        """Return the first cause that the timeline proves."""
         if cause := self._acknowledged_early() or self._reset():
             return cause
         if self._stage is not None and not self._fetches:
             return causes.UNKNOWN
-        if not self.attempts and kind in self._histories.verify.learned.unexplained:
+        if not self.attempts and kind in self._timelines.verify.learned.unexplained:
             return causes.ALSO_WITHOUT_FAULTS
         rules = (
             self._dropped_by_brokers,
@@ -143,17 +143,17 @@ class _Loss:
 
     def _find_carriers(self) -> set[str]:
         """Return the topics that the missing output had yet to reach. Another destination is not on its way."""
-        histories, stored = self._histories, self._history.select(facts.WriteStored)
+        timelines, stored = self._timelines, self._timeline.select(facts.WriteStored)
         reached = {output.topic for output in self._entry.outputs}
         reached |= {write.partition.topic for write in stored if write.outcome == "kept"}
-        on_the_way = {*histories.verify.via, *histories.fetched_topics, *histories.tracker.dead_letter_topics}
-        return {*histories.alternatives(self._history.topic), *(on_the_way - reached)}
+        on_the_way = {*timelines.verify.via, *timelines.fetched_topics, *timelines.tracker.dead_letter_topics}
+        return {*timelines.alternatives(self._timeline.topic), *(on_the_way - reached)}
 
     def _unidentified_failures(self) -> list[facts.WriteDropped | facts.WriteRejected]:
         """Return the failed writes that may be from the last attempt, because they did not precede it."""
         return [
             failure
-            for failure in self._histories.writes.unidentified
+            for failure in self._timelines.writes.unidentified
             if failure.partition.topic in self._carriers
             if (failure.last_us if isinstance(failure, facts.WriteRejected) else failure.lost.write.appended_us)
             >= self._last_us
@@ -161,11 +161,11 @@ class _Loss:
 
     def _failed_writes(self) -> list[facts.WriteFact]:
         """Return the input's writes that did not take effect, without those whose retry did."""
-        stored = self._history.select(facts.WriteStored)
+        stored = self._timeline.select(facts.WriteStored)
         appended = {batch_key(write.write.event) for write in stored}
         return [
             fact
-            for fact in self._history.facts
+            for fact in self._timeline.facts
             if isinstance(fact, facts.WriteFact) and fact.partition.topic in self._carriers
             if not (isinstance(fact, facts.WriteStored) and fact.outcome == "kept")
             if not (isinstance(fact, facts.WriteRejected) and batch_key(fact.event) in appended)
@@ -173,7 +173,7 @@ class _Loss:
 
     def _responsible_stage(self) -> Stage | None:
         """Return the stage that made the first failed write, or else the last one that the input reached."""
-        stages = self._history.stages
+        stages = self._timeline.stages
         if self._failed:
             stages = [
                 stage for stage in stages if stage.fetches and stage.fetches[0].time_us <= self._failed[0].time_us
@@ -183,13 +183,13 @@ class _Loss:
     # --- the rules, in order -----------------------------------------------------------------------
 
     def _acknowledged_early(self) -> Cause | None:
-        entry, feed = self._entry, self._histories.verify.feed
+        entry, feed = self._entry, self._timelines.verify.feed
         if self._stage is not None or self._failed or not (feed and feed.url):
             return None
-        for outage in self._history.select(facts.DependencyFailed):
+        for outage in self._timeline.select(facts.DependencyFailed):
             if not outage.is_reachable and outage.time_us <= entry.sent_us <= entry.acknowledged_us <= outage.end_us:
                 text = f"the service acknowledged these inputs while {outage.clause}, so it cannot have stored them"
-                proof = outage, *self._history.select(facts.InputSubmitted)
+                proof = outage, *self._timeline.select(facts.InputSubmitted)
                 return because(
                     "acknowledged-early", f"{text} there.", "respond only after the input is stored.", *proof
                 )
@@ -219,7 +219,7 @@ class _Loss:
         dropped = next((failure for failure in self._unidentified if isinstance(failure, facts.WriteDropped)), None)
         if dropped is None:
             return None
-        tracker, topic, failures = self._histories.tracker, self._history.topic, self._histories.writes.unidentified
+        tracker, topic, failures = self._timelines.tracker, self._timeline.topic, self._timelines.writes.unidentified
         batches = (failure.lost.write.event for failure in failures if isinstance(failure, facts.WriteDropped))
         records = sum(batch.count for batch in batches if batch.topic in self._carriers)
         lacking = (
@@ -230,13 +230,13 @@ class _Loss:
         return causes.unproven(dropped)
 
     def _skipped_without_ids(self) -> Cause | None:
-        if self.attempts or not (topics := self._histories.writes.skipped_topics):
+        if self.attempts or not (topics := self._timelines.writes.skipped_topics):
             return None
         text = f"unknown. The service skipped its own writes to {min(topics)} by starting at the latest offset,"
         return Cause("unknown", f"{text} but the IDs in them are not known.")
 
     def _aborted(self) -> Cause | None:
-        aborts = self._history.select(facts.TransactionAborted, self._last_us, self._due_us)
+        aborts = self._timeline.select(facts.TransactionAborted, self._last_us, self._due_us)
         if not aborts or self._commit is None:
             return None
         text = "the service fetched them, aborted a transaction, and then committed past them without a new fetch."
@@ -244,8 +244,8 @@ class _Loss:
         return because("abort-without-rewind", text, fix, self._fetches[-1], aborts[0], self._commit)
 
     def _redelivered(self) -> Cause | None:
-        history, first_us, last_us = self._history, self._first_us, self._last_us
-        exits = history.select(facts.ProcessEnded, first_us, last_us)
+        timeline, first_us, last_us = self._timeline, self._first_us, self._last_us
+        exits = timeline.select(facts.ProcessEnded, first_us, last_us)
         attempts = self.attempts
         attempts_us = [
             attempt.last_us if isinstance(attempt, facts.WriteRejected) else attempt.time_us for attempt in attempts
@@ -275,7 +275,7 @@ class _Loss:
         if commit is None or self._was_rejected_for_good(commit):
             return None
         proof = *self._failed[-1:], commit, ended
-        stops = self._history.select(facts.StopRequested, self._last_us, commit.time_us)
+        stops = self._timeline.select(facts.StopRequested, self._last_us, commit.time_us)
         # A process that the signal itself ends has no shutdown code, so that commit was already on its way.
         has_shutdown_code = ended.event.status != -signal.SIGTERM
         if stops and has_shutdown_code:
@@ -290,7 +290,7 @@ class _Loss:
         if self._has_rows():
             text += " Their rows were stored."
             fix += " In an outbox, mark an event as sent only once it is confirmed."
-        if self._histories.tracker.round_size > 1:
+        if self._timelines.tracker.round_size > 1:
             fix += " In a join, store a record that waits for its match before you commit it."
         if self._commits_periodically(commit):
             fix += f" If its commits are automatic, set {setting(self._activity, 'manual-commit')}."
@@ -322,7 +322,7 @@ class _Loss:
                 is_leader_down = broker == last.when.node and state not in ("started", "resumed")
                 if not is_leader_down or not last.time_us <= traced.time_us <= resumed_us:
                     continue
-                down = facts.Faulted(self._histories.run.of(traced), broker, state)
+                down = facts.Faulted(self._timelines.run.of(traced), broker, state)
                 if event.acks == 0:
                     return causes.explain_no_acks(self._activity, event.client, down)
                 text = f"{broker}, the leader of {key}, was {state}, and the service's output continued without them."
@@ -345,11 +345,11 @@ class _Loss:
         if self._commit is None:
             return None
         # Once the consumer's connection has closed, the member that joins may be its successor.
-        if joins := self._history.select(facts.Rejoined, self._last_us, self._fetches[-1].closed_us):
+        if joins := self._timeline.select(facts.Rejoined, self._last_us, self._fetches[-1].closed_us):
             text = "the service had fetched them when a rebalance began, and committed past them without their output."
             fix = "when partitions are revoked, finish pending records before you commit."
             return because("dropped-on-revoke", text, fix, self._fetches[-1], joins[0], self._commit)
-        if errors := self._history.select(facts.ErrorReturned, self._last_us, self._due_us):
+        if errors := self._timeline.select(facts.ErrorReturned, self._last_us, self._due_us):
             text = f"a commit failed with {errors[0].event.error} while they were pending, and the service moved on"
             fix = "store a record's output before you commit it, and do not drop a record because a commit failed."
             return because("skipped-on-commit-error", f"{text} without their output.", fix, errors[0], self._commit)
@@ -361,13 +361,13 @@ class _Loss:
         """Return the end of a process after the input's commit and its last write, before the destination moved on."""
         accepted_us = self._commit.time_us if self._commit else self._last_us
         start_us = max([accepted_us, *(rejection.time_us for rejection in self._rejected)])
-        exits = self._history.select(facts.ProcessEnded, start_us, self._history.passed_us)
+        exits = self._timeline.select(facts.ProcessEnded, start_us, self._timeline.passed_us)
         return min(exits, key=lambda ended: not ended.event.requested, default=None)
 
     def _outage(self) -> facts.DependencyFailed | None:
         """Return a dependency's failure that lasted into the attempt. A client notices a reset at its next use."""
-        inputs, topic = self._histories.tracker.inputs, self._history.topic
-        for outage in self._histories.run.outages:
+        inputs, topic = self._timelines.tracker.inputs, self._timeline.topic
+        for outage in self._timelines.run.outages:
             between = (entry for entry in inputs[: self._entry.number] if entry.sent_us > outage.end_us)
             has_resumed = any(entry.arrival_us(topic) for entry in between if entry.source == self._entry.source)
             shows_progress = any(entry.arrival_us(topic) for entry in inputs)
@@ -377,8 +377,8 @@ class _Loss:
         return None
 
     def _failed_requests(self) -> list[facts.SinkCalled]:
-        topics, sinks = self._histories.alternatives(self._history.topic), self._histories.verify.sinks
-        calls = (call for call in self._history.select(facts.SinkCalled) if call.request.sink in topics)
+        topics, sinks = self._timelines.alternatives(self._timeline.topic), self._timelines.verify.sinks
+        calls = (call for call in self._timeline.select(facts.SinkCalled) if call.request.sink in topics)
         return [call for call in calls if call.request.status != sinks[call.request.sink].status]
 
     def _was_rejected_for_good(self, commit: facts.Committed) -> bool:
@@ -397,8 +397,8 @@ class _Loss:
     @cached_property
     def _gap(self) -> tuple[TrackedInput | None, TrackedInput | None]:
         """The nearest inputs before and after this one that have output, from its own partition if that has any."""
-        entry, tracker = self._entry, self._histories.tracker
-        topics = self._histories.alternatives(self._history.topic)
+        entry, tracker = self._entry, self._timelines.tracker
+        topics = self._timelines.alternatives(self._timeline.topic)
 
         def nearest(inputs: Iterable[TrackedInput]) -> TrackedInput | None:
             done = (other for other in inputs if any(map(other.outputs_to, topics)))
@@ -409,7 +409,7 @@ class _Loss:
         return nearest(reversed(tracker.inputs[: entry.number])), nearest(tracker.inputs[entry.number + 1 :])
 
     def _stored(self, other: TrackedInput | None) -> list[facts.WriteStored]:
-        writes = self._histories.writes.of(other) if other else ()
+        writes = self._timelines.writes.of(other) if other else ()
         return [
             write
             for write in writes
@@ -419,8 +419,8 @@ class _Loss:
     def _given_up_in_gap(self) -> list[facts.WriteRejected]:
         """Return the rejected writes behind which the input's record waited, if it has no write of its own."""
         before, after = self._gap
-        others = self._histories.tracker.inputs[before.number + 1 if before else 0 : after.number if after else None]
-        rejected = () if self._failed else self._histories.writes.given_up(others)
+        others = self._timelines.tracker.inputs[before.number + 1 if before else 0 : after.number if after else None]
+        rejected = () if self._failed else self._timelines.writes.given_up(others)
         retried_us = self._last_us if self._is_redelivered() else 0  # what blocked an earlier attempt does not count
         return [write for write in rejected if write.partition.topic in self._carriers and write.last_us >= retried_us]
 
@@ -430,7 +430,7 @@ class _Loss:
         return bool(offsets) and 0 <= offsets[-1] <= reset.offset
 
     def _has_rows(self) -> bool:
-        return bool(self._entry.outputs_to("")) and self._history.topic not in ("", ANYWHERE)
+        return bool(self._entry.outputs_to("")) and self._timeline.topic not in ("", ANYWHERE)
 
     def _commits_periodically(self, commit: facts.Committed) -> bool:
         """Whether the commits may come from a timer. Brokers cannot see a client's settings, but can rule it out."""

@@ -18,7 +18,7 @@ from fencepost.service.recording.tracker import InputTracker, TrackedInput
 from fencepost.service.result import Cause
 from fencepost.service.verdict.causes import ALSO_WITHOUT_FAULTS, UNKNOWN
 from fencepost.service.verdict.facts import DependencyFailed, because
-from fencepost.service.verdict.history import Histories, History
+from fencepost.service.verdict.timeline import Timeline, Timelines
 
 _NULL_COLUMNS = ("", "NULL", "null", "None", "\\N")
 """How database clients and Python print a null."""
@@ -47,12 +47,12 @@ def why_fields_are_unchecked(verify: Verify, tracker: InputTracker) -> str:
     return ""
 
 
-def explain_wrong_field(histories: Histories, history: History) -> Cause:
+def explain_wrong_field(timelines: Timelines, timeline: Timeline) -> Cause:
     """Explain a wrong output by a dependency that was failing, if no output before that failure was wrong."""
-    entry, verify, tracker = history.entry, histories.verify, histories.tracker
+    entry, verify, tracker = timeline.entry, timelines.verify, timelines.tracker
     if "value" in verify.learned.unexplained:
         return ALSO_WITHOUT_FAULTS
-    for outage in history.select(DependencyFailed, end_us=entry.arrival_us(history.topic) or 0):
+    for outage in timeline.select(DependencyFailed, end_us=entry.arrival_us(timeline.topic) or 0):
         earlier = [
             problem
             for clause in verify.contract.require

@@ -31,10 +31,10 @@ from fencepost.service.verdict import causes
 from fencepost.service.verdict.assessment import Assessment
 from fencepost.service.verdict.expectation import is_ignored
 from fencepost.service.verdict.facts import Fetched
-from fencepost.service.verdict.findings import HISTORIES_MAX, wrong_values
-from fencepost.service.verdict.history import History
+from fencepost.service.verdict.findings import TIMELINES_MAX, wrong_values
 from fencepost.service.verdict.loss_causes import explain_lost_update
 from fencepost.service.verdict.run_facts import RunFacts
+from fencepost.service.verdict.timeline import Timeline
 from fencepost.service.verdict.windows import closes_at_ms, input_window, output_window
 
 _Key = tuple[str | None, ...]
@@ -164,7 +164,7 @@ class _WrongValue(NamedTuple):
     evidence: str
     cause: Cause = causes.UNKNOWN
     is_lost_update: bool = False
-    history: History | None = None
+    timeline: Timeline | None = None
 
 
 class _LatestChecker(_Checker):
@@ -189,9 +189,9 @@ class _LatestChecker(_Checker):
             evidence, cause, is_lost_update, _ = found[0]
             is_tolerated = is_lost_update and self._assessment.verify.guarantee == "at-most-once"
             severity: Severity = "warn" if is_tolerated else "fail"
-            summary, show = counted(len(found), "wrong final value"), self._comparison.histories.shown
-            histories = tuple(show(value.history, value.cause) for value in found[:HISTORIES_MAX] if value.history)
-            yield ServiceFinding("value", severity, len(found), summary, cause, evidence, histories=histories)
+            summary, show = counted(len(found), "wrong final value"), self._comparison.timelines.shown
+            timelines = tuple(show(value.timeline, value.cause) for value in found[:TIMELINES_MAX] if value.timeline)
+            yield ServiceFinding("value", severity, len(found), summary, cause, evidence, histories=timelines)
         if repeated:
             evidence = f"{self.subject(repeated[0])} has {len(self.outputs[repeated[0]])} rows."
             summary = f"{counted(len(repeated), 'key')} with several rows"
@@ -230,8 +230,8 @@ class _LatestChecker(_Checker):
         is_from_an_input = any(self._matches(candidate, output) for candidate in allowed)
         if output is not None and not is_untouched and not is_from_an_input:
             return _WrongValue(evidence, is_lost_update=self._is_partly_updated(allowed, output))
-        history, cause = explain_lost_update(self._comparison.histories, entry, self._topic)
-        return _WrongValue(evidence, cause, is_lost_update=True, history=history)
+        timeline, cause = explain_lost_update(self._comparison.timelines, entry, self._topic)
+        return _WrongValue(evidence, cause, is_lost_update=True, timeline=timeline)
 
     def _is_partly_updated(self, entries: Sequence[TrackedInput], output: ServiceRecord) -> bool:
         """Whether each field of an output is from some input, as when a service stops between two statements."""
@@ -291,8 +291,8 @@ class _TotalChecker(_Checker):
             if finding.cause.code == "state-lost" and all(
                 self._was_not_written_again(wrong_key) for _, wrong_key in found
             ):
-                history, cause = explain_lost_update(self._comparison.histories, self.inputs[key][-1], self._topic)
-                finding = replace(finding, cause=cause, histories=(self._comparison.histories.shown(history, cause),))
+                timeline, cause = explain_lost_update(self._comparison.timelines, self.inputs[key][-1], self._topic)
+                finding = replace(finding, cause=cause, histories=(self._comparison.timelines.shown(timeline, cause),))
             yield self._explained(finding, self.inputs.get(key, ()), surplus)
 
     def _why_dead_letters_are_unclear(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> str:
@@ -344,7 +344,7 @@ class _TotalChecker(_Checker):
         """Whether no output followed the redelivery of a key's last input. Its state may still be right."""
         if self._topic not in self._assessment.verify.output or key not in self.inputs:
             return False
-        fetches = self._comparison.histories.of(self.inputs[key][-1], self._topic).select(Fetched)
+        fetches = self._comparison.timelines.of(self.inputs[key][-1], self._topic).select(Fetched)
         batches = (
             self._assessment.activity.batch_at(TopicPartition(output.topic, output.partition), output.offset)
             for output in self.outputs.get(key, ())
@@ -358,14 +358,14 @@ class _TotalChecker(_Checker):
             return replace(finding, cause=causes.ALSO_WITHOUT_FAULTS)
         if surplus < 0 or finding.cause.code not in ("reprocessed", "unknown"):
             return finding
-        histories = self._comparison.histories
-        found = [histories.of(entry, self._topic) for entry in entries if amount_of(self._clause, entry.record)]
-        for history in found:
-            if again := [fetch.line for fetch in history.select(Fetched) if fetch.is_again]:
+        timelines = self._comparison.timelines
+        found = [timelines.of(entry, self._topic) for entry in entries if amount_of(self._clause, entry.record)]
+        for timeline in found:
+            if again := [fetch.line for fetch in timeline.select(Fetched) if fetch.is_again]:
                 cause = replace(finding.cause, proof=(again[0],)) if finding.cause.proof else finding.cause
-                return replace(finding, cause=cause, histories=(histories.shown(history, cause),))
+                return replace(finding, cause=cause, histories=(timelines.shown(timeline, cause),))
         # A topic between the input and the total, as for a repartition, may have repeated records without an ID.
-        reads_only_input = histories.fetched_topics <= set(self._assessment.verify.input_topics)
+        reads_only_input = timelines.fetched_topics <= set(self._assessment.verify.input_topics)
         return replace(finding, cause=causes.UNKNOWN) if reads_only_input else finding
 
     def _due(self) -> Mapping[_Key, Sequence[TrackedInput]]:

@@ -136,13 +136,13 @@ class Observation:
     def faults(self) -> list[InjectedFault]:
         """Return the faults of this test."""
         faults = []
-        for firing in self._steps.executions.values():
-            step = firing.event
+        for execution in self._steps.executions.values():
+            step = execution.event
             if kind := BY_VERB.get(step.action):
                 label = f"{step.action} {', '.join(step.targets)} {step.options}".strip()
-                end_us = firing.ended_us if kind.is_lasting else firing.fired_us
+                end_us = execution.ended_us if kind.is_lasting else execution.fired_us
                 affects_traffic = kind.ends_process == "no" and step.action != "pause"
-                faults.append(InjectedFault(label, False, firing.fired_us, end_us, affects_traffic))
+                faults.append(InjectedFault(label, False, execution.fired_us, end_us, affects_traffic))
         return faults
 
     def progress_on(self, record: ServiceRecord) -> str:

@@ -13,7 +13,7 @@ from typing import Any
 from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.base.plain_text import shown
 from fencepost.service.result import ServiceFinding
-from fencepost.service.suite.wording import short_history
+from fencepost.service.suite.wording import short_timeline
 
 _LINE_MAX = 10_000
 _VIOLATIONS_SHOWN_MAX = 3
@@ -71,7 +71,7 @@ class GoalResult:
                 continue
             cause = finding.cause
             yield from ("", f"{finding.summary}: {finding.evidence}")
-            yield from (f"  {line}" for history in finding.histories[:1] for line in short_history(history))
+            yield from (f"  {line}" for timeline in finding.histories[:1] for line in short_timeline(timeline))
             advice = {} if cause.code == "unknown" else {"Look for": cause.look_for, "Fix": cause.fix}
             yield from (f"  {title}: {text}" for title, text in {"Cause": cause.text, **advice}.items() if text)
 

@@ -159,10 +159,10 @@ class _GoalCheck:
             return _unknown(goal, f"no evidence: nothing has reached {goal.verify.main_output}")
         if result.inconclusive:
             return replace(_unknown(goal, result.inconclusive), findings=result.findings)
-        if doubt := result.possible_failure:
-            return replace(_unknown(goal, f"the application {doubt}: {result.summary}"), findings=result.findings)
-        if doubt := _why_dead_letters_may_not_end(assessment):
-            return replace(_unknown(goal, doubt), findings=result.findings)
+        if reason := result.possible_failure:
+            return replace(_unknown(goal, f"the application {reason}: {result.summary}"), findings=result.findings)
+        if reason := _why_dead_letters_may_not_end(assessment):
+            return replace(_unknown(goal, reason), findings=result.findings)
         return replace(self._holds(_remarks(result), _caveats(result, assessment)), findings=result.findings)
 
     def _obstacle(self) -> GoalOutcome | None:

@@ -1,4 +1,4 @@
-"""Each input has its own history, from which its wait, its cause and its evidence follow."""
+"""Each input has its own timeline, from which its wait, its cause and its evidence follow."""
 
 import json
 import re
@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import get_args
 
 import pytest
-from tests.service.service_histories import COMMIT, FETCH, RESET_OF_RETRIES, RESTART, activity_of, appended, tracker_of
+from tests.service.service_traces import COMMIT, FETCH, RESET_OF_RETRIES, RESTART, activity_of, appended, tracker_of
 from tests.service.simulated_services import FIRST_ID, simulate
 
 from fencepost.base.cause_codes import CauseCode
@@ -113,7 +113,7 @@ def test_dropped_write_to_one_topic_does_not_explain_a_loss_in_another():
 
 
 @pytest.mark.parametrize("topics", [["out", "other"], ["other", "out"]])
-def test_history_is_for_the_destination_whose_write_failed_in_any_order(topics):
+def test_timeline_is_for_the_destination_whose_write_failed_in_any_order(topics):
     verify = Verify(input="in", output=topics, contract={"expect": {name: [0, 0, 1] for name in topics}})
     (finding,) = losses([FETCH, rejected(2, "other"), COMMIT], [], verify)
     assert finding.cause.code == "delivery-error"
@@ -300,7 +300,7 @@ def test_log_lines_are_quoted_as_text_and_change_no_cause():
     assert "other 101" not in page + terminal
 
 
-def test_page_has_the_harm_the_contract_and_every_history_and_the_terminal_has_one():
+def test_page_has_the_harm_the_contract_and_every_timeline_and_the_terminal_has_one():
     run = simulate("router", "skip-in-outage")
     report = report_of(run.result(), run.verify())
     page, lost = report.schedule_html(report.outcomes[0]), report.outcomes[0].result.findings[0].count

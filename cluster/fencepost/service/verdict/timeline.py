@@ -1,8 +1,8 @@
-"""The history of one input on its way to one destination. Causes and evidence are derived from it.
+"""The timeline of one input on its way to one destination. Causes and evidence are derived from it.
 
 An input passes through *stages*: its own topic, and each topic to which the service writes its ID in order to read it
 again, such as a retry topic or the next step of a saga. It is *pending* until the destination has moved past it. The
-history has everything that carries its ID or its offset, and the faults that happened while it was pending.
+timeline has everything that carries its ID or its offset, and the faults that happened while it was pending.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from fencepost.scenario.language.programs.contract import RESULTS
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.activity import NEVER_US, Activity, Commit
 from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput
-from fencepost.service.result import Cause, InputHistory
+from fencepost.service.result import Cause, InputTimeline
 from fencepost.service.verdict import facts
 from fencepost.service.verdict.backlog import unstarted_retry_topics
 from fencepost.service.verdict.run_facts import RunFacts
@@ -48,7 +48,7 @@ class Stage:
 
 
 @dataclass(frozen=True, slots=True)
-class History:
+class Timeline:
     """`topic` is the destination, and `passed_us` when it moved past the input. Stages and facts are oldest first."""
 
     entry: TrackedInput
@@ -62,8 +62,8 @@ class History:
         return [fact for fact in self.facts if isinstance(fact, kind) and start_us <= fact.time_us <= end_us]
 
 
-class Histories:
-    """Builds the histories of a run that has ended."""
+class Timelines:
+    """Builds the timelines of a run that has ended."""
 
     def __init__(self, verify: Verify, tracker: InputTracker, activity: Activity) -> None:
         self.verify = verify
@@ -84,8 +84,8 @@ class Histories:
         self._faults = list(self._process_faults())
         self._interruptions = list(self._consumer_interruptions())
 
-    def of(self, entry: TrackedInput, topic: str, passed_us: int | None = None) -> History:
-        """Return an input's history. `passed_us` is for a destination whose output does not show its progress."""
+    def of(self, entry: TrackedInput, topic: str, passed_us: int | None = None) -> Timeline:
+        """Return an input's timeline. `passed_us` is for a destination whose output does not show its progress."""
         writes = sorted(self.writes.of(entry), key=attrgetter("time_us"))
         requests = (request for request in self.activity.sightings.requests if entry.number in request.numbers)
         stages = [self._stage(entry.source, offset) for offset in entry.offsets[:1]]
@@ -109,18 +109,18 @@ class Histories:
             for fault in self.activity.faults
             if fault.affects_traffic and fault.start_us <= end_us and start_us <= (fault.end_us or NEVER_US)
         ]
-        return History(entry, topic, stages, sorted([*own, *faults], key=attrgetter("time_us")), passed_us)
+        return Timeline(entry, topic, stages, sorted([*own, *faults], key=attrgetter("time_us")), passed_us)
 
-    def shown(self, history: History, cause: Cause) -> InputHistory:
-        """Return a history for a report. Only here do the service's log lines join it, so no cause can read them."""
-        entry = history.entry
+    def shown(self, timeline: Timeline, cause: Cause) -> InputTimeline:
+        """Return a timeline for a report. Only here do the service's log lines join it, so no cause can read them."""
+        entry = timeline.entry
         logged = (line for line in self.activity.sightings.log_lines if line.number == entry.number)
-        found = [*history.facts, *(facts.Logged(self.run.at(line.time_us), line) for line in logged)]
+        found = [*timeline.facts, *(facts.Logged(self.run.at(line.time_us), line) for line in logged)]
         lines = [fact.line for fact in sorted(found, key=attrgetter("time_us"))]
         lines = sorted(dict.fromkeys([*lines, *cause.proof]), key=attrgetter("at_s"))
         if self.verify.effective_contract.counts_outputs or not self.verify.contract.checks_state:
-            lines.append(self._final_read(history, max(fact.time_us for fact in found)).line)
-        return InputHistory(self.tracker.id_text(entry), tuple(lines), tuple(map(lines.index, cause.proof)))
+            lines.append(self._final_read(timeline, max(fact.time_us for fact in found)).line)
+        return InputTimeline(self.tracker.id_text(entry), tuple(lines), tuple(map(lines.index, cause.proof)))
 
     def alternatives(self, topic: str) -> list[str]:
         """Return a destination together with those that may take its place."""
@@ -236,8 +236,8 @@ class Histories:
             if kind_of(step.event.action).ends_process == "gracefully" and not names.isdisjoint(step.event.targets):
                 yield facts.StopRequested(run.of(step))
 
-    def _final_read(self, history: History, last_us: int) -> facts.FinalRead:
-        entry, topics, ended_us = history.entry, self.alternatives(history.topic), self.activity.ended_us
+    def _final_read(self, timeline: Timeline, last_us: int) -> facts.FinalRead:
+        entry, topics, ended_us = timeline.entry, self.alternatives(timeline.topic), self.activity.ended_us
         own = sum(output.topic in topics for output in entry.outputs)
         later = [
             other.number for other in self.tracker.inputs[entry.number + 1 :] if any(map(other.outputs_to, topics))

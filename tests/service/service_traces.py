@@ -10,8 +10,8 @@ from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.live_activity import LiveActivity
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedInput
-from fencepost.service.verdict.history import Histories
 from fencepost.service.verdict.loss_causes import explain_loss
+from fencepost.service.verdict.timeline import Timelines
 
 FETCH = RecordsFetched("app", "in", 0, 0, 2, 3, 0, 3, 3)
 COMMIT = OffsetCommitted("g", 1, "in", 0, 3, 0, "app")
@@ -77,5 +77,5 @@ def submitted(tracker, acknowledged_numbers):
 
 def loss_cause(activity, tracker, **keys):
     """Explain why the last input has no output."""
-    histories = Histories(Verify.model_validate(keys or {"input": "in", "output": "out"}), tracker, activity)
-    return explain_loss(histories, histories.of(tracker.inputs[2], ANYWHERE))
+    timelines = Timelines(Verify.model_validate(keys or {"input": "in", "output": "out"}), tracker, activity)
+    return explain_loss(timelines, timelines.of(tracker.inputs[2], ANYWHERE))
