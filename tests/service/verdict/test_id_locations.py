@@ -44,6 +44,11 @@ def test_stated_location_replaces_an_assumption(check, name, stated):
     assert check(f"{COPIES}output-id: {stated}", lambda _: CORRECT[name][1]).status == "pass"
 
 
+@pytest.mark.parametrize("outputs", [CORRECT["dead letter with the last success"][1], BROKEN["complaint"][1]])
+def test_dead_letter_that_names_an_input_of_another_partition_rests_on_an_assumption(check, outputs):
+    assert verdict(check(DEAD_LETTERS, lambda _: outputs, healed_us=2, partitions=2)) == "assumed"
+
+
 CHAINS = {
     "field": (COPIES, lambda own, other: output({"previous": other, "order": own}), "field:order"),
     "nested": (COPIES, lambda own, other: output({"body": json.dumps({"id": own, "after": other})}), "field:body.id"),

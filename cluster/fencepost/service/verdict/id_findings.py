@@ -246,13 +246,16 @@ class _RouteCheck:
         return {self._is_later(entry, own) for own in self._matched(record)} == {True}
 
     def _is_later(self, entry: TrackedInput, other: TrackedInput) -> bool:
-        """Whether the recording shows that the service got an input after another. Partitions have no common order."""
+        """Whether the recording shows that the service handled an input after another.
+
+        Partitions have no common order, so between them only a commit before the later input was sent shows that.
+        """
         if self._assessment.was_repeated(other):
             return False
         if entry.source == other.source:
             return entry.number > other.number
-        fetches = self._assessment.activity.deliveries(other.source, other.offsets[0]) if other.offsets else ()
-        return bool(fetches) and fetches[0].time_us < entry.sent_us
+        commit = self._assessment.activity.commit_past(other.source, other.offsets[0]) if other.offsets else None
+        return commit is not None and commit.time_us < entry.sent_us
 
 
 def _uncertain(evidence: str, fix: str) -> ServiceFinding:
