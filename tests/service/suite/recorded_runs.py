@@ -23,6 +23,8 @@ RECORDINGS = Path(__file__).with_name("recordings")
 SERVICES = Path(__file__).with_name("services")
 
 COPY = "--input orders --output invoices"
+COPIER = f"{COPY} -- python copier.py --mistake"
+EXACTLY_ONCE = "--guarantee exactly-once"
 AVRO = f"{COPY} --schema order.avsc --sample orders.json --id field:number --output-id field:order"
 PROTOBUF = f"{COPY} --schema billing.proto --message Order --sample protobuf_orders.json --id field:order_number"
 JOIN = f"{COPY} --input payments --key '{{ref}}' --key-format long --template 'payments=paid {{ref}}'"
@@ -43,6 +45,25 @@ class RecordedRun(NamedTuple):
 
 
 RUNS = {
+    "acks-1": RecordedRun("leader-loss", ("lost", "acks"), f"{COPIER} acks-1"),
+    "no-idempotence": RecordedRun("lost-responses", ("duplicated", "retry"), f"{EXACTLY_ONCE} {COPIER} no-idempotence"),
+    "ignore-delivery-errors": RecordedRun(
+        "write-errors", ("lost", "delivery-error"), f"{COPIER} ignore-delivery-errors"
+    ),
+    "auto-commit": RecordedRun("sigkill-writing", ("lost", "commit-before-write"), f"{COPIER} auto-commit"),
+    "reset-latest": RecordedRun("baseline", ("lost", "offset-reset"), f"{COPIER} reset-latest"),
+    "no-flush": RecordedRun("sigterm-writing", ("lost", "commit-on-shutdown"), f"{COPIER} no-flush"),
+    "one-bootstrap": RecordedRun(
+        "bootstrap-down", ("stall", "one-bootstrap-server"), f"--strict --stall-timeout 15s {COPIER} one-bootstrap"
+    ),
+    "offsets-outside": RecordedRun(
+        "sigkill-committing",
+        ("duplicated", "reprocessed"),
+        f"{COPY} {EXACTLY_ONCE} -- python transactional_copier.py --mistake offsets-outside",
+    ),
+    "join-in-memory": RecordedRun(
+        "sigkill-writing", ("lost", "commit-before-write"), f"{JOIN} -- python joiner.py {{broker}} --mistake"
+    ),
     "read-uncommitted": RecordedRun(
         "aborted-input", ("phantom", "read-uncommitted"), f"{COPY} -- python copier.py --mistake read-uncommitted"
     ),

@@ -49,7 +49,8 @@ def test_mistake_fails_with_its_cause_and_a_correct_service_passes(recheck, name
     run = RUNS[name]
     report = recheck(name, run.contract)
     baseline, last = report["schedules"][0], report["schedules"][-1]
-    assert (baseline["status"], last["name"], report["exit_code"]) == ("pass", run.schedule, int(bool(run.finding)))
+    assert (last["name"], report["exit_code"]) == (run.schedule, int(bool(run.finding)))
+    assert baseline["status"] == "pass" or baseline is last
     if run.finding:
         assert run.finding in findings(report)
 

@@ -60,6 +60,7 @@ class Observation:
     def __init__(self, goal: Goal, spec: ClusterSpec, since_us: int, state_at_mark: ClusterState | None = None) -> None:
         self._goal, self._since_us, self._state_at_mark = goal, since_us, state_at_mark
         self._topics = frozenset(goal.topics)
+        self._first_broker = spec.brokers[0].name
         self.state = ClusterState(spec.node_ids, [broker.name for broker in spec.brokers], spec.controllers)
         self._model = TraceModel(self.state)
         self._ledger = self._model.ledger
@@ -132,6 +133,11 @@ class Observation:
             for key, leader in leaders.items()
         )
         return self._changes, ends, tuple(self._committed.items())
+
+    @property
+    def is_first_broker_down(self) -> bool:
+        """Whether the first of the bootstrap servers has no process."""
+        return not self.state.nodes[self._first_broker].is_running
 
     def faults(self) -> list[InjectedFault]:
         """Return the faults of this test."""

@@ -201,7 +201,8 @@ class _GoalCheck:
         if not waiting and len(given_up) < FINAL_RECORDS:
             return ending
         last_change_us = max((fault.end_us or fault.start_us for fault in recording.faults), default=0)
-        cause = explain_stall(assessment.activity, last_change_us, now_us, first_broker_down=False)
+        is_down = self._observation.is_first_broker_down
+        cause = explain_stall(assessment.activity, last_change_us, now_us, first_broker_down=is_down)
         evidence = f"{count(len(given_up), 'input')} after the faults got no normal output."
         if waiting:
             evidence = self._first_unfinished(waiting[0])
