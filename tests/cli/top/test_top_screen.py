@@ -11,6 +11,7 @@ from rich.console import Console
 from fencepost.analysis.views.frames import Frames
 from fencepost.base.trace import events
 from fencepost.base.trace.events import Traced
+from fencepost.cli.fault_text import targets_text
 from fencepost.cli.top.keys import DOWN, UP, Keys
 from fencepost.cli.top.lines import plain
 from fencepost.cli.top.replica_logs import partition_lines
@@ -50,9 +51,9 @@ class Story:
         return output.getvalue()
 
 
-def logs(*, hw, isr=("b1", "b2", "b3"), **replicas):
-    """Draw orders-0, which b1 leads. Each replica has its log end offset, or a mapping of its keys."""
-    partition = {"leader": "b1", "elected": "b1", "epoch": 0, "replicas": list(replicas), "isr": isr, "min-isr": 2}
+def logs(*, hw, isr=("b1", "b2", "b3"), leader="b1", **replicas):
+    """Draw orders-0. Each replica has its log end offset, or a mapping of its keys."""
+    partition = {"leader": leader, "elected": leader, "epoch": 0, "replicas": list(replicas), "isr": isr, "min-isr": 2}
     state = {f"partition/orders-0/{key}": value for key, value in partition.items()}
     for node, given in replicas.items():
         keys = {} if given is None else {"role": "follower", "start": 0, "hw": hw}
@@ -71,6 +72,30 @@ def test_equal_offsets_share_a_column_and_the_bar_is_the_high_watermark():
 
 def test_log_that_was_never_reported_is_not_drawn_as_empty():
     assert logs(hw=0, b1=0, b2=0, b3=None)[1:] == ["  b2  follower    │", "  b3  offline   has not reported its log"]
+
+
+@pytest.mark.parametrize(("leader", "role"), [("b1", "deposed"), (None, "ex-leader")])
+def test_former_leader_is_deposed_only_if_it_has_a_successor(leader, role):
+    assert logs(hw=0, leader=leader, b1=0, b2={"role": "leader", "end": 0})[1].split()[:2] == ["b2", role]
+
+
+@pytest.mark.parametrize(
+    ("step", "text"),
+    [
+        ({"kill": "b1,b2,b3"}, "b1, b2, b3"),
+        ({"slow": "b1 -> b2,b3"}, "b1 -> b2, b3"),
+        ({"partition": ["b1", "b2,b3"]}, "b1 | b2, b3"),
+    ],
+)
+def test_fault_is_described_with_its_direction_or_its_sides(step, text):
+    assert targets_text({"verb": next(iter(step)), "targets": ["b1", "b2", "b3"], "step": step}) == text
+
+
+def test_member_that_has_gone_is_not_listed_as_a_client():
+    story = Story()
+    member = {"client": "rdkafka", "role": "member", "partitions": ["orders-0"], "acks": "", "group": "billing"}
+    story.watch.state["connected"] = [{**member, "counters": [], "positions": {}, "problem": "disconnected"}]
+    assert "No client is connected" in story.screen()
 
 
 def test_deleted_and_compacted_offsets_are_not_drawn():

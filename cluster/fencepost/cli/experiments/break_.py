@@ -14,6 +14,7 @@ from typer.core import TyperCommand
 from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE, OPTIONS, FaultKind, Option
 from fencepost.cli.command_list import FullHelpGroup
 from fencepost.cli.experiments.break_examples import example_command, flag_of, is_list, needed_flags
+from fencepost.cli.fault_text import targets_text
 from fencepost.cli.min_isr_note import MIN_ISR, note_capped_min_isr
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption, name_flag
 from fencepost.cli.show import say, show_json
@@ -239,7 +240,7 @@ def _break(kind: FaultKind, given: dict[str, Any]) -> None:
     if given["as_json"]:
         show_json(row)
         return
-    targets = ", ".join(row["targets"])
+    targets = targets_text(row)
     if not kind.is_lasting:
         typer.echo(f"{row['verb']} {targets or 'done'}")
         return

@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from fencepost.cli.experiments.faults import report_no_active_faults, warn_of_misses
+from fencepost.cli.fault_text import targets_text
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import show_json
 from fencepost.lab.supervisor.client import send_command
@@ -27,7 +28,7 @@ def heal(
         show_json(healed)
     elif healed:
         for row in healed:
-            typer.echo(f"{row['id']} {row['verb']} {', '.join(row['targets'])}: healed")
+            typer.echo(f"{row['id']} {row['verb']} {targets_text(row)}: healed")
         warn_of_misses(healed)
     else:
         report_no_active_faults(name)

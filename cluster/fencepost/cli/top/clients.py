@@ -63,7 +63,8 @@ def client_lines(watch: ClusterWatch, width: int, selected: str) -> list[Line]:
 
 def _clients(watch: ClusterWatch) -> list[_Client]:
     """Return the sample clients, also while they are down, and the connected ones. Current errors come first."""
-    connected = sorted(watch.state.get("connected") or (), key=lambda entry: bool(entry["problem"]))
+    running = (entry for entry in watch.state.get("connected") or () if entry["problem"] != "disconnected")
+    connected = sorted(running, key=lambda entry: bool(entry["problem"]))
     clients = []
     for sample in watch.samples:
         entry = next((entry for entry in connected if entry["client"] == sample["name"]), None)

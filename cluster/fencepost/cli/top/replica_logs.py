@@ -103,7 +103,8 @@ class _Picture:
         if node == self._get("elected"):
             return Span("leader".ljust(_ROLE_WIDTH), "bold")
         if self._of(node, "role") == "leader":
-            return Span("deposed".ljust(_ROLE_WIDTH), "bad")
+            has_successor = bool(self._get("elected"))
+            return Span(("deposed" if has_successor else "ex-leader").ljust(_ROLE_WIDTH), "bad")
         return Span(("follower" if self._of(node, "role") == "follower" else "offline").ljust(_ROLE_WIDTH))
 
     def _log(self, node: str) -> Line:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from fencepost.base.units import US_PER_SECOND
+from fencepost.cli.fault_text import targets_text
 from fencepost.lab.errors import LabError
 from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.supervisor.samples import list_samples
@@ -138,7 +139,7 @@ def _earlier_events(steps: list[dict[str, Any]]) -> list[Event]:
     """Describe the faults before the watch began. A cluster has no trace then, but its supervisor remembers them."""
     events = []
     for step in steps:
-        text = f"{step['id']}: {step['verb']} {', '.join(step['targets'] or step['selectors'])}".rstrip()
+        text = f"{step['id']}: {step['verb']} {targets_text(step) or ', '.join(step['selectors'])}".rstrip()
         events.append(Event(step["since_ms"] / 1000, text, "lab"))
         if step["ended_ms"] is not None:
             events.append(Event(step["ended_ms"] / 1000, f"{step['id']}: healed", "lab"))
