@@ -265,5 +265,6 @@ def test_early_and_late_pages_list_the_clients_that_come_and_go(tmp_path, monkey
         leaving.close()
         member.kill()
         assert_both_list("consumer rdkafka", "member rdkafka billing disconnected")
-        expect(page.locator("#stage")).to_contain_text("disconnected")
+        expect(page.locator("#stage text", has_text="rdkafka").and_(page.locator(".inert"))).to_have_count(1)
+        expect(page.locator("#headline")).to_contain_text("A member of billing has disconnected")
         expect(page.locator("#stage")).not_to_contain_text("console-")

@@ -123,7 +123,8 @@ def _add_step(scenario: LiveScenario, step: dict[str, Any], clients: dict[str, A
 def _general_omissions(
     topics: Sequence[str], faults: Sequence[Mapping[str, Any]], state: Mapping[str, Any]
 ) -> Iterator[str]:
-    if clients := sorted({client["client"] or "(no client.id)" for client in state.get("connected") or ()}):
+    running = (client for client in state.get("connected") or () if client["problem"] != "disconnected")
+    if clients := sorted({client["client"] or "(no client.id)" for client in running}):
         yield f"The clients {', '.join(clients)}. Built-in workloads take their place."
     if unused := topics[_WORKLOAD_TOPICS_MAX:]:
         yield f"Traffic in {', '.join(unused)}. Only {_WORKLOAD_TOPICS_MAX} topics get a workload."

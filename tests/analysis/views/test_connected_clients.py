@@ -100,6 +100,31 @@ def test_member_is_not_disconnected_because_its_coordinator_is_down(page):
     assert page.listed(0, reader(PYTHON, 1, 1), brokers=["b2"]) == ["member orders-1"]
 
 
+@pytest.mark.parametrize("coordinator", ["b1", "b2"])
+def test_member_that_lost_its_coordinator_is_disconnected_only_when_it_exits(page, coordinator):
+    page.assign(m1=[])
+    page.listed(0, heartbeats(PYTHON, 1, "m1"))
+    page.state["group/billing/coordinator"] = coordinator
+    assert page.listed(1, brokers=["b2"]) == ["member"]
+    page.exited.add(PYTHON.process)
+    assert page.listed(2, brokers=["b2"]) == ["member disconnected"]
+
+
+def test_member_that_joined_after_a_report_is_disconnected_only_if_the_next_lacks_it(page):
+    page.listed(0)
+    page.assign(m1=[])
+    assert page.listed(1) == ["member"]
+    assert page.listed(2) == ["member disconnected"]
+
+
+def test_evicted_member_does_not_become_a_consumer_without_a_group(page):
+    connections = heartbeats(PYTHON, 1, "m1"), replace(reader(PYTHON, 2), is_fetching=False)
+    page.assign(m1=["orders-0"])
+    assert page.listed(0, *connections) == ["member orders-0"]
+    page.assign()
+    assert page.listed(45, *connections) == ["idle"]
+
+
 def test_client_of_a_killed_broker_is_listed_until_it_could_have_moved(page):
     page.listed(0, reader(KCAT, 1), writer(PYTHON, 2))
     page.state["partition/orders-0/leader"] = None

@@ -3,17 +3,17 @@
 connected                   [{client, software, role, brokers, partitions, acks, group, member, counters, positions,
                             problem}]. `connected_clients` defines the roles. `counters` are the keys that count a
                             producer's records, and `positions` the key of a consumer's offset in each partition.
-                            `problem` is empty, "disconnected" for a member whose session has yet to expire, or
-                            "reconnecting" for a client whose broker is down
+                            `problem` is empty, "reconnecting" for a client whose broker is down, or "disconnected" for
+                            a member that has gone while its session has yet to expire. Only its group lists that one
 fetched/orders-0/b1/7       the next offset that a broker's connection fetches
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import replace
 from operator import itemgetter
-from typing import Any
+from typing import Any, NamedTuple
 
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.views.connected_clients import (
@@ -34,6 +34,14 @@ _SETTLING_US = 3 * US_PER_SECOND
 """How long a client gets to act on a rebalance or an election before its old connection says something about it."""
 
 _ConnectionKey = tuple[str, int]
+_MemberKey = tuple[str, str]
+
+
+class _Session(NamedTuple):
+    """The connection on which a member was last seen to speak to its coordinator."""
+
+    origin: Origin
+    broker: str
 
 
 class ConnectionFold:
@@ -46,7 +54,8 @@ class ConnectionFold:
         """When each connection to a silent broker last had no other leader to move to."""
         self._claimed_us: dict[_ConnectionKey, int] = {}
         """When each connection last fetched a partition that its member owns."""
-        self._origins: dict[tuple[str, str], Origin] = {}
+        self._sessions: dict[_MemberKey, _Session | None] | None = None
+        """The members at the last report, if there was one."""
         self._advanced_us: dict[str, int] = {}
         """When the trace last moved each `fetched` key."""
 
@@ -75,8 +84,7 @@ class ConnectionFold:
         self._connections = sorted([*current, *interrupted], key=_key_of)
         self._leaderless_us = {key: self._leaderless_us[key] for key in map(_key_of, interrupted)}
         self._claimed_us = {key: at_us for key, at_us in self._claimed_us.items() if now_us - at_us < _SETTLING_US}
-        members = list(self._members(reports))
-        self._origins = {(member.group, member.member_id): member.origin for member in members if member.origin}
+        members = self._update_members(reports, is_running)
         clients = connected_clients(self._connections, members, lambda reader: _key_of(reader) in self._claimed_us)
         for client in clients:
             for connection in client.connections:
@@ -111,24 +119,34 @@ class ConnectionFold:
             self._leaderless_us[key] = now_us
         return now_us - self._leaderless_us.setdefault(key, now_us) < _SETTLING_US
 
-    def _members(self, reports: Mapping[str, Sequence[OpenConnection]]) -> Iterator[GroupMember]:
-        state = self._out.state
-        origins: dict[tuple[str, str], Origin] = {}
-        for report in reports.values():
-            for connection in report:
-                group, member_id = connection.membership
-                origins[group, member_id] = origins[group, member_stem(member_id)] = connection.origin
+    def _update_members(
+        self, reports: Mapping[str, Sequence[OpenConnection]], is_running: Callable[[int], bool]
+    ) -> list[GroupMember]:
+        state, earlier = self._out.state, self._sessions
+        open_sessions = _open_sessions(reports)
+        self._sessions, members = {}, []
         for group in sorted(state.get("groups", ())):
+            coordinator = state.get(f"group/{group}/coordinator")
             for member in sorted(state.get(f"group/{group}/roster") or (), key=itemgetter("id")):
                 key = group, member["id"]
-                origin = origins.get(key) or self._origins.get(key)
-                yield GroupMember(
-                    *key,
-                    client=origin.client if origin else member["client"],
-                    owned=tuple(state[f"group/{group}/owned"].get(member["id"], ())),
-                    origin=origin,
-                    is_disconnected=key not in origins and state.get(f"group/{group}/coordinator") in reports,
+                session = self._sessions[key] = open_sessions.get(key) or (earlier or {}).get(key)
+                if key in open_sessions:
+                    is_disconnected = False
+                elif session is None:
+                    may_be_newer_than_report = earlier is not None and key not in earlier
+                    is_disconnected = coordinator in reports and not may_be_newer_than_report
+                else:
+                    is_disconnected = _has_ended(session, coordinator, reports, is_running)
+                members.append(
+                    GroupMember(
+                        *key,
+                        client=session.origin.client if session else member["client"],
+                        owned=tuple(state[f"group/{group}/owned"].get(member["id"], ())),
+                        origin=session.origin if session else None,
+                        is_disconnected=is_disconnected,
+                    )
                 )
+        return members
 
     def _put_positions(self) -> None:
         """Between reports the trace moves the positions, and it is newer than a report unless it has been quiet."""
@@ -143,6 +161,25 @@ class ConnectionFold:
         for key in self._advanced_us.keys() - advanced_us.keys():
             out.put(key, None)
         self._advanced_us = advanced_us
+
+
+def _open_sessions(reports: Mapping[str, Sequence[OpenConnection]]) -> dict[_MemberKey, _Session]:
+    sessions = {}
+    for broker, report in reports.items():
+        for connection in report:
+            group, member_id = connection.membership
+            sessions[group, member_id] = sessions[group, member_stem(member_id)] = _Session(connection.origin, broker)
+    return sessions
+
+
+def _has_ended(
+    session: _Session, coordinator: str | None, responding: Container[str], is_running: Callable[[int], bool]
+) -> bool:
+    """Whether a member without a reported session has gone, rather than lost its coordinator."""
+    if not session.origin.process:
+        return coordinator in responding
+    was_closed_by_member = coordinator == session.broker and coordinator in responding
+    return was_closed_by_member or not is_running(session.origin.process)
 
 
 def _key_of(connection: OpenConnection) -> _ConnectionKey:
@@ -164,8 +201,8 @@ def _row(client: ConnectedClient, reports: Mapping[str, Sequence[OpenConnection]
         if member is None or partition in member.owned
     }
     brokers = sorted({connection.broker for connection in connections if connection.broker in reports})
-    if member is not None and member.is_disconnected:
-        problem = "" if brokers else "disconnected"
+    if member is not None and member.is_disconnected and not connections:
+        problem = "disconnected"
     else:
         problem = "reconnecting" if connections and not brokers else ""
     written = {partition for writer in writers for partition in writer.written}

@@ -16,14 +16,23 @@ const rosterOf = (get, group) => get(`group/${group}/roster`) ?? [];
  *   group: string, member: string, counters: string[], positions: Record<string, string>, problem: string}} Connected
  */
 
-/** @param {Get} get @returns {Connected[] | undefined} */
-const connectedOf = (get) => get("connected") ?? undefined;
+/** The running clients, and the members that have gone but are still in their group. @param {Get} get @returns {Connected[] | undefined} */
+const reportedOf = (get) => get("connected") ?? undefined;
+
+/** @param {Connected} party */
+const isDisconnected = ({ problem }) => problem === "disconnected";
+
+/** @param {Get} get */
+const connectedOf = (get) => reportedOf(get)?.filter((party) => !isDisconnected(party));
+
+/** The members that have gone, but keep their partitions until their sessions expire. @param {Get} get */
+export const disconnectedMembers = (get) => reportedOf(get)?.filter(isDisconnected) ?? [];
 
 /** @param {Player} player @param {Connected} party */
 const clientFor = (player, { client, software, brokers, problem }) => ({
   ...clientOf(player, client),
   external: true,
-  isGone: problem === "disconnected",
+  isGone: false,
   software,
   brokers,
   problem,
@@ -57,12 +66,12 @@ export const standaloneConsumers = (player) =>
 
 /** @param {Get} get @param {string} group @param {string} id */
 const connectedMember = (get, group, id) =>
-  connectedOf(get)?.find((party) => party.group === group && party.member === id);
+  reportedOf(get)?.find((party) => party.group === group && party.member === id);
 
 /** Whether a member's connection to its coordinator has closed. Undefined if only its client ID is known. @param {Get} get @param {string} group @param {string} id */
 export function isMemberDisconnected(get, group, id) {
   const party = connectedMember(get, group, id);
-  return party && party.problem === "disconnected";
+  return party && isDisconnected(party);
 }
 
 /** The fetch offset of a member's own connection. @param {Get} get @param {string} group @param {string} id @param {string} partition @returns {number | undefined} */
@@ -87,13 +96,14 @@ export const numbered = (parties) =>
     return { ...party, label: alike.length > 1 ? `${party.name} ${alike.indexOf(party) + 1}` : party.name };
   });
 
-/** The members of some groups, except built-in workloads. @param {Player} player @param {string[]} groups */
+/** The members of some groups, except built-in workloads and those that have gone. @param {Player} player @param {string[]} groups */
 export const externalMembers = (player, groups) =>
   groups
     .flatMap((group) =>
-      rosterOf(player.get, group).map(({ id, client }) => {
+      rosterOf(player.get, group).flatMap(({ id, client }) => {
         /** @type {string[]} */ const owned = player.get(`group/${group}/owned`)?.[id] ?? [];
         const party = connectedMember(player.get, group, id);
+        if (party && isDisconnected(party)) return [];
         const member = party ? clientFor(player, party) : clientOf(player, client);
         return { ...member, group, owned, positions: party?.positions ?? null };
       }),

@@ -3,8 +3,9 @@
 
 import { are, count, listed, SECOND, seconds } from "../format.js";
 import { sum } from "../model/arrays.js";
+import { disconnectedMembers } from "../model/parties.js";
 import { recoveryText } from "../model/restarts.js";
-import { isStaleLeader } from "../model/state.js";
+import { isStaleLeader, topicOf } from "../model/state.js";
 import { doomedCount, lostCount } from "./overview-model.js";
 
 /** @typedef {import("./overview-model.js").Overview} Overview */
@@ -111,6 +112,19 @@ function noController(overview) {
   };
 }
 
+/** @param {Player} player @param {string} topic @returns {Headline | undefined} */
+function abandonedPartitions({ get }, topic) {
+  for (const { group, partitions } of disconnectedMembers(get)) {
+    const owned = partitions.filter((name) => topicOf(name) === topic);
+    if (owned.length)
+      return {
+        text: `A member of ${group} has disconnected, but still owns ${listed(owned, 3)}.`,
+        detail: "It did not leave the group, so no other member takes over until its session times out.",
+      };
+  }
+  return undefined;
+}
+
 /** @param {Overview} overview @param {Scene} scene @returns {Headline} */
 function working({ topic, brokers, controllers, producers, consumers, partitions, troubleOf }, { session, player }) {
   const everyone = [...brokers, ...controllers, ...[...producers, ...consumers].map((client) => client.name)];
@@ -126,6 +140,8 @@ function working({ topic, brokers, controllers, producers, consumers, partitions
       : "A record is committed when every in-sync replica has it. Only then can consumers read it.";
   const action = session.editor && session.marks.findLast((mark) => mark.t <= player.time);
   if (action?.kind === "step" && player.time - action.t < ACTION_SHOWN) return { text: `You ${action.text}.`, detail };
+  const abandoned = abandonedPartitions(player, topic);
+  if (abandoned) return abandoned;
   const tight = partitions.find(
     ({ isr, nodes, minIsr }) => isr.length === minIsr && 1 < minIsr && minIsr < nodes.length,
   );
