@@ -36,13 +36,13 @@ function withEdits(choice) {
   return { ...choice, target: side, options: { ...choice.options, ...options } };
 }
 
-/** One field for each option of the offered faults. @param {FaultChoice[]} faults @param {string} target @param {() => void} redraw */
+/** One field for each option of the offered faults. All but the duration are folded. @param {FaultChoice[]} faults @param {string} target @param {() => void} redraw */
 function optionFields(faults, target, redraw) {
   const options = Map.groupBy(
     faults.flatMap((choice) => Object.entries(editableOf(choice))),
     ([name]) => name,
   );
-  return [...options].map(([name, defaults]) => {
+  const fields = [...options].map(([name, defaults]) => {
     const values = new Set(defaults.map(([, value]) => String(value || "until healed")));
     const oninput = (/** @type {Event} */ event) => {
       edited[name] = /** @type {HTMLInputElement} */ (event.target).value.trim();
@@ -56,8 +56,13 @@ function optionFields(faults, target, redraw) {
       placeholder,
       oninput,
     };
-    return h("label", {}, `${capitalize(name)} `, h("input", props));
+    return { name, field: h("label", {}, `${capitalize(name).replaceAll("-", " ")} `, h("input", props)) };
   });
+  const folded = fields.flatMap(({ name, field }) => (name === "for" ? [] : field));
+  return [
+    fields.find(({ name }) => name === "for")?.field,
+    folded.length > 0 && h("details", {}, h("summary", {}, "Other options"), h("div.folded", {}, folded)),
+  ];
 }
 
 /** @param {FaultChoice} choice */
@@ -162,7 +167,7 @@ function showAllFaults(session, target, api, catalogue) {
       targets.map((name) => button(name, () => changeTarget(name), "tab", { "aria-pressed": String(name === target) })),
     ),
     h(
-      "div.row.options",
+      "div.options",
       {},
       optionFields(faults, target, () => showAllFaults(session, target, api, catalogue)),
     ),

@@ -47,7 +47,11 @@ export function emptyCluster(session) {
         button("New topic", () => createTopic(session), "outline", { disabled }),
       ),
       offer("Your own client", "Any Kafka client can connect.", [
-        h("code.card", {}, `bootstrap.servers=${session.player.head.bootstrap}`),
+        h(
+          "code.card",
+          {},
+          `bootstrap.servers=${session.player.head.bootstrap}`.split(/(?<=[=,])/).map((part) => [part, h("wbr", {})]),
+        ),
       ]),
     ),
   };
