@@ -117,6 +117,13 @@ def test_member_that_joined_after_a_report_is_disconnected_only_if_the_next_lack
     assert page.listed(2) == ["member disconnected"]
 
 
+def test_member_that_is_shutting_down_does_not_become_a_consumer_without_a_group(page):
+    page.assign(m1=["orders-0"])
+    page.listed(0, heartbeats(PYTHON, 1, "m1"), reader(PYTHON, 2))
+    page.assign()
+    assert page.listed(1, reader(PYTHON, 2)) == ["idle"]
+
+
 def test_evicted_member_does_not_become_a_consumer_without_a_group(page):
     connections = heartbeats(PYTHON, 1, "m1"), replace(reader(PYTHON, 2), is_fetching=False)
     page.assign(m1=["orders-0"])

@@ -87,10 +87,15 @@ def connected_clients(
     unclaimed = [connection for connection in connections if connection.fetched]
     _claim(in_groups, unclaimed, fetches_for)
     _claim(in_groups, unclaimed, lambda reader, _member: not reader.is_fetching or was_members(reader))
-    # A member that was evicted while it was frozen or busy keeps its connections, but no longer fetches on them.
-    former_members = {connection.origin for connection in connections if any(connection.membership)}
-    former_members -= {member.origin for member in members if member.origin}
-    without_group = [reader for reader in unclaimed if reader.is_fetching or reader.origin not in former_members]
+    have_joined = {connection.origin for connection in connections if any(connection.membership)}
+    are_members = {member.origin for member in members}
+
+    def is_of_former_member(reader: OpenConnection) -> bool:
+        """A member keeps its connections while it shuts down, and after it was evicted for being frozen or busy."""
+        was_evicted = reader.origin in have_joined and not reader.is_fetching
+        return reader.origin not in are_members and (was_members(reader) or was_evicted)
+
+    without_group = [reader for reader in unclaimed if not is_of_former_member(reader)]
     clients += [*in_groups, *_across_brokers("consumer", without_group, lambda _reader: None)]
     explained = {client.origin for client in clients}
     explained |= {connection.origin for client in in_groups for connection in client.connections}
