@@ -22,6 +22,9 @@ _AFTERWARDS_MS = 20_000
 _PAUSE_MAX_MS = 60_000
 """Longer pauses between faults are shortened, so that an afternoon of experiments replays in minutes."""
 
+_LAYOUT_VERBS = ("create-topic", "add-partitions", "reassign")
+"""The file has the topics as these steps left them, so a run would reject the steps or find nothing to do."""
+
 _WORKLOAD_TOPICS_MAX = 3
 _OMISSION = "# Left out: "
 """The page lists the comments that begin with this."""
@@ -71,7 +74,7 @@ def live_scenario(name: str, state: Mapping[str, Any], steps: Sequence[str] = ()
     brokers, controllers = (
         [node["name"] for node in known["nodes"] if role in node["roles"]] for role in ("broker", "controller")
     )
-    racks = {broker: state.get(f"node/{broker}/rack") for broker in brokers}
+    is_combined = not set(brokers).isdisjoint(controllers)
     faults = [] if steps else send_command(name, "fault-history")
     history, last_ms = _given_steps(steps) if steps else _steps(faults)
     topics = _topics(name, state) or {"orders": {"partitions": 1, "replication-factor": min(3, len(brokers))}}
@@ -80,11 +83,9 @@ def live_scenario(name: str, state: Mapping[str, Any], steps: Sequence[str] = ()
         "name": "by-hand",
         "duration": f"{round((last_ms + _AFTERWARDS_MS) / 1000)}s",
         "cluster": {
-            "brokers": [{"id": one, "rack": rack} for one, rack in racks.items()]
-            if all(racks.values())
-            else len(brokers),
-            "controllers": len(controllers),
-            "combined": not set(brokers).isdisjoint(controllers),
+            "brokers": _nodes(brokers, state),
+            "controllers": len(controllers) if is_combined else _nodes(controllers, state),
+            "combined": is_combined,
             "profile": known["profile"],
             "topics": topics,
         },
@@ -104,12 +105,26 @@ def live_scenario(name: str, state: Mapping[str, Any], steps: Sequence[str] = ()
     return scenario
 
 
+def _nodes(names: Sequence[str], state: Mapping[str, Any]) -> int | list[dict[str, str]]:
+    """Return a count if the nodes are numbered from 1 and have no rack, and otherwise a list."""
+    racks = {name: state.get(f"node/{name}/rack") for name in names}
+    has_no_gaps = {name[1:] for name in names} == {str(number) for number in range(1, len(names) + 1)}
+    if has_no_gaps and not any(racks.values()):
+        return len(names)
+    return [{"id": name, "rack": rack} if rack else {"id": name} for name, rack in racks.items()]
+
+
 def _add_step(scenario: LiveScenario, step: dict[str, Any], clients: dict[str, Any]) -> None:
     """Add a step with the workloads that it targets, or else note why it cannot be added."""
     document = scenario.document
     extended = document | {"clients": document["clients"] | clients, "steps": [*document["steps"], step]}
     if "add-broker" in step:
         scenario.omissions.append(f"Adding {step['add-broker']}. It is part of the cluster from the start.")
+        return
+    if verb := next((verb for verb in _LAYOUT_VERBS if verb in step), None):
+        scenario.omissions.append(
+            f"The step {step['id']}, {verb}. The topics have their present layout from the start."
+        )
         return
     try:
         make_plan(extended)
@@ -130,7 +145,7 @@ def _general_omissions(
         yield f"Traffic in {', '.join(unused)}. Only {_WORKLOAD_TOPICS_MAX} topics get a workload."
     if any(later - earlier > _PAUSE_MAX_MS for earlier, later in pairwise(_change_times(faults))):
         yield "Pauses between faults beyond one minute."
-    yield "Existing records, broker configs and security settings."
+    yield "Existing records, committed offsets, broker configs and security settings."
 
 
 def _change_times(faults: Sequence[Mapping[str, Any]]) -> list[int]:
