@@ -1,6 +1,7 @@
 // The page's one popup menu. It lists choices beside the control that opened it.
 
 import { button, byId, h, patch } from "../draw/dom.js";
+import { clamp } from "../model/arrays.js";
 
 /** @typedef {{text: string, hint?: string, style?: string, command?: string, run(): unknown}} MenuItem */
 
@@ -56,9 +57,9 @@ export function showMenu(event, title, ...content) {
   const fitsLeft = anchor && anchor.height > 30 && anchor.left > menu.offsetWidth + 30;
   const left = !anchor ? menu.offsetLeft : fitsLeft ? anchor.left - menu.offsetWidth - 22 : anchor.left;
   const top = !anchor ? menu.offsetTop : fitsLeft ? anchor.top : anchor.bottom + 6;
-  // In CSS, the limits also hold after the window is resized.
+  // In CSS, the limit also holds after the window is narrowed.
   menu.style.left = `clamp(8px, ${left}px, 100vw - ${menu.offsetWidth + 8}px)`;
-  menu.style.top = `clamp(8px, ${top}px, 100dvh - ${menu.offsetHeight + 8}px)`;
+  menu.style.top = `${clamp(top, 8, innerHeight - menu.offsetHeight - 8)}px`;
   if (menu.contains(document.activeElement) && document.activeElement instanceof HTMLInputElement) return;
   /** @type {HTMLElement | null} */ (menu.querySelector(ITEMS))?.focus();
 }

@@ -149,7 +149,7 @@ export function openSend(brokers, topic, warning, original) {
         "div.row",
         {},
         h(
-          "div.grow",
+          "div.grow.unbroken",
           {},
           button("Add a header", () => setHeaders([...headers, headerOf("")]), "link"),
         ),

@@ -39,7 +39,7 @@ export function openCreate(brokers, show) {
     fields: () => [
       labelled("Name", input(form, "name", { required: true })),
       h(
-        "div.row",
+        "div.row.spaced",
         {},
         labelled("Partitions", input(form, "partitions", COUNT)),
         labelled("Replicas", input(form, "replicas", COUNT)),

@@ -421,9 +421,11 @@ export const groupView = {
     }
     const extent = 36 + Math.max(1, drawn.length) * pitch;
     const bottom = Math.max(extent, drawMembers(d, scene, group, logs, extent));
+    const log = d.sharedLegend ? undefined : drawn[0]?.log;
+    const newest = epochStyle(log ? epochAt(log, log.end - 1) : 0);
     const height = d.legend(bottom, {
-      "before the committed offset": "e0 dim",
-      "not committed by the group yet": "e0",
+      "before the committed offset": `${newest} dim`,
+      "not committed by the group yet": newest,
       [group.external ? "fetched twice" : "processed twice"]: repeatStyle(group.external),
       ...(drawn.some((row) => row.redone.total) && { "processed again after an abort": "refetched" }),
       skipped: "removed",
