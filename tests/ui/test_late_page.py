@@ -268,3 +268,6 @@ def test_early_and_late_pages_list_the_clients_that_come_and_go(tmp_path, monkey
         expect(page.locator("#stage text", has_text="rdkafka").and_(page.locator(".inert"))).to_have_count(1)
         expect(page.locator("#headline")).to_contain_text("A member of billing has disconnected")
         expect(page.locator("#stage")).not_to_contain_text("console-")
+        page.evaluate("session.show('group', 'billing')")
+        expect(page.locator("#stage")).to_contain_text("disconnected at")
+        expect(page.locator("#headline")).not_to_contain_text("skipped")

@@ -42,7 +42,7 @@ type ShareState = {
   until?: number;
   is_last?: boolean;
 };
-type Member = { id: string; label: string; client: Client; problem: string; since: number };
+type Member = { id: string; label: string; client: Client; problem: string; since: number | null };
 type Batch = Offsets & {
   t: number;
   epoch: number;

@@ -78,6 +78,34 @@ export function isMemberDisconnected(get, group, id) {
 export const memberPosition = (get, group, id, partition) =>
   get(connectedMember(get, group, id)?.positions[partition] ?? "") ?? undefined;
 
+/**
+ * The last report that listed a running client, and the change that ended it. Null if there was none before the playhead.
+ * @param {Player} player @param {(party: Connected) => boolean} matches
+ */
+function lastSeen(player, matches) {
+  const reports = player.history("connected").filter(({ index }) => index <= player.at);
+  /** @param {Connected[] | null} parties */
+  const find = (parties) => parties?.find((party) => !isDisconnected(party) && matches(party));
+  const last = reports.findLastIndex(({ value }) => find(value));
+  const party = find(reports[last]?.value);
+  return party && reports[last + 1] ? { party, ended: reports[last + 1] } : null;
+}
+
+/** When a member disconnected. Null if that was before the page opened. @param {Player} player @param {string} group @param {string} id */
+export const disconnectedAt = (player, group, id) =>
+  lastSeen(player, (party) => party.group === group && party.member === id)?.ended.t ?? null;
+
+/**
+ * The last fetch offset of a partition's former reader, from its own connection. The trace cannot attribute fetches
+ * when consumers share a client ID. Undefined if the page did not see it, or the group has fetched since.
+ * @param {Player} player @param {string} group @param {string} partition @returns {number | undefined}
+ */
+export function formerPosition(player, group, partition) {
+  const seen = lastSeen(player, (party) => party.group === group && partition in party.positions);
+  if (!seen || (player.change(`cursor/${partition}/${group}`)?.index ?? 0) > seen.ended.index) return undefined;
+  return player.change(seen.party.positions[partition], seen.ended.index - 1)?.value ?? undefined;
+}
+
 /** A live page counts only what it has seen. Empty for a whole run. @param {Player} player */
 export const sinceText = ({ head }) =>
   head.opened_ms ? ` since ${new Date(head.opened_ms).toTimeString().slice(0, 8)}` : "";

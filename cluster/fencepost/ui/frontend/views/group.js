@@ -5,7 +5,7 @@ import { h, table } from "../draw/dom.js";
 import { cleanupLegend, crossPath, epochStyle, textWidth } from "../draw/drawing.js";
 import { are, capitalize, count, duration, listed, naturalOrder, number, SECOND, seconds, shorten } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
-import { isMemberDisconnected, memberPosition, sinceText } from "../model/parties.js";
+import { disconnectedAt, formerPosition, isMemberDisconnected, memberPosition, sinceText } from "../model/parties.js";
 import {
   absenceAt,
   blockingFault,
@@ -89,7 +89,9 @@ function groupOf({ player, get, focus }) {
       const fault = blockingFault(faultsOf(get), name, coordinator);
       const hasLeft = (isMemberDisconnected(get, focus, id) ?? client.isGone) && isUp(get, coordinator);
       const problem = !client.up ? client.state : fault ? "unreachable" : hasLeft ? "disconnected" : "";
-      const since = fault?.since ?? player.change(`client/${name}/${client.up ? "brokers" : "state"}`)?.t ?? 0;
+      const changed = player.change(`client/${name}/${client.up ? "brokers" : "state"}`)?.t ?? 0;
+      const since =
+        fault?.since ?? (isMemberDisconnected(get, focus, id) ? disconnectedAt(player, focus, id) : changed);
       return { id, label, client, problem, since };
     })
     .sort((a, b) => naturalOrder(a.label, b.label));
@@ -97,13 +99,17 @@ function groupOf({ player, get, focus }) {
     const progress = progressOf(get, focus, name);
     const { id, is_revoking: isRevoking = false } = get(`owner/${name}/${focus}`) ?? {};
     const owner = members.find((member) => member.id === id);
-    const { position, committed } = progress;
+    const { committed } = progress;
     const isAbandoned = owner ? Boolean(owner.problem) : !members.length;
+    const hasLostReader = isAbandoned && (!owner || isMemberDisconnected(get, focus, id));
+    const traced = owner && hasLostReader ? null : progress.position;
+    const position = (hasLostReader ? formerPosition(player, focus, name) : undefined) ?? traced;
     return {
       name,
       owner,
       isRevoking,
       ...progress,
+      position,
       /** Records that the next owner will repeat (positive) or skip (negative). */
       gap: isAbandoned && position !== null && committed !== null ? position - committed : 0,
       repeated: rangesAt(get, `repeated/${name}/${focus}`),
@@ -342,11 +348,12 @@ function drawMembers(d, { player, session, narrow }, { members, former, rows, st
       );
       continue;
     }
-    d.text(0, y + 29, `${problem} at ${seconds(since - player.zero, 1)} s`, "small bold fault halo");
+    const when = since === null ? "" : ` at ${seconds(since - player.zero, 1)} s`;
+    d.text(0, y + 29, problem + when, "small bold fault halo");
     const timeout = player.get(`client/${client.name}/session-timeout`) ?? 0;
-    if (timeout > player.time - since) {
+    if (since !== null && timeout > player.time - since) {
       d.meter(0, y + 33, 150, (player.time - since) / timeout);
-      d.text(0, y + 50, `session ends within ${duration(since + timeout - player.time)}`, "tiny soft");
+      d.text(0, y + 50, `session ends within ${duration(since + timeout - player.time)}`, "tiny soft halo");
     }
   }
   for (const [i, client] of gone.entries()) {
