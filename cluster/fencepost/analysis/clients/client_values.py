@@ -22,11 +22,13 @@ _RECORDED_LATENCY_MS_MIN = 1000
 
 
 def _observed(state: ClusterState, name: str) -> list[ObservedClient]:
+    """Return what brokers saw of the client IDs that a name means, except for those of earlier tests."""
     present = (client for client in state.observed.values() if client.is_current or client.connections)
     return [client for client in present if client.name == name or name in client.owners]
 
 
 def _sources(state: ClusterState, name: str) -> Sequence[WorkloadReport | ObservedClient]:
+    """Return the counts to use for a name: a workload's own report, or else those of the brokers."""
     return [state.client(name)] if state.reports_itself(name) else _observed(state, name)
 
 

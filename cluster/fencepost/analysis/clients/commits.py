@@ -62,12 +62,14 @@ class GroupCursors:
         return known
 
     def _log(self, key: TopicPartition, node: str = "") -> PartitionLog | None:
+        """Return the log that a node leads or has led in a partition, or else the partition's latest log."""
         if leading := self._timeline.leading(node, *key):
             return leading[0]
         logs = self._timeline.logs.get(key)
         return logs[-1] if logs else None
 
     def _on_operator_reset(self, traced: Traced, event: OffsetsReset) -> None:
+        """Attribute a group's latest commit to an operator, and add that commit if the coordinator did not trace it."""
         cursor = self.cursor(event.group, event.topic, event.partition)
         if cursor.commits.latest is None or cursor.commits.latest.offset != event.offset:
             self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
@@ -75,6 +77,7 @@ class GroupCursors:
         cursor.commits.latest.is_by_operator = True
 
     def _commit(self, cursor: ReadCursor, commit: LedgerCommit) -> None:
+        """Record a committed offset. One that an operator wrote also moves the group's position."""
         cursor.commits.latest, cursor.commits.removal, cursor.commits.loaded = commit, None, None
         self._committing[cursor.group][cursor] = None
         if self._keeps_details:
@@ -99,6 +102,7 @@ class GroupCursors:
             self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
+        """Note an abort in each cursor that has received uncommitted records, because it may undo the work on them."""
         if event.state != "PrepareAbort":
             return
         for cursors in self.cursors.values():
@@ -123,7 +127,7 @@ class GroupCursors:
         return reason
 
     def _on_coordinator_loaded(self, traced: Traced, event: CoordinatorLoaded) -> None:
-        """A new coordinator has only the offsets that it goes on to report."""
+        """Assume that a new coordinator has none of its groups' offsets, until it reports each one as loaded."""
         if event.topic != "__consumer_offsets" or not self._committing:
             return
         partitions = sum(key.topic == event.topic for key in self._timeline.logs)

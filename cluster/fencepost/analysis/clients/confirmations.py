@@ -27,13 +27,21 @@ class Confirmations:
         self._transactions = transactions
         self._unfinished: dict[LedgerBatch, None] = {}
         """The batches of the transactions whose caller has not learned their outcome."""
+        self._confirming: dict[str, set[str]] = {}
+        """By simulated machine: the client IDs of the producers that confirm their batches. Empty stands for any."""
         self.handlers: Handlers = {TransactionFinished.kind: self._on_finished, PhaseBegan.kind: self._on_phase}
         clients.on.opened.append(self._on_opened)
         clients.histories.match_batch = self._match_batch
 
     def _on_opened(self, client: Client) -> None:
         if client.host and client.role == "producer":
-            self._writes.recorded.setdefault(client.host, set()).add(client.stated_id)
+            self._confirming.setdefault(client.host, set()).add(client.stated_id)
+            self._writes.awaits_confirmation = self._awaits_confirmation
+
+    def _awaits_confirmation(self, batch: LedgerBatch, client_id: str) -> bool:
+        """Whether a batch is from a simulated producer with a history, which is trusted over the broker's response."""
+        client_ids = self._confirming.get(batch.host, ())
+        return client_id in client_ids or "" in client_ids
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         if event.phase == "test":
@@ -44,11 +52,13 @@ class Confirmations:
                     self._writes.withdraw(batch)
 
     def _on_finished(self, traced: Traced, event: TransactionFinished) -> None:
+        """Stop tracking the batches of a transaction once its caller knows the outcome."""
         if event.outcome != "unknown" and (producer := self._histories.instances.get(traced.node)):
             while producer.transaction:
                 self._unfinished.pop(producer.transaction.popitem()[0], None)
 
     def _match_batch(self, send: Send) -> None:
+        """Confirm the batch of a send that succeeded, or withdraw the acknowledgement of one that failed."""
         if send.has_failed:
             self._withdraw_unseen_response(send)
         elif batch := self._acknowledged_batch(send):
@@ -70,6 +80,7 @@ class Confirmations:
         return max(with_checksum or own, key=lambda batch: batch.responded_us, default=None)
 
     def _withdraw_unseen_response(self, send: Send) -> None:
+        """Withdraw the acknowledgement that a real broker sent for a send whose caller never learned the outcome."""
         producer = send.producer
         if producer.is_simulated or send.outcome != "unknown" or send.checksum < 0:
             return

@@ -110,7 +110,9 @@ class RecordRange(Struct):
         change = self.change
         if change is None or not change.offset <= self.first < change.previous:
             return False
-        return change.is_new_owner or not change.is_by_other or change.cause not in ("seek", "refetch")
+        is_unexplained = change.cause in ("seek", "refetch")
+        may_be_other_reader = change.is_by_other and is_unexplained and not change.is_new_owner
+        return not may_be_other_reader
 
 
 class Owner(Struct, frozen=True):
@@ -246,9 +248,10 @@ class ReadCursor(Struct, eq=False):
 
     def may_be_member(self, connection: ObservedConnection) -> bool:
         """Whether a connection can belong to one of the partition's owners, as far as its host shows."""
-        return not (self.ownership.hosts and connection.machine) or not self.ownership.hosts.isdisjoint(
-            ("", connection.machine)
-        )
+        hosts = self.ownership.hosts
+        if not hosts or "" in hosts or not connection.machine:  # one of the machines is not known
+            return True
+        return connection.machine in hosts
 
     def is_owned_elsewhere(self, connection: ObservedConnection) -> bool:
         """Whether the partition's owner is known to be on another machine than a connection."""
@@ -270,7 +273,7 @@ class ReadCursor(Struct, eq=False):
         self.deliveries, self.redeliveries, self.repeats, self.changes, self.first_reports = [], [], [], [], []
 
     def set_position(self, change: PositionChange, log: PartitionLog) -> None:
-        """Set the position."""
+        """Record a jump of the position. The first one also sets where the group started."""
         self.changes.append(change)
         if self.first_change is None:
             self.first_change = change
@@ -298,23 +301,30 @@ class ReadCursor(Struct, eq=False):
                 return run
         return None
 
-    def unprocessed_predecessor(self, run: RecordRange, offset: int) -> RecordRange | None:
-        """Return the fetch of an unprocessed, lost record at an offset.
+    def unprocessed_predecessor(self, fetch: RecordRange, offset: int) -> RecordRange | None:
+        """Return the delivery of an unprocessed record that another leader had appended at an offset of a fetch.
 
-        If its successor was fetched twice, that explains two reports, unless the first may have been for the lost one.
+        A report names only the offset, so it may be for that lost record.
         """
-        others = [
-            leader for leader, offsets in self.delivered.items() if leader is not run.appender and offset in offsets
+        other_leaders = [
+            leader for leader, offsets in self.delivered.items() if leader is not fetch.appender and offset in offsets
         ]
-        if not others:
+        if not other_leaders:
             return None
+        # Two fetches of the newer record explain two reports, unless the first may have been for the lost record.
         is_fetched_again = any(
-            again.appender is run.appender and offset in again.offsets for again in self.redeliveries
+            again.appender is fetch.appender and offset in again.offsets for again in self.redeliveries
         )
         if is_fetched_again and offset not in self.ambiguity.possible_skips:
             return None
-        fetches = (fetch for fetch in reversed(self.deliveries) if fetch.appender in others and offset in fetch.offsets)
-        return next((fetch for fetch in fetches if offset not in self.processed[fetch.appender]), None)
+        for other in reversed(self.deliveries):
+            if (
+                other.appender in other_leaders
+                and offset in other.offsets
+                and offset not in self.processed[other.appender]
+            ):
+                return other
+        return None
 
     def process(
         self, appender: Leadership, offset: int, time_us: int, client: str, change: PositionChange | None
@@ -356,6 +366,7 @@ def offsets_of(runs: Iterable[RecordRange], appender: Leadership, offsets: range
 
 
 def _extend(runs: list[RecordRange], run: RecordRange) -> None:
+    """Append a range, or merge it into the last one if it continues that with the same leader, client and cause."""
     last = runs[-1] if runs else None
     if (
         last

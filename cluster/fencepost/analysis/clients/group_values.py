@@ -32,10 +32,14 @@ def _of_earlier_tests(state: ClusterState, group: ObservedGroup) -> set[TopicPar
     """
     if not group.ends_at_mark:
         return set()
-    ends = group.ends_at_mark.items()
-    unwritten = {key for key, end in ends if key not in state.partitions or state.partitions[key].committed.end == end}
-    idle = unwritten.difference(*map(parse_partitions, group.owned.values()))
-    used = {key.topic for key in (*group.ever_assigned, *group.committed) if key not in idle}
-    if not used and not total(state, "sent"):
+    unwritten = {
+        key
+        for key, end_at_mark in group.ends_at_mark.items()
+        if key not in state.partitions or state.partitions[key].committed.end == end_at_mark
+    }
+    assigned = {key for partitions in group.owned.values() for key in parse_partitions(partitions)}
+    idle = unwritten - assigned
+    used_topics = {key.topic for key in (*group.ever_assigned, *group.committed) if key not in idle}
+    if not used_topics and not total(state, "sent"):
         return set()
-    return {key for key in idle if key.topic not in used}
+    return {key for key in idle if key.topic not in used_topics}

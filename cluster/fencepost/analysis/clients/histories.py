@@ -114,6 +114,7 @@ class Histories:
                 del self.instances[traced.node]
 
     def _on_faulted(self, traced: Traced, event: ClientFaulted) -> None:
+        """Interrupt the waits of the instances on a machine, or with a client ID, that a fault has paused or ended."""
         if event.state not in ("paused", *CLIENT_EXITS):
             return
         for client in self.instances.values():
@@ -123,6 +124,7 @@ class Histories:
                 self._subscribers.interrupt(client, traced.time_us, "paused" if event.state == "paused" else "exited")
 
     def _on_starting(self, traced: Traced, event: ProducerStarting) -> None:
+        """Treat the start of a producer as a call without a record, because its application waits for it too."""
         if producer := self.instances.get(traced.node):
             if event.is_ready:
                 self._end_other_call(producer, traced.time_us, "acknowledged")
@@ -161,6 +163,7 @@ class Histories:
                 notify(send)
 
     def _on_queued(self, traced: Traced, event: SendQueued) -> None:
+        """Rank a send by when its producer accepted it. The call may have blocked, and others may have passed it."""
         if send := self.sends.get((traced.node, event.serial)):
             send.checksum = max(send.checksum, event.checksum)
             if not send.outcome:
@@ -179,6 +182,7 @@ class Histories:
                 del self._unlocated[key]
 
     def _on_ended(self, traced: Traced, event: SendEnded) -> None:
+        """Give a pending send its outcome, find its batch, and notify the subscribers."""
         send = self.sends.get((traced.node, event.serial))
         if send is None or send.outcome:
             return
@@ -204,6 +208,10 @@ class Histories:
             notify(send)
 
     def _on_repeated(self, traced: Traced, event: SendRepeated) -> None:
+        """Withdraw a failed send that the application repeats, as after a full queue.
+
+        The next one continues its wait.
+        """
         for send in reversed(self._rejected):
             if (send.producer.name, send.serial) == (traced.node, event.serial):
                 self._rejected.remove(send)

@@ -20,6 +20,22 @@ _LEAVE_DELAY_US = 500_000
 """A consumer may close its connections before the coordinator has applied its request to leave."""
 
 
+def _set_owner(cursor: ReadCursor, owner: Owner) -> None:
+    """Give a partition to a member, and note whether that replaces the instance that had it."""
+    ownership, previous = cursor.ownership, cursor.ownership.owner
+    if previous is None:
+        ownership.first_assigned_us = owner.since_us
+    else:
+        # A static member keeps its ID when it restarts, so only its connections show that.
+        has_closed = cursor.connection is not None and cursor.connection.is_closed_by_client
+        is_restarted = previous.connection is not owner.connection and has_closed
+        if previous.member != owner.member or is_restarted:
+            ownership.replaced_us, ownership.has_new_owner = owner.since_us, True
+    ownership.owner, ownership.is_resuming = owner, True
+    ownership.hosts.add(owner.connection.machine)
+    cursor.is_active = True
+
+
 class Members:
     """Updates the cursors from assignments, disconnections and faults."""
 
@@ -66,7 +82,8 @@ class Members:
         connection = cursor.connection
         if connection is None or self.was_interrupted(cursor, cursor.fetched_us):
             return False
-        has_closed = connection.is_closed_by_client and (connection.closed_us or 0) < (self.end_us or 2**63)
+        closed_before_run_ended = not self.end_us or (connection.closed_us or 0) < self.end_us
+        has_closed = connection.is_closed_by_client and closed_before_run_ended
         return not has_closed or self.has_owner(cursor)
 
     def has_owner(self, cursor: ReadCursor) -> bool:
@@ -77,41 +94,35 @@ class Members:
         return bool(group.members) if owner.is_static else owner.member in group.members
 
     def _on_assigned(self, traced: Traced, event: GroupAssigned | ConsumerAssigned) -> None:
+        """Make a member the owner of its partitions, and record when its group first got each topic."""
+        now_us, group = traced.time_us, event.group
         connection = self._connections.get(traced.node, event.connection, event.client)
-        members = self._timeline.model.group(event.group).members
+        members = self._timeline.model.group(group).members
         is_static = isinstance(event, GroupAssigned) and event.member not in members
-        owner = Owner(event.member, connection, is_static, traced.time_us)
-        if not event.partitions and not self._assigned[event.group]:
-            self.idle.setdefault(event.group, traced.time_us)
-        waiting_us = self.idle.pop(event.group, traced.time_us) if event.partitions else traced.time_us
-        member_us = self._member_us.setdefault((event.group, event.member), traced.time_us)
+        owner = Owner(event.member, connection, is_static, now_us)
+        if not event.partitions and not self._assigned[group]:
+            self.idle.setdefault(group, now_us)
+        joined_us = self.idle.pop(group, now_us) if event.partitions else now_us
+        member_us = self._member_us.setdefault((group, event.member), now_us)
         for key in parse_partitions(event.partitions):
-            self.first_member_us.setdefault((event.group, key.topic), member_us)
-            self.assigned_us.setdefault((event.group, key.topic), traced.time_us)
-            self.joined_us.setdefault((event.group, key.topic), waiting_us)
-            cursor = self._cursor(event.group, *key)
-            previous = cursor.ownership.owner
-            if previous is None:
-                cursor.ownership.first_assigned_us = traced.time_us
-            else:
-                has_closed = cursor.connection is not None and cursor.connection.is_closed_by_client
-                is_restarted = previous.connection is not connection and has_closed
-                if previous.member != event.member or is_restarted:
-                    cursor.ownership.replaced_us, cursor.ownership.has_new_owner = traced.time_us, True
-            cursor.ownership.owner, cursor.ownership.is_resuming, cursor.is_active = owner, True, True
-            cursor.ownership.hosts.add(connection.machine)
-            cursor.clients[event.client] = self._assigned[event.group][cursor] = None
+            self.first_member_us.setdefault((group, key.topic), member_us)
+            self.assigned_us.setdefault((group, key.topic), now_us)
+            self.joined_us.setdefault((group, key.topic), joined_us)
+            cursor = self._cursor(group, *key)
+            _set_owner(cursor, owner)
+            cursor.clients[event.client] = None
+            self._assigned[group][cursor] = None
 
     def _on_members(self, traced: Traced, event: GroupStateChanged | ConsumerGone) -> None:
+        """Stop counting an owner as vanished if it leaves its group just after it has disconnected."""
         for cursor in self._assigned[event.group]:
-            is_recent = (
-                cursor.ownership.vanished_us is not None
-                and traced.time_us - cursor.ownership.vanished_us < _LEAVE_DELAY_US
-            )
+            vanished_us = cursor.ownership.vanished_us
+            is_recent = vanished_us is not None and traced.time_us - vanished_us < _LEAVE_DELAY_US
             if is_recent and not self.has_owner(cursor):
                 cursor.ownership.vanished_us = None
 
     def _on_disconnected(self, traced: Traced, event: ClientDisconnected) -> None:
+        """Mark an owner as vanished if it has closed its connections to coordinator and leader without leaving."""
         closed = self._connections.get(traced.node, event.connection, event.client)
         if self.end_us is not None:
             return

@@ -25,33 +25,34 @@ def explain_offset(cursor: ReadCursor, offset: int, time_us: int) -> tuple[Chang
 def passing_event(
     cursor: ReadCursor, changes: Sequence[PositionChange], offset: int, appended_us: int
 ) -> PositionChange | LedgerCommit | None:
-    """Return the position change or commit that first took a group permanently past a record."""
-    # A former owner may still fetch from its old position, and nothing passes the record again after that.
+    """Return the position change or commit that took a group past a record for good."""
     returns_us = [change.time_us for change in changes if change.offset <= offset and change.time_us > appended_us]
-    earlier = [change for change in changes if change.time_us < appended_us]
-    if (
-        earlier
-        and not returns_us
-        and earlier[-1].cause == "seek"
-        and earlier[-1].previous <= offset < earlier[-1].offset
-    ):
-        return earlier[-1]  # it went beyond the log end, and the log grew before its next fetch
+    before_append = [change for change in changes if change.time_us < appended_us]
+    if before_append and not returns_us:
+        last = before_append[-1]
+        if last.cause == "seek" and last.previous <= offset < last.offset:
+            return last  # it went beyond the log end, and the log grew before its next fetch
+
+    # Search from the group's last return to the record. If nothing passes the record again, that return was only a
+    # former owner's fetch from its old position, so try the one before.
     for since_us in (*reversed(returns_us), appended_us):
-        jumps = (
-            change
-            for change in changes
-            if change.offset > offset and change.time_us >= since_us and change.cause != "refetch"
-        )
-        commits = (
-            commit for commit in cursor.commits.since_mark if commit.offset > offset and commit.time_us >= since_us
-        )
-        events: list[PositionChange | LedgerCommit] = [
-            event for event in (next(jumps, None), next(commits, None)) if event is not None
-        ]
-        if events:
-            return min(events, key=lambda event: event.time_us)
+        if event := _first_passing(cursor, changes, offset, since_us):
+            return event
     is_ahead = cursor.commits.latest is not None and cursor.commits.latest.offset > offset
     return cursor.commits.latest if is_ahead else None  # it was committed before the record existed
+
+
+def _first_passing(
+    cursor: ReadCursor, changes: Sequence[PositionChange], offset: int, since_us: int
+) -> PositionChange | LedgerCommit | None:
+    """Return the first jump or commit beyond an offset since a time."""
+    jumps = (change for change in changes if change.cause != "refetch")
+    jump = next((jump for jump in jumps if jump.offset > offset and jump.time_us >= since_us), None)
+    commits = cursor.commits.since_mark
+    commit = next((commit for commit in commits if commit.offset > offset and commit.time_us >= since_us), None)
+    if jump is None or commit is None:
+        return jump or commit
+    return jump if jump.time_us <= commit.time_us else commit
 
 
 def diverges_at(log: PartitionLog, offset: int, committed: int) -> bool:

@@ -59,6 +59,7 @@ class Requests:
         return next((host for host in hosts if host in self._recorded and not self._recorded[host][-1].stated_id), None)
 
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
+        """Count a Produce response, and pass it on as a send if neither a workload nor a history reports that send."""
         if event.client in self._workloads.clients:
             subject: str | None = event.client
             self._workloads.on_response(traced.time_us, event)

@@ -157,17 +157,16 @@ class LedgerShares:
                 return
             cursor = self.cursor(group, log)
         appenders = cursor.log.appenders(event.offset)
-        by_appender = [leader for leader in appenders if event.offset in cursor.records[leader].acquired]
-        if not by_appender:
+        acquired_from = [leader for leader in appenders if event.offset in cursor.records[leader].acquired]
+        if not acquired_from:
             if not cursor.has_begun_before_mark:
                 cursor.undelivered_report = event.offset
             return
-        *earlier, appender = by_appender
+        *earlier, appender = acquired_from  # there are several if the offset was reused
         delivered = (leader for leader in earlier if event.offset in cursor.records[leader].delivered)
         unreported = [leader for leader in delivered if event.offset not in cursor.records[leader].processed]
-        if (
-            unreported and event.offset in cursor.records[appender].processed
-        ):  # a member may have worked on a lost record
+        is_second_report = event.offset in cursor.records[appender].processed
+        if is_second_report and unreported:  # a member may have worked on a lost record
             appender, cursor.possible_repeat = unreported[-1], event.offset
         records = cursor.records[appender]
         if event.offset in records.processed:
@@ -176,7 +175,8 @@ class LedgerShares:
             cursor.first_reports.append(Report(appender, event.offset, time_us))
         records.processed.add(event.offset, event.offset + 1)
 
-    def _at(self, traced: Traced, event: ShareEvent | ShareRecordsFetched) -> ShareCursor | None:
+    def _active_cursor(self, traced: Traced, event: ShareEvent | ShareRecordsFetched) -> ShareCursor | None:
+        """Return the cursor that a leader's event is about, and note that its group is active."""
         leading = self._timeline.leading(traced.node, event.topic, event.partition)
         if leading is None:
             return None
@@ -189,7 +189,7 @@ class LedgerShares:
         self, traced: Traced, event: ShareRecordsAcquired | ShareRecordsAcknowledged | ShareRecordsFetched
     ) -> Iterator[tuple[ShareCursor, Leadership, range]]:
         """Split an event's offsets by the leaders that appended them."""
-        cursor = self._at(traced, event)
+        cursor = self._active_cursor(traced, event)
         leading = self._timeline.leading(traced.node, event.topic, event.partition)
         if cursor is None or leading is None:
             return
@@ -206,7 +206,8 @@ class LedgerShares:
             self.subscribed_us.setdefault((event.group, partition.rpartition("-")[0]), traced.time_us)
 
     def _on_loaded(self, traced: Traced, event: SharePartitionLoaded) -> None:
-        cursor = self._at(traced, event)
+        """Drop all locks when a new leader loads the group's state of a partition."""
+        cursor = self._active_cursor(traced, event)
         if cursor is None or event.leader_epoch < cursor.leader_epoch:
             return
         for offset, lock in cursor.locks.items():  # locks are not stored, and neither is the attempt that they are for
@@ -218,7 +219,8 @@ class LedgerShares:
         self._on_start_offset(traced, event)
 
     def _on_start_offset(self, traced: Traced, event: SharePartitionLoaded | ShareStartOffsetStored) -> None:
-        cursor = self._at(traced, event)
+        """Record a group's start offset, unless a former leader reports it, and release the locks below it."""
+        cursor = self._active_cursor(traced, event)
         if cursor is None or event.leader_epoch < cursor.leader_epoch:
             return
         cursor.leader_epoch = event.leader_epoch
@@ -229,6 +231,7 @@ class LedgerShares:
         cursor.locks = {offset: lock for offset, lock in cursor.locks.items() if offset >= event.start_offset}
 
     def _on_acquired(self, traced: Traced, event: ShareRecordsAcquired) -> None:
+        """Lock records for a member, and note whether this delivery is their last."""
         for cursor, appender, offsets in self._by_appender(traced, event):
             self._acquired_at[event.group, event.topic, event.partition] = cursor
             if cursor.first_start is None:
@@ -255,6 +258,10 @@ class LedgerShares:
                 cursor.deliveries_us.append((traced.time_us, len(offsets) - len(again)))
 
     def _on_acknowledged(self, traced: Traced, event: ShareRecordsAcknowledged) -> None:
+        """Apply a member's decision about its records, when the leader receives it.
+
+        Any but `renew` ends their locks.
+        """
         if event.is_confirmed:
             return
         for cursor, appender, offsets in self._by_appender(traced, event):
@@ -274,7 +281,7 @@ class LedgerShares:
                 records.accepted.add(offsets.start, offsets.stop)
 
     def _on_session_closed(self, traced: Traced, event: ShareSessionClosed) -> None:
-        if cursor := self._at(traced, event):
+        if cursor := self._active_cursor(traced, event):
             for offset in [at for at, lock in cursor.locks.items() if lock.member == event.member]:
                 cursor.records[cursor.locks.pop(offset).appender].unanswered.pop(offset, None)
 

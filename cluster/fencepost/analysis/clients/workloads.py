@@ -93,6 +93,7 @@ class Workloads:
         self._topics[traced.node] = event.writes
 
     def _on_blocked(self, traced: Traced, event: WorkloadBlocked) -> None:
+        """Add a pending send without a record for a call that blocks, as it does while it waits for metadata."""
         producer = self.client(traced.node, traced.time_us)
         if event.what != COMMIT and _BLOCKED_CALL not in producer.pending:
             partition = partition_key(self._topics.get(traced.node, ""), ANY_PARTITION)
@@ -113,6 +114,7 @@ class Workloads:
             self._subscribers.interrupt(client, traced.time_us, "paused" if event.state == "paused" else "exited")
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
+        """Add a pending send. If its call had blocked, its wait began with that."""
         now_us = called_us = traced.time_us
         producer = self.clients.get(traced.node) or self.client(traced.node, now_us)
         waiting_us = now_us
@@ -123,7 +125,7 @@ class Workloads:
         producer.pending[event.value] = send
         if self._keeps_details:
             self._unlocated[event.value] = send
-        if producer.transactional_id:
+        if producer.transactional_id:  # its outcome comes with the transaction's end, so only brokers show its own wait
             if self._is_seen_by_brokers(producer.name):
                 self._unanswered[producer.name, send.partition].append(send)
             else:
@@ -167,6 +169,7 @@ class Workloads:
             notify(send)
 
     def _on_transaction_decided(self, traced: Traced, event: TransactionDecided) -> None:
+        """Restart the waits of a transaction's idle sends, because their workload now waits for its end."""
         self._ending.add(traced.node)
         for send in self.client(traced.node, traced.time_us).pending.values():
             if send.waiting_us is None:

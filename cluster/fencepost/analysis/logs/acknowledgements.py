@@ -92,27 +92,30 @@ class Acknowledgements:
         return [] if log is None or log not in self._by_log else self._lost(log, elected)
 
     def _lost(self, log: PartitionLog, elected: EpochRuns | None = None) -> list[LostRange]:
+        """Return the acknowledged records that a log no longer has, or whose committed transaction it has lost."""
         acked = self._by_log[log]
         missing = {
             leader: offsets - log.surviving(leader, elected) - acked.aborted_offsets[leader]
             for leader, offsets in acked.acknowledged.items()
         }
         self._remove_other_attempts(log, missing, elected)
-        discarded = []
+
+        # A batch in a transaction can be lost although it is in the log, and absent without being lost yet.
+        never_appended = []
         for batch in acked.unsettled_batches():
             first, end = batch.offsets.start, batch.offsets.stop
             is_lost = self._transactions.absence(batch, is_final=self._is_final) == "gone"
             if batch.is_discarded:
                 if is_lost:
-                    discarded.append(LostRange(batch.leader.epoch, first, end))
+                    never_appended.append(LostRange(batch.leader.epoch, first, end))
             elif batch.leader not in missing:
                 continue
             elif is_lost or (self._is_final and self._transactions.has_lost_marker(batch)):
                 missing[batch.leader] |= acked.acknowledged[batch.leader].within(first, end)
             elif self._transactions.is_undecided(batch):
                 missing[batch.leader].remove(first, end)
-        found = [LostRange(leader.epoch, gap.start, gap.stop) for leader, gaps in missing.items() for gap in gaps]
-        return found + discarded
+        dropped = [LostRange(leader.epoch, gap.start, gap.stop) for leader, gaps in missing.items() for gap in gaps]
+        return dropped + never_appended
 
     def _remove_other_attempts(
         self, log: PartitionLog, missing: dict[Leadership, Ranges], elected: EpochRuns | None
@@ -166,7 +169,7 @@ class Acknowledgements:
         self._timeline.compact()
 
     def _settle(self, acked: _AcknowledgedOffsets, producer_id: int) -> None:
-        """Evaluate a producer's unsettled batches."""
+        """Count a producer's unsettled batches that are now aborted, and stop tracking those and the committed ones."""
         unsettled = []
         for batch in acked.unsettled.pop(producer_id, ()):
             if self._transactions.absence(batch, is_final=self._is_final) == "aborted":
@@ -194,6 +197,10 @@ class Acknowledgements:
         self._timeline.model.observed[batch.event.client].aborted += count
 
     def _on_response(self, batch: LedgerBatch) -> None:
+        """Count a batch whose acknowledgement was sent or confirmed, or stop counting one that was withdrawn.
+
+        The offsets of a workload's batch are not added here, because the workload reports each record itself.
+        """
         event, log = batch.event, batch.log
         client = self._timeline.model.observed[event.client]
         is_observed = self._writes.is_observed(event.client, event.topic)
@@ -210,7 +217,7 @@ class Acknowledgements:
             acked.unsettled.setdefault(event.producer_id, []).append(batch)
             if self._transactions.marker(batch) is not None:  # the response was late
                 self._settle(acked, event.producer_id)
-        if batch.leader is not log.leaders[-1]:
+        if batch.leader is not log.leaders[-1]:  # a former leader's records may be lost already
             self.changed[log.key] = None
 
     def _withdraw(self, batch: LedgerBatch) -> None:
@@ -226,11 +233,14 @@ class Acknowledgements:
         self.changed[batch.log.key] = None
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        """Add a record that a workload saw acknowledged, under the leader that appended it."""
         offset, log = event.offset, self._timeline.current(partition_key(event.topic, event.partition))
         if log is None or not (appenders := log.appenders(offset)):
             return
         acked, leader = self._by_log[log], appenders[-1]
-        if len(appenders) > 1:
+        if (
+            len(appenders) > 1
+        ):  # the offset was reused, so take the latest leader whose acknowledgement is not counted yet
             unclaimed = [appender for appender in appenders if offset not in acked.acknowledged[appender]]
             batches = filter(None, (self._writes.appended_by(appender, offset) for appender in reversed(unclaimed)))
             leader = next((batch.leader for batch in batches if batch.acknowledged_us is not None), leader)

@@ -25,7 +25,7 @@ from fencepost.client.errors import RETRIABLE
 from fencepost.protocol.records import Record
 
 _CONTENTS_KEPT = 10_000
-"""Without a history, a resend is recognized among this many batches."""
+"""In a running cluster, a resend is recognized among this many batches."""
 
 _RETRIABLE_ERRORS = frozenset(code.name for code in RETRIABLE)
 
@@ -59,7 +59,7 @@ class _Recent(Generic[A]):
             found.append(attempt)
         else:
             found = self._by_key[key] = [attempt]
-        if self._limit is not None:
+        if self._limit is not None:  # keep only the first and the latest attempts of a key, and the latest keys
             del found[RETRYABLE_BATCHES_MAX:-RETRYABLE_BATCHES_MAX]
             if len(self._by_key) > self._limit:
                 del self._by_key[next(iter(self._by_key))]
@@ -79,6 +79,7 @@ class Attempts:
         event = attempt.event
         recent = self._by_stream[event.client, event.topic, event.partition]
         candidates: list[Attempt] = []
+        # `add` returns a list that ends with this attempt. A timestamp is wrapped so that it cannot equal a checksum.
         if event.checksum:
             candidates += recent.add(event.checksum, attempt)[-RETRYABLE_BATCHES_MAX:-1]
         if event.first_timestamp >= 0:
@@ -87,14 +88,15 @@ class Attempts:
             match = compare(earlier.event, event)
             if match is Match.NONE or earlier in attempt.attempts:
                 continue
-            if not all(may_be_retry(other, attempt) for other in earlier.attempts or [earlier]):
+            earlier_attempts = earlier.attempts or [earlier]
+            if not all(may_be_retry(other, attempt) for other in earlier_attempts):
                 if match is not Match.TIMESTAMP and _is_awaited(earlier, attempt):
-                    earlier.has_twin = attempt.has_twin = True
-            elif match is Match.TIMESTAMP:
+                    earlier.has_twin = attempt.has_twin = True  # the client sent equal records on purpose
+            elif match is Match.TIMESTAMP:  # too weak to join them
                 first, second = (earlier, attempt) if _is_later(attempt, earlier) else (attempt, earlier)
                 first.possible_retries = (*first.possible_retries, second)
             elif not attempt.attempts:
-                joined = [*(earlier.attempts or [earlier]), attempt]
+                joined = [*earlier_attempts, attempt]
                 for member in joined:
                     member.attempts = joined
 
@@ -128,7 +130,10 @@ def may_be_retry(earlier: Attempt, later: Attempt) -> bool:
 
 
 def _is_awaited(earlier: Attempt, later: Attempt) -> bool:
-    """Whether the connection of a later attempt has carried, or will carry, a successful response to an earlier one."""
+    """Whether a client got, or can still get, a successful response to an earlier attempt, and so would not retry it.
+
+    That holds if the earlier attempt has not failed, and the later one came over the same connection.
+    """
     if isinstance(earlier, Rejection) or (earlier.is_failed and earlier.acknowledged_us is None):
         return False
     return earlier.connection is later.connection if isinstance(later, Rejection) else earlier.route == later.route
@@ -163,22 +168,22 @@ def is_superseded(batch: LedgerBatch) -> bool:
 
 def unanswered(retry: Attempt) -> list[LedgerBatch]:
     """Return the earlier attempts whose responses cannot have arrived, because the client retried all their records."""
+    found = []
+    for batch in appended_attempts(retry):
+        was_answered_since = batch.deduplicated_us >= retry.arrived_us
+        may_be_answered = batch.is_confirmed or batch.has_twin or was_answered_since
+        if not may_be_answered and _was_given_up_for(batch, retry) and includes_all(batch.event, retry.event):
+            found.append(batch)
+    return found
 
-    def is_earlier(batch: LedgerBatch) -> bool:
-        if isinstance(retry, Rejection):
-            if retry.led_epoch is not None and retry.led_epoch < batch.event.leader_epoch:
-                return False  # a request to a former leader can arrive after its own retry
-            return batch.connection is not retry.connection and batch.appended_us <= retry.arrived_us
-        return batch.route != retry.route and batch.event.leader_epoch <= retry.event.leader_epoch
 
-    earlier = (
-        batch for batch in appended_attempts(retry) if is_earlier(batch) and batch.deduplicated_us < retry.arrived_us
-    )
-    return [
-        batch
-        for batch in earlier
-        if not (batch.has_twin or batch.is_confirmed) and includes_all(batch.event, retry.event)
-    ]
+def _was_given_up_for(batch: LedgerBatch, retry: Attempt) -> bool:
+    """Whether a client sent a batch before another attempt, which then went over another connection or leader."""
+    if isinstance(retry, Rejection):
+        if retry.led_epoch is not None and retry.led_epoch < batch.event.leader_epoch:
+            return False  # a request to a former leader can arrive after its own retry
+        return batch.connection is not retry.connection and batch.appended_us <= retry.arrived_us
+    return batch.route != retry.route and batch.event.leader_epoch <= retry.event.leader_epoch
 
 
 def counted_elsewhere(batch: LedgerBatch, survives: Callable[[LedgerBatch], bool]) -> int:
@@ -205,10 +210,15 @@ def appended_attempts(attempt: Attempt) -> list[LedgerBatch]:
 
 
 def original_of(batch: LedgerBatch, is_visible: Callable[[LedgerBatch], bool]) -> tuple[LedgerBatch, int] | None:
-    """Return the first visible batch that this one repeats, and how many of its first records are surely copies."""
-    for others in (appended_attempts(batch), batch.equals):
-        original = next((other for other in others if other is batch or is_visible(other)), batch)
+    """Return the first visible batch that this one repeats, and how many of its first records are surely copies.
+
+    A library's retry is preferred to an application's resend. Unless the batches are identical, only their first
+    records are known to be equal.
+    """
+    for repetitions in (appended_attempts(batch), batch.equals):  # each is in order, and includes the batch itself
+        original = next((other for other in repetitions if other is batch or is_visible(other)), batch)
         if original is not batch:
             is_identical = compare(original.event, batch.event) is Match.CHECKSUM
-            return original, min(original.event.count, batch.event.count) if is_identical else 1
+            copied_records = min(original.event.count, batch.event.count) if is_identical else 1
+            return original, copied_records
     return None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from fencepost.analysis.cluster.entities import configs_by_name
 from fencepost.analysis.cluster.handlers import Handlers
@@ -17,6 +18,11 @@ _Resource = str | int
 """A topic by name, or a broker by ID."""
 
 
+class _Applied(NamedTuple):
+    time_us: int
+    metadata_offset: int
+
+
 class ConfigTimeline:
     """Every version of the dynamic configs, and when each node applied it."""
 
@@ -27,7 +33,7 @@ class ConfigTimeline:
         self._versions: list[Mapping[_Resource, Mapping[str, str]]] = [{}]
         self._times_us = [-1]
         self._offsets = [-1]
-        self._learned: dict[str, list[tuple[int, int]]] = {}  # by node: time and metadata offset
+        self._learned: dict[str, list[_Applied]] = {}  # by node
         self._resolved: dict[tuple[str, str, int], TopicSetting] = {}
         self.handlers: Handlers = {
             NodeConfigured.kind: self._on_static,
@@ -44,8 +50,9 @@ class ConfigTimeline:
         self._static[traced.node] = configs_by_name(event.configs)
 
     def _on_dynamic(self, traced: Traced, event: BrokerConfigApplied | TopicConfigApplied) -> None:
+        """Record that a node applied a change of configs. The first node to apply it adds a version."""
         values = configs_by_name(event.configs)
-        self._learned.setdefault(traced.node, []).append((traced.time_us, event.metadata_offset))
+        self._learned.setdefault(traced.node, []).append(_Applied(traced.time_us, event.metadata_offset))
         resource = event.topic if isinstance(event, TopicConfigApplied) else event.broker
         if event.metadata_offset >= self._offsets[-1] and self._versions[-1].get(resource, {}) != values:
             self._versions.append({**self._versions[-1], resource: values})
@@ -65,12 +72,19 @@ class ConfigTimeline:
         )
 
     def _versions_during(self, node: str, since_us: int, until_us: int) -> range:
+        """Return the numbers of the versions from the one that a node knew at one time to the newest at another."""
         learned = self._learned.get(node, [])
-        count = bisect_right(learned, since_us, key=lambda entry: entry[0])
-        last = bisect_right(self._times_us, until_us) - 1
-        return range(min(last, bisect_right(self._offsets, learned[count - 1][1] if count else -1) - 1), last + 1)
+        applied_count = bisect_right(learned, since_us, key=lambda change: change.time_us)
+        known_offset = learned[applied_count - 1].metadata_offset if applied_count else -1
+        known_version = bisect_right(self._offsets, known_offset) - 1
+        newest_version = bisect_right(self._times_us, until_us) - 1
+        return range(min(known_version, newest_version), newest_version + 1)
 
     def _broker(self, node: str, number: int) -> Configs:
+        """Return a broker's configs in a version.
+
+        Its dynamic ones override the cluster's defaults and its static ones.
+        """
         version = self._versions[number]
         own = version.get(self._node_ids.get(node, _CLUSTER_DEFAULT), {})
         return Configs({**self._static.get(node, {}), **version.get(_CLUSTER_DEFAULT, {}), **own})

@@ -10,7 +10,7 @@ from array import array
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterable, Iterator, MutableSequence
 from itertools import pairwise
-from typing import Any
+from typing import Any, NamedTuple
 
 from msgspec import Struct, field
 
@@ -142,7 +142,10 @@ class PartitionLog(Struct, eq=False):
         return self.restored_from.get(deletion, deletion.below)
 
     def by_appender(self, last_epoch: int, first: int, end: int) -> list[tuple[Leadership, range]]:
-        """Split the offsets of a fetch, whose last batch has an epoch, by the leaders that appended them."""
+        """Split the offsets of a fetch, whose last batch has an epoch, by the leaders that appended them.
+
+        It works backwards. Below a leader's first append, that leader's inherited log has the epoch of the next record.
+        """
         found = []
         for leader in reversed(self.leaders):
             start = max(first, leader.inherited.end)
@@ -169,14 +172,16 @@ class PartitionLog(Struct, eq=False):
 
         `elected` is the log of a replica that is about to lead.
         """
-        key = appender, len(self.leaders)
-        if key in self._surviving and elected is None:
-            return self._surviving[key]
-        logs = [leader.inherited for leader in self.leaders[self.leaders.index(appender) + 1 :]]
-        *_, held = holdings(appender.epoch, Ranges(range(END_OF_LOG)), logs if elected is None else [*logs, elected])
+        cache_key = appender, len(self.leaders)
+        if elected is None and cache_key in self._surviving:
+            return self._surviving[cache_key]
+        later_logs = [leader.inherited for leader in self.leaders[self.leaders.index(appender) + 1 :]]
+        if elected is not None:
+            later_logs.append(elected)
+        *_, held_by_last = holdings(appender.epoch, Ranges(range(END_OF_LOG)), later_logs)
         if elected is None:
-            self._surviving[key] = held
-        return held
+            self._surviving[cache_key] = held_by_last
+        return held_by_last
 
     def possession(self, appender: Leadership, offset: int) -> Iterator[tuple[Leadership, bool]]:
         """Yield the leader that appended a record and every later one, each with whether it has the record."""
@@ -233,6 +238,14 @@ class PartitionLog(Struct, eq=False):
         return self.versions[max(first - 1, 0) : end]
 
 
+class _ElrChange(NamedTuple):
+    """Eligible leader replicas were turned on or off."""
+
+    time_us: int
+    metadata_offset: int
+    is_enabled: bool
+
+
 class Timeline:
     """Built while a trace is read: call `handlers[kind]` after `model` has applied the event."""
 
@@ -245,7 +258,7 @@ class Timeline:
         self.disk_events: list[DiskEvent] = []
         self.unclean_requests: list[tuple[int, ElectionRequested]] = []
         self.clock_faults: dict[str, int] = {}
-        self._elr = [(-1, -1, setting.eligible_leader_replicas)]  # time, metadata offset, enabled
+        self._elr = [_ElrChange(-1, -1, setting.eligible_leader_replicas)]
         self._deleted_by_follower: dict[tuple[PartitionLog, str], Deletion] = {}
         self._starts_us: dict[str, list[int]] = {}
         self._leading: dict[tuple[str, str, int], tuple[PartitionLog, Leadership]] = {}
@@ -293,8 +306,8 @@ class Timeline:
 
     def has_elr(self, since_us: int, until_us: int) -> bool:
         """Whether eligible leader replicas (KIP-966) were enabled throughout a period."""
-        first = bisect_right(self._elr, since_us, key=lambda change: change[0]) - 1
-        return all(is_enabled for at, _, is_enabled in self._elr[first:] if at <= until_us)
+        first = bisect_right(self._elr, since_us, key=lambda change: change.time_us) - 1
+        return all(change.is_enabled for change in self._elr[first:] if change.time_us <= until_us)
 
     def unrepaired(self, log: PartitionLog, time_us: int) -> list[DiskEvent]:
         """Return the disk faults of a partition's replicas that replication had not repaired by a time.
@@ -303,7 +316,9 @@ class Timeline:
         """
         found = []
         for fault in self.disk_events:
-            since_us, until_us = fault.time_us, time_us if fault.is_latent else fault.time_us
+            # Latent damage also affects a replica that is placed on the disk later.
+            since_us = fault.time_us
+            until_us = time_us if fault.is_latent else fault.time_us
             versions = log.versions_during(since_us, until_us)
             is_replica = any(fault.node in self.model.named(version.state.replicas) for version in versions)
             is_hit = self.model.directories.may_have_held(fault.node, log.key, fault.directory, since_us, until_us)
@@ -333,6 +348,7 @@ class Timeline:
         return DiskFault(len({fault.node for fault in faults} - damaged), len(damaged), len(voters))
 
     def _is_repaired(self, log: PartitionLog, fault: DiskEvent, time_us: int) -> bool:
+        """Whether a node restarted after a disk fault, and became the leader or rejoined the ISR before a time."""
         started_us = next((at for at in self._starts_us.get(fault.node, ()) if at >= fault.time_us), None)
         if fault.is_latent or started_us is None:
             return False
@@ -349,6 +365,10 @@ class Timeline:
         return False
 
     def _log(self, topic: str, partition: int, node: str) -> PartitionLog:
+        """Return the log that a node's event is about.
+
+        One that has not learned of a topic's deletion means the old log.
+        """
         key = TopicPartition(topic, partition)
         logs = self.logs.setdefault(key, [])
         if self.model.is_ignored(node, topic) and (removed := [log for log in logs if log.removal]):
@@ -367,6 +387,7 @@ class Timeline:
             self._begin(traced, event, event.log_end_offset)
 
     def _begin(self, traced: Traced, event: PartitionRoleChanged | BatchAppended, end: int) -> Leadership:
+        """Add a leadership whose inherited log ends at `end`. Its node's deletions now apply, and no others."""
         log = self._log(event.topic, event.partition, traced.node)
         replica = None if log.removal else self.model.replica(traced.node, log.key)
         inherited = EpochRuns(end) if replica is None else replica.log.copy()
@@ -383,18 +404,17 @@ class Timeline:
         return leadership
 
     def _on_append(self, traced: Traced, event: BatchAppended) -> None:
-        known = self._leading.get((traced.node, event.topic, event.partition))
-        if known is not None and known[1].epoch == event.leader_epoch:
-            leadership = known[1]
-        else:  # tracing began after the election
+        _, leadership = self._leading.get((traced.node, event.topic, event.partition), (None, None))
+        if leadership is None or leadership.epoch != event.leader_epoch:  # tracing began after the election
             leadership = self._begin(traced, event, event.base_offset)
         leadership.end = event.last_offset + 1
         leadership.batch_ends.append(leadership.end)
         leadership.batch_times_us.append(traced.time_us)
 
     def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
-        if known := self._leading.get((traced.node, event.topic, event.partition)):
-            known[1].high_watermark = event.high_watermark
+        if leading := self._leading.get((traced.node, event.topic, event.partition)):
+            _, leadership = leading
+            leadership.high_watermark = event.high_watermark
 
     def _on_log_start(self, traced: Traced, event: LogStartMoved) -> None:
         if event.reason != "leader":  # a follower that adopts its leader's start offset deletes nothing new
@@ -406,9 +426,8 @@ class Timeline:
                 log.deletions.append(deletion)
 
     def _on_compaction(self, traced: Traced, event: CompactionBegan) -> None:
-        if any(
-            setting.is_compacted for setting in self.configs.during(event.topic, traced.node, *[traced.time_us] * 2)
-        ):
+        settings = self.configs.during(event.topic, traced.node, traced.time_us, traced.time_us)
+        if any(setting.is_compacted for setting in settings):
             log = self._log(event.topic, event.partition, traced.node)
             log.compacted_below = max(log.compacted_below, event.end_offset)
 
@@ -426,8 +445,8 @@ class Timeline:
             self.unclean_requests.append((traced.time_us, event))
 
     def _on_feature(self, traced: Traced, event: FeatureApplied) -> None:
-        if event.name == "eligible.leader.replicas.version" and event.metadata_offset > self._elr[-1][1]:
-            self._elr.append((traced.time_us, event.metadata_offset, event.level > 0))
+        if event.name == "eligible.leader.replicas.version" and event.metadata_offset > self._elr[-1].metadata_offset:
+            self._elr.append(_ElrChange(traced.time_us, event.metadata_offset, event.level > 0))
 
     def _on_node_started(self, traced: Traced, event: NodeStarted) -> None:
         self._starts_us.setdefault(traced.node, []).append(traced.time_us)

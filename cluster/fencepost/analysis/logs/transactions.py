@@ -70,24 +70,29 @@ class LedgerTransactions:
         """Whether the coordinator committed a batch's transaction; None while it is open, True without one."""
         if not batch.event.transactional_id or self._is_unwritten_commit(batch):
             return True
-        marker = self.marker(batch)
-        if (batch.event.producer_id, batch.transaction) in self._confirmed:
-            is_commit = self._prepared_as(batch)
-            if not batch.survives or (is_commit and marker is not None):
-                return is_commit  # the next marker may belong to a later transaction
-        if not batch.survives:
-            # A coordinator that lost the transaction writes no marker for it. Its producer ends it by starting over.
-            restarts_us = self._initialized_us[batch.event.transactional_id]
-            later = bisect_right(restarts_us, batch.appended_us)
-            if later < len(restarts_us) and (marker is None or restarts_us[later] < marker.time_us):
-                return False
-            if marker is None and self._prepared_as(batch) is False:
-                return False
+        marker, prepared_commit = self.marker(batch), self._prepared_as(batch)
+        was_producer_told = (batch.event.producer_id, batch.transaction) in self._confirmed
+        if was_producer_told and (not batch.survives or (prepared_commit and marker is not None)):
+            return prepared_commit  # the next marker may belong to a later transaction
+        if not batch.survives and self._was_given_up(batch, marker):
+            return False
         if marker is None:
             return None
         # An operator can abort a transaction in one partition. Its producer is not told, and may still commit it.
-        is_committed_later = marker.is_replayed and self._prepared_as(batch) is True
+        is_committed_later = marker.is_replayed and prepared_commit is True
         return marker.event.is_commit or is_committed_later or self.missed_commit_marker(batch)
+
+    def _was_given_up(self, batch: LedgerBatch, marker: Marker | None) -> bool:
+        """Whether the transaction of a batch that left the log was aborted without a marker in its partition.
+
+        A coordinator that lost the transaction writes no marker for it. Its producer ends it by starting over.
+        """
+        restarts_us = self._initialized_us[batch.event.transactional_id]
+        index = bisect_right(restarts_us, batch.appended_us)
+        has_restarted = index < len(restarts_us)
+        if marker is None:
+            return has_restarted or self._prepared_as(batch) is False
+        return has_restarted and restarts_us[index] < marker.time_us
 
     def missed_commit_marker(self, batch: LedgerBatch) -> bool:
         """Whether a batch's transaction was committed without its partition, so that it got a later one's marker.
@@ -96,8 +101,10 @@ class LedgerTransactions:
         """
         if self._is_unwritten_commit(batch):
             return True
-        marker, epoch = self.marker(batch), self._commit_epochs.get((batch.event.producer_id, batch.transaction))
-        return marker is not None and epoch == batch.event.producer_epoch + 1 < marker.event.producer_epoch
+        marker = self.marker(batch)
+        commit_epoch = batch.event.producer_epoch + 1  # the end of each transaction raises the epoch (KIP-890)
+        was_committed = self._commit_epochs.get((batch.event.producer_id, batch.transaction)) == commit_epoch
+        return was_committed and marker is not None and marker.event.producer_epoch > commit_epoch
 
     def _is_unwritten_commit(self, batch: LedgerBatch) -> bool:
         return (batch.event.producer_id, batch.transaction) in self._unwritten_commits
@@ -107,6 +114,10 @@ class LedgerTransactions:
         return self.decision(batch) is None and self._prepared_as(batch) is None
 
     def _prepared_as(self, batch: LedgerBatch) -> bool | None:
+        """Whether the coordinator began to commit a batch's transaction, or else to abort it.
+
+        None if it did neither.
+        """
         return self._prepared.get((batch.event.producer_id, batch.transaction))
 
     def absence(self, batch: LedgerBatch, *, is_final: bool) -> Literal["aborted", "undecided", "gone"] | None:
@@ -171,10 +182,12 @@ class LedgerTransactions:
 
     def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
         if leading := self._timeline.leading(traced.node, event.topic, event.partition):
-            marker = Marker(traced.time_us, leading[1], event, is_replayed=event.producer_id in self._ongoing)
-            self._markers[leading[0], event.producer_id].append(marker)
+            log, leader = leading
+            marker = Marker(traced.time_us, leader, event, is_replayed=event.producer_id in self._ongoing)
+            self._markers[log, event.producer_id].append(marker)
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
+        """Follow a coordinator's state of a transaction. A decision or a new producer begins the next number."""
         if event.state == "PrepareCommit":
             self._commit_epochs[event.producer_id, self._decided[event.producer_id]] = event.producer_epoch
         if event.state in ("PrepareCommit", "PrepareAbort"):
@@ -188,7 +201,11 @@ class LedgerTransactions:
             self._ongoing.discard(event.producer_id)
 
     def _on_transaction_acknowledged(self, traced: Traced, event: TransactionAcknowledged) -> None:
-        """A coordinator that has lost the start of a transaction takes its end for a retry of the previous one's."""
+        """Record that a producer was told that its transaction has ended.
+
+        A coordinator that has lost the start of a transaction takes its end for a retry of the previous one's. It then
+        confirms a transaction that is still ongoing here, and writes no markers.
+        """
         coordinator = self._timeline.model.leader(partition_key(TRANSACTION_TOPIC, event.state_partition))
         if event.producer_id in self._ongoing and traced.node == coordinator:
             if event.is_commit:

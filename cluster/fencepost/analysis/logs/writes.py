@@ -43,8 +43,8 @@ class Writes:
         self._transactions = transactions
         self.is_observed: Callable[[str, str], bool] = partial(is_users_write, timeline.model)
         """Whether only the brokers report a client's writes to a topic. Built-in workloads report each record."""
-        self.recorded: dict[str, set[str]] = {}
-        """By simulated machine: the client IDs of the producers that confirm their batches. Empty stands for any."""
+        self.awaits_confirmation: Callable[[LedgerBatch, str], bool] | None = None
+        """Whether a response to a client ID counts only once `confirm` is called. `clients.confirmations` decides."""
         self.is_traced = False
         """Whether the trace has a client's batch. The first releases did not trace them."""
         self.batches: list[LedgerBatch] = []
@@ -151,6 +151,7 @@ class Writes:
         self._attempts = Attempts(keeps_details=self._keeps_details)
 
     def _on_appended(self, traced: Traced, event: ProduceAppended) -> None:
+        """Index a batch that a leader appended, and link it to the earlier attempts that it repeats."""
         leading = self._timeline.leading(traced.node, event.topic, event.partition)
         if leading is None:
             return
@@ -177,7 +178,10 @@ class Writes:
         batches[middle] = [batch for batch in batches[middle] if batch.is_pending]
 
     def _link_retry(self, attempt: Attempt) -> None:
-        """A client that retries a former leader's batch did not get that leader's response."""
+        """Link an attempt to those that it retries, and withdraw the acknowledgements that it disproves.
+
+        A client that retries a former leader's batch did not get that leader's response.
+        """
         self._attempts.link_retry(attempt)
         if not attempt.attempts:
             return
@@ -189,6 +193,10 @@ class Writes:
                 self.withdraw(earlier)
 
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
+        """Apply a response to its batch, which becomes failed or acknowledged.
+
+        A response that is marked `duplicate` is for an idempotent retry, and names the batch that was appended first.
+        """
         if event.base_offset < 0:
             self._on_rejected(traced, event)
             return
@@ -206,9 +214,10 @@ class Writes:
         if event.duplicate:
             batch.deduplicated_us = traced.time_us
         batch.responded_us = traced.time_us
-        if self.recorded and not self.recorded.get(batch.host, set()).isdisjoint((event.client, "")):
+        if self.awaits_confirmation and self.awaits_confirmation(batch, event.client):
             return
-        if not (self._keeps_details or event.duplicate or _is_whole(batch, event)):
+        is_merged = not (self._keeps_details or event.duplicate or _is_whole(batch, event))
+        if is_merged:
             self._acknowledge_merged(traced, event, batch)
         elif batch.acknowledged_us is None and (event.duplicate or not is_superseded(batch)):
             batch.acknowledged_us = traced.time_us
@@ -224,18 +233,23 @@ class Writes:
         return None
 
     def _on_rejected(self, traced: Traced, event: ProduceCompleted) -> None:
-        if self._keeps_details or self._attempts.repeats_acknowledged(event):
-            connection = self._connections.get(traced.node, event.connection, event.client)
-            log = self._timeline.current(partition_key(event.topic, event.partition))
-            led = (
-                leader.epoch for leader in reversed(() if log is None else log.leaders) if leader.node == traced.node
-            )
-            rejection = Rejection(event, traced.time_us - event.latency_us, connection, next(led, None))
-            self.rejections += [rejection] if self._keeps_details else []
-            self._link_retry(rejection)
+        """Record a batch that was not appended. It may still show that the response to an earlier attempt was lost."""
+        if not self._keeps_details and not self._attempts.repeats_acknowledged(event):
+            return
+        connection = self._connections.get(traced.node, event.connection, event.client)
+        log = self._timeline.current(partition_key(event.topic, event.partition))
+        leaders = [] if log is None else log.leaders
+        led_epoch = next((leader.epoch for leader in reversed(leaders) if leader.node == traced.node), None)
+        rejection = Rejection(event, traced.time_us - event.latency_us, connection, led_epoch)
+        if self._keeps_details:
+            self.rejections.append(rejection)
+        self._link_retry(rejection)
 
     def _acknowledge_merged(self, traced: Traced, event: ProduceCompleted, batch: LedgerBatch) -> None:
-        """A cluster that is traced only for the web UI merges appends and responses, at different boundaries."""
+        """Acknowledge the offsets of a response that differ from those of its batch.
+
+        A cluster that is traced only for the web UI merges appends and responses, at different boundaries.
+        """
         batch.acknowledged_us = traced.time_us
         records = replace(batch.event, base_offset=event.base_offset, count=event.count)
         self.on_acknowledgement(dataclasses.replace(batch, event=records))
@@ -245,6 +259,7 @@ class Writes:
         return event.checksum != original.event.checksum and self._transactions.has_restarted_since(original)
 
     def _discard(self, traced: Traced, event: ProduceCompleted, original: LedgerBatch) -> None:
+        """Add a new batch that a leader acknowledged without appending it, mistaking it for a retry of `original`."""
         if any(batch.event.checksum == event.checksum and batch.log is original.log for batch in self.discarded):
             return  # its own retry
         sent = replace(original.event, client=event.client, checksum=event.checksum, key="", value="", first_record=-1)
@@ -255,7 +270,8 @@ class Writes:
             sent, now_us, log, leader, connection, transaction, acknowledged_us=now_us, is_discarded=True
         )
         batch.responded_us = now_us
-        self.batches += [batch] if self._keeps_details else []
+        if self._keeps_details:
+            self.batches.append(batch)
         self.discarded.append(batch)
         self.on_acknowledgement(batch)
 

@@ -10,4 +10,11 @@
 
 Different applications can cause the same requests, so these rules can be wrong. They remain because the verdicts of
 tests without histories depend on them. Do not add any: ask the user for a history instead.
+
+A *lookup* is a request with which a client finds an offset: OffsetFetch for the committed one, or ListOffsets for an
+end of the log. For example, a Fetch request names no group, but the lookup before it does:
+
+    client app   OffsetFetch(billing, orders-0) returns 40
+    client app   Fetch(orders-0) returns 40-49      it follows that lookup, so billing has received these records
+    client app   Fetch(orders-0) returns 45-49      no lookup explains the jump back, so it is taken for a seek
 """

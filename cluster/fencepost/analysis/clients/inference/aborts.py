@@ -15,19 +15,24 @@ from fencepost.analysis.logs.transactions import is_carried_over
 
 
 def reported_before_abort(logs: FinalLogs, cursor: ReadCursor) -> BeforeAbort:
-    """Return the offsets that the aborts of a group's producers leave uncertain."""
+    """Return the offsets that a group had reported and not yet committed when one of its producers aborted.
+
+    Such work is possibly undone, unless the record was reported again or the aborted output was committed later.
+    """
     reported, possibly_undone = Ranges(), Ranges()
     for abort in _unrecorded_aborts(logs, cursor):
         earlier = (report.offset for report in cursor.first_reports if report.time_us <= abort.time_us)
-        offsets = Ranges.of(earlier).within(abort.offset)
-        reported |= offsets
-        offsets -= Ranges(*(run.offsets for run in cursor.repeats if run.time_us > abort.time_us))
-        if offsets and not _is_written_again(logs, cursor, abort):
-            possibly_undone |= offsets
+        uncommitted = Ranges.of(earlier).within(abort.offset)
+        reported |= uncommitted
+        reported_again = Ranges(*(repeat.offsets for repeat in cursor.repeats if repeat.time_us > abort.time_us))
+        not_repeated = uncommitted - reported_again
+        if not_repeated and not _is_written_again(logs, cursor, abort):
+            possibly_undone |= not_repeated
     return BeforeAbort(reported, possibly_undone)
 
 
 def _unrecorded_aborts(logs: FinalLogs, cursor: ReadCursor) -> list[Abort]:
+    """Return the aborts of the producers that commit a group's offsets, have written records, and have no history."""
     aborts = [abort for abort in cursor.commits.aborts if logs.ledger.reads.commits_with(abort.producer_id, cursor)]
     if not aborts:
         return []
@@ -38,19 +43,24 @@ def _unrecorded_aborts(logs: FinalLogs, cursor: ReadCursor) -> list[Abort]:
 
 
 def _is_written_again(logs: FinalLogs, cursor: ReadCursor, abort: Abort) -> bool:
-    """Whether the group's next commit came with the aborted output. Other input can have equal output."""
-    commit_us = next(
-        (commit.time_us for commit in cursor.commits.since_mark if commit.time_us > abort.time_us), abort.time_us
-    )
-    own = [batch for batch in logs.observed if batch.event.producer_id == abort.producer_id]
-    last = max((batch.transaction for batch in own if batch.appended_us <= abort.time_us), default=-1)
+    """Whether the producer wrote the output of an aborted transaction again before the group's next commit."""
+    later_commits_us = (commit.time_us for commit in cursor.commits.since_mark if commit.time_us > abort.time_us)
+    next_commit_us = next(later_commits_us, abort.time_us)
+    batches = [batch for batch in logs.observed if batch.event.producer_id == abort.producer_id]
+    aborted_number = max((batch.transaction for batch in batches if batch.appended_us <= abort.time_us), default=-1)
+
     aborted: Counter[object] = Counter()
     committed: Counter[object] = Counter()
-    for batch in own:
-        records = ((batch.event.topic, record.key, record.value) for record in logs.records.get(batch, ()))
-        if not logs.ledger.transactions.is_visible(batch):
-            aborted.update(records if batch.transaction == last else ())
-        elif abort.time_us < batch.appended_us <= commit_us:
-            committed.update(records)
-    has_new_input = any(abort.time_us < report.time_us < commit_us for report in cursor.first_reports)
-    return bool(aborted) and (is_carried_over(aborted, committed) if has_new_input else aborted <= committed)
+    for batch in batches:
+        contents = ((batch.event.topic, record.key, record.value) for record in logs.records.get(batch, ()))
+        if logs.ledger.transactions.is_visible(batch):
+            if abort.time_us < batch.appended_us <= next_commit_us:
+                committed.update(contents)
+        elif batch.transaction == aborted_number:
+            aborted.update(contents)
+    if not aborted:
+        return False
+
+    # Other input can have equal output, so it takes stronger evidence if the group has processed more since.
+    has_new_input = any(abort.time_us < report.time_us < next_commit_us for report in cursor.first_reports)
+    return is_carried_over(aborted, committed) if has_new_input else aborted <= committed

@@ -8,19 +8,30 @@ from fencepost.analysis.clients.cursor import LedgerCommit, PositionChange, Read
 
 
 def repeating_change(cursor: ReadCursor, offset: int, time_us: int) -> PositionChange | None:
-    """Return the position change after which a group had last fetched a record again by some time."""
-    runs = [run for run in cursor.redeliveries if offset in run.offsets and run.time_us <= time_us]
-    changes = [jump for jump in cursor.changes if jump.offset <= offset and runs and jump.time_us <= runs[-1].time_us]
-    change = next((jump for jump in reversed(changes) if jump.cause != "refetch" and jump.previous >= 0), None)
-    return change if change is not None and _may_cause_repeat(cursor, change, runs[-1], offset) else None
+    """Return the position change that made a group fetch a record again, for the last such fetch before a time."""
+    refetches = [fetch for fetch in cursor.redeliveries if offset in fetch.offsets and fetch.time_us <= time_us]
+    if not refetches:
+        return None
+    again = refetches[-1]
+    for change in reversed(cursor.changes):
+        leads_to_record = change.offset <= offset and change.time_us <= again.time_us
+        is_jump = (
+            change.cause != "refetch" and change.previous >= 0
+        )  # neither a repeated request nor the first position
+        if leads_to_record and is_jump:
+            return change if _may_cause_repeat(cursor, change, again, offset) else None
+    return None
 
 
 def _may_cause_repeat(cursor: ReadCursor, change: PositionChange, again: RecordRange, offset: int) -> bool:
     """Whether a change came after a record's first delivery, or left a former owner that fetched the record too."""
-    first = next((run for run in cursor.deliveries if run.appender is again.appender and offset in run.offsets), again)
+    fetches = (fetch for fetch in cursor.deliveries if fetch.appender is again.appender and offset in fetch.offsets)
+    first = next(fetches, again)
     if first is again or change.time_us > first.time_us:
         return True
-    return change.is_new_owner and (first.client != again.client or len(cursor.clients) == 1)
+    # If all members share one client ID, two fetches with that ID may still be from two members.
+    may_be_two_members = first.client != again.client or len(cursor.clients) == 1
+    return change.is_new_owner and may_be_two_members
 
 
 def seek_after_commit(changes: Sequence[PositionChange], event: PositionChange | LedgerCommit) -> PositionChange | None:
@@ -33,9 +44,13 @@ def seek_after_commit(changes: Sequence[PositionChange], event: PositionChange |
 def may_have_sought_over(
     cursor: ReadCursor, skipped: int, resumed: int, committed: int, seek: PositionChange | None
 ) -> bool:
-    """Whether a seek over a prefetched record may explain a skip. It looks the same as a record that was dropped."""
-    before, after = cursor.latest_delivery(skipped), cursor.latest_delivery(resumed)
-    if before is None or after is None:
+    """Whether a seek over a prefetched record may explain a skip. It looks the same as a record that was dropped.
+
+    The group did not process the offset `skipped`, continued at `resumed`, and then committed `committed`.
+    """
+    skipped_fetch, resumed_fetch = cursor.latest_delivery(skipped), cursor.latest_delivery(resumed)
+    if skipped_fetch is None or resumed_fetch is None:
         return False
+    were_fetched_without_jump = skipped_fetch.change is resumed_fetch.change
     is_target_fetched_again = seek is not None and seek.offset == committed and not seek.is_new_owner
-    return before.change is after.change or is_target_fetched_again
+    return were_fetched_without_jump or is_target_fetched_again

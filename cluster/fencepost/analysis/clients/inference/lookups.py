@@ -52,18 +52,22 @@ def explain_change(
     *,
     was_rejected: bool,
 ) -> PositionChange:
-    """Return a change with its cause. `was_rejected`: the client got OFFSET_OUT_OF_RANGE since its last fetch."""
-    if response is not None and response.leads_to(change.offset):
+    """Return a change with its cause. It stays a seek if nothing else explains it.
+
+    `response` is the client's OffsetFetch response, and `listing` its ListOffsets response with the new offset.
+    `was_rejected`: the client got OFFSET_OUT_OF_RANGE since its last fetch.
+    """
+    if response is not None and response.leads_to(change.offset):  # it resumed where its coordinator said
         lookup = next((reset.timestamp for reset in response.resets if reset.offset == change.offset), None)
         return replace(change, cause=response.cause, cause_us=response.cause_us, lookup=lookup)
-    if listing is not None and was_rejected and listing.timestamp in (EARLIEST, LATEST):
-        invalid = response.offset if response is not None and response.offset >= 0 else change.previous
-        return replace(change, cause="out-of-range", previous=invalid, lookup=listing.timestamp)
-    if change.offset < change.previous and is_truncated(cursor, log):
+    if listing is not None and was_rejected and listing.timestamp in (EARLIEST, LATEST):  # it reset an invalid position
+        invalid_offset = response.offset if response is not None and response.offset >= 0 else change.previous
+        return replace(change, cause="out-of-range", previous=invalid_offset, lookup=listing.timestamp)
+    if change.offset < change.previous and is_truncated(cursor, log):  # the log lost what it had just read
         return replace(change, cause="truncation")
-    if response is not None and diverges_at(log, change.offset, response.offset):
+    if response is not None and diverges_at(log, change.offset, response.offset):  # or what it had committed
         return replace(change, cause="truncation", previous=response.offset)
-    if listing is not None:
+    if listing is not None:  # it sought to an end of the log, or to a time
         return replace(change, lookup=listing.timestamp)
     is_repeated_request = bool(cursor.last_fetch) and change.offset == cursor.last_fetch.start
     return replace(change, cause="refetch") if is_repeated_request else change

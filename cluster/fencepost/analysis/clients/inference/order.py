@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from msgspec import Struct
 
@@ -26,6 +27,7 @@ from fencepost.analysis.cluster.retries import Match, compare
 from fencepost.analysis.logs.attempts import Repetition
 from fencepost.analysis.logs.batch import Attempt
 from fencepost.analysis.logs.connections import ObservedConnection
+from fencepost.analysis.logs.timeline import PartitionLog
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 
@@ -43,6 +45,7 @@ class _BatchSlice(Struct, frozen=True):
 
     @property
     def first(self) -> Attempt:
+        """The first attempt to write these records."""
         return self.batch if self.repetition is None else self.repetition.earlier
 
     @property
@@ -59,17 +62,22 @@ class _Connections:
 
     def __init__(self, batches: Iterable[LedgerBatch]) -> None:
         self._timestamps: dict[ObservedConnection, int] = {}
+        """The newest timestamp that each has carried."""
         for batch in batches:
             newest = self._timestamps.get(batch.connection, -1)
             self._timestamps[batch.connection] = max(newest, batch.event.first_timestamp)
 
     def may_be_abandoned(self, connection: ObservedConnection, ahead: LedgerBatch) -> bool:
-        """Whether a connection reached a leader before a batch did, and has carried no newer records."""
+        """Whether the producer of a batch may have given up on a connection before it sent that batch.
+
+        That takes an older connection to a broker that had led the partition, which has carried no newer records.
+        """
         is_older = connection.opened_us <= ahead.arrived_us and connection is not ahead.connection
         had_led = any(
             leader.node == connection.node and leader.began_us <= ahead.arrived_us for leader in ahead.log.leaders
         )
-        return is_older and had_led and self._timestamps.get(connection, -1) <= ahead.event.first_timestamp
+        has_newer_records = self._timestamps.get(connection, -1) > ahead.event.first_timestamp
+        return is_older and had_led and not has_newer_records
 
     def is_other_producer(self, connection: ObservedConnection, other: ObservedConnection, ahead: LedgerBatch) -> bool:
         """Whether a connection cannot belong to the producer that sent a batch over the `other`."""
@@ -78,55 +86,76 @@ class _Connections:
         return connection.is_other_instance(other) and not self.may_be_abandoned(connection, ahead)
 
 
+class _Attempts:
+    """One client ID's attempts to write to one partition."""
+
+    def __init__(self) -> None:
+        self.stored: list[LedgerBatch] = []
+        self.failed: list[Attempt] = []
+        self.first_used_us: dict[ObservedConnection, int] = {}
+
+
 def _rank(attempt: Attempt) -> tuple[int, int]:
+    """Return a sort key for the order of sending: when a broker saw an attempt, and then its timestamp."""
     return attempt.arrived_us, attempt.event.first_timestamp
 
 
 def overtaken_records(logs: FinalLogs, streams: Container[tuple[str, TopicPartition]]) -> Iterator[Overtaken]:
     """Yield every pair of batches that is, or may be, out of order, for some client IDs and partitions."""
-    writes, transactions = logs.ledger.writes, logs.ledger.transactions
-    stored: defaultdict[tuple[str, TopicPartition], list[LedgerBatch]] = defaultdict(list)
-    failed: defaultdict[tuple[str, TopicPartition], list[Attempt]] = defaultdict(list)
-    first_used_us: defaultdict[tuple[str, TopicPartition], dict[ObservedConnection, int]] = defaultdict(dict)
+    by_stream: defaultdict[tuple[str, TopicPartition], _Attempts] = defaultdict(_Attempts)
+    with_stored_batches: dict[tuple[str, TopicPartition], _Attempts] = {}
     for batch in logs.observed:
-        key = batch.event.client, batch.log.key
-        first_used_us[key].setdefault(batch.connection, batch.arrived_us)
-        if transactions.is_visible(batch):
-            stored[key].append(batch)
+        stream = batch.event.client, batch.log.key
+        attempts = by_stream[stream]
+        attempts.first_used_us.setdefault(batch.connection, batch.arrived_us)
+        if logs.ledger.transactions.is_visible(batch):
+            attempts.stored.append(batch)
+            with_stored_batches[stream] = attempts
         elif batch.acknowledged_us is None and not batch.survives:
-            failed[key].append(batch)
-    for rejection in writes.rejections:
+            attempts.failed.append(batch)
+    for rejection in logs.ledger.writes.rejections:
         if rejection.arrived_us >= logs.since_us:
-            key = rejection.event.client, TopicPartition(rejection.event.topic, rejection.event.partition)
-            failed[key].append(rejection)
-            first_used_us[key].setdefault(rejection.connection, rejection.arrived_us)
-    for key, batches in stored.items():
-        if key not in streams:
-            continue
-        yield from _by_sequence(batches)
-        copies = StoredCopies(batches if failed[key] else (), logs.records)
-        found = {attempt: copies.find(attempt) for attempt in sorted(failed[key], key=_rank)}
-        parts = _parts(batches, filter(None, found.values()))
-        untraced = [attempt for attempt, copy in found.items() if _has_untraced_records(attempt, copy)]
-        connections = _Connections(batches)
-        after_reconnection = _after_reconnection(found, batches, first_used_us[key])
-        retried = list(_by_attempt(parts, untraced, after_reconnection, connections))
-        yield from retried
-        known = {(pair.batch, pair.offsets) for pair in retried}
-        older = _by_timestamp(parts, first_used_us[key], connections, logs.ledger.repetitions)
-        yield from (pair for pair in older if (pair.batch, pair.offsets) not in known)
+            event = rejection.event
+            attempts = by_stream[event.client, TopicPartition(event.topic, event.partition)]
+            attempts.failed.append(rejection)
+            attempts.first_used_us.setdefault(rejection.connection, rejection.arrived_us)
+    for stream, attempts in with_stored_batches.items():
+        if stream in streams:
+            yield from _overtaken_in_stream(logs, attempts)
+
+
+def _overtaken_in_stream(logs: FinalLogs, attempts: _Attempts) -> Iterator[Overtaken]:
+    """Yield the late records that sequence numbers show, then failed attempts, and then timestamps."""
+    batches = attempts.stored
+    yield from _by_sequence(batches)
+
+    copies = StoredCopies(batches if attempts.failed else (), logs.records)
+    copy_of = {attempt: copies.find(attempt) for attempt in sorted(attempts.failed, key=_rank)}
+    parts = _parts(batches, filter(None, copy_of.values()))
+    untraced = [attempt for attempt, copy in copy_of.items() if _has_untraced_records(attempt, copy)]
+    connections = _Connections(batches)
+    after_reconnection = _after_reconnection(copy_of, batches, attempts.first_used_us)
+    retried = list(_by_attempt(parts, untraced, after_reconnection, connections))
+    yield from retried
+
+    already_found = {(pair.batch, pair.offsets) for pair in retried}
+    older = _by_timestamp(parts, attempts.first_used_us, connections, logs.ledger.repetitions)
+    yield from (pair for pair in older if (pair.batch, pair.offsets) not in already_found)
 
 
 def _by_sequence(batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
-    latest: dict[tuple[object, ...], LedgerBatch] = {}
+    """Yield each batch of an idempotent producer that is stored after one with a higher sequence number."""
+    highest: dict[tuple[PartitionLog, int, int], LedgerBatch] = {}
     for batch in batches:
         event = batch.event
-        if event.producer_id >= 0:
-            overtaker = latest.setdefault(key := (batch.log, event.producer_id, event.producer_epoch), batch)
-            if event.base_sequence >= overtaker.event.base_sequence:
-                latest[key] = batch
-            else:
-                yield Overtaken(batch, batch.offsets, overtaker, overtaker.offsets)
+        if event.producer_id < 0:
+            continue
+        producer = batch.log, event.producer_id, event.producer_epoch
+        overtaker = highest.setdefault(producer, batch)
+        if event.base_sequence >= overtaker.event.base_sequence:
+            highest[producer] = batch
+        else:
+            yield Overtaken(batch, batch.offsets, overtaker, overtaker.offsets)
 
 
 def _has_untraced_records(failed: Attempt, copy: StoredCopy | None) -> bool:
@@ -148,36 +177,61 @@ def _after_reconnection(
     }
 
 
+class _Source(NamedTuple):
+    """Where a stored record comes from. See `_BatchSlice`."""
+
+    repetition: Repetition | None = None
+    is_assumed: bool = False
+
+
 def _parts(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> list[_BatchSlice]:
-    """Split stored batches by the first attempt of their records."""
-    first: defaultdict[LedgerBatch, dict[int, tuple[Repetition, bool]]] = defaultdict(dict)
-    for copy in copies:
-        for number, (batch, offset) in enumerate(_positions(batches, copy)):
-            is_assumed = number > 0 and copy.repetition.kind == "resend"
-            _, was_assumed = first[batch].setdefault(offset, (copy.repetition, is_assumed))
-            if was_assumed and not is_assumed:
-                first[batch][offset] = copy.repetition, False
+    """Split stored batches into slices whose records all had the same first attempt."""
+    sources = _sources(batches, copies)
     parts: list[_BatchSlice] = []
     for batch in batches:
-        known, start = first.get(batch, {}), batch.event.base_offset
-        changes = [at for at in batch.offsets[1:] if known.get(at) != known.get(at - 1)] if known else []
-        for end in (*changes, batch.offsets.stop):
-            parts.append(_BatchSlice(batch, range(start, end), *known.get(start, (None, False))))
+        by_offset, start = sources.get(batch, {}), batch.event.base_offset
+        boundaries = []
+        if by_offset:
+            boundaries = [offset for offset in batch.offsets[1:] if by_offset.get(offset) != by_offset.get(offset - 1)]
+        for end in (*boundaries, batch.offsets.stop):
+            source = by_offset.get(start, _Source())
+            parts.append(_BatchSlice(batch, range(start, end), source.repetition, source.is_assumed))
             start = end
     return parts
 
 
+def _sources(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> dict[LedgerBatch, dict[int, _Source]]:
+    """Return the failed attempt behind each stored record that had one, by batch and offset.
+
+    If several attempts fit, the first one counts, but one that was recognized replaces one that was only assumed.
+    """
+    sources: defaultdict[LedgerBatch, dict[int, _Source]] = defaultdict(dict)
+    for copy in copies:
+        for number, (batch, offset) in enumerate(_positions(batches, copy)):
+            is_assumed = number > 0 and copy.repetition.kind == "resend"
+            known = sources[batch].get(offset)
+            if known is None or (known.is_assumed and not is_assumed):
+                sources[batch][offset] = _Source(copy.repetition, is_assumed)
+    return sources
+
+
 def _positions(batches: Sequence[LedgerBatch], copy: StoredCopy) -> Iterator[tuple[LedgerBatch, int]]:
-    """Yield where the records of a failed attempt are, if they were stored in a row. A retry may have split them."""
+    """Yield the batch and offset of each record of a failed attempt, assuming that they follow the `copy` of its first.
+
+    A retry may have split them over several batches, but those share a connection.
+    """
     failed = copy.repetition.earlier.event
+    connection = batches[copy.number].connection
     remaining = failed.count
     for batch in batches[copy.number : copy.number + remaining]:
-        if batch.connection is not batches[copy.number].connection:
+        if batch.connection is not connection:
             return
-        taken = batch.offsets[max(0, copy.offset - batch.event.base_offset) :][:remaining]
-        yield from ((batch, offset) for offset in taken)
-        remaining -= len(taken)
-        if not remaining or compare(batch.event, failed) is Match.CHECKSUM:
+        first = max(batch.event.base_offset, copy.offset)
+        offsets = range(first, min(first + remaining, batch.offsets.stop))
+        yield from ((batch, offset) for offset in offsets)
+        remaining -= len(offsets)
+        is_whole_retry = compare(batch.event, failed) is Match.CHECKSUM
+        if not remaining or is_whole_retry:
             return
 
 
@@ -187,48 +241,65 @@ def _by_attempt(
     after_reconnection: Container[Attempt],
     connections: _Connections,
 ) -> Iterator[Overtaken]:
-    """Find the records that overtook a failed attempt. `untraced` are the attempts with unrecognizable records."""
+    """Yield the records that were first sent after a failed attempt, and are stored before its copy.
+
+    `untraced` are the attempts with unrecognizable records. A record that seems newer may be the resend of one of
+    those.
+    """
     for number, late in enumerate(parts):
-        failed, stored = late.first.event, late.batch.event
-        numbering = (failed.producer_id, failed.producer_epoch), (stored.producer_id, stored.producer_epoch)
-        is_in_sequence = stored.producer_id >= 0 and numbering[0] == numbering[1] and not late.is_resend
-        if late.repetition is None or late.is_assumed or is_in_sequence:
+        if late.repetition is None or late.is_assumed or _has_kept_sequence(late):
             continue
         follows_untraced = late.is_resend and any(_rank(attempt) < _rank(late.first) for attempt in untraced)
-        for earlier in range(number - 1, -1, -1):
+        follows_disconnection = late.is_resend and late.first in after_reconnection
+        for earlier in reversed(range(number)):
             ahead = parts[earlier]
             if ahead.batch.appended_us < late.first.arrived_us:
                 break
+            was_seen_later = _rank(ahead.first) > _rank(late.first)
             # An older record that a broker sees later is the retry of a request that was lost on the way.
-            is_older = 0 <= ahead.first.event.first_timestamp < failed.first_timestamp
-            if ahead.batch.log is late.batch.log and _rank(ahead.first) > _rank(late.first) and not is_older:
-                may_be_resend = follows_untraced and (ahead.repetition is None or ahead.is_assumed)
-                may_be_resend |= late.is_resend and late.first in after_reconnection
+            is_older = 0 <= ahead.first.event.first_timestamp < late.first.event.first_timestamp
+            if ahead.batch.log is late.batch.log and was_seen_later and not is_older:
+                is_unrecognized = ahead.repetition is None or ahead.is_assumed
+                may_be_resend = (follows_untraced and is_unrecognized) or follows_disconnection
                 yield from _of_one_producer(late, ahead, connections, may_be_resend=may_be_resend)
+
+
+def _has_kept_sequence(part: _BatchSlice) -> bool:
+    """Whether an idempotent producer retried these records in the same epoch. Then `_by_sequence` checks them."""
+    failed, stored = part.first.event, part.batch.event
+    is_same_epoch = (failed.producer_id, failed.producer_epoch) == (stored.producer_id, stored.producer_epoch)
+    return stored.producer_id >= 0 and is_same_epoch and not part.is_resend
 
 
 def _of_one_producer(
     late: _BatchSlice, ahead: _BatchSlice, connections: _Connections, *, may_be_resend: bool
 ) -> Iterator[Overtaken]:
+    """Yield a pair of slices that is out of order, unless two producers sent them. Order holds only within one.
+
+    A shared connection proves that it is one producer. Without one, the pair is uncertain at most.
+    """
     overtaken = Overtaken(late.batch, late.offsets, ahead.batch, ahead.offsets, repetition=late.repetition)
     place = f"{late.batch.log.key}@{late.offsets[0]}"
     if may_be_resend:
-        uncertainty = (
-            f"{place} was overtaken by @{ahead.offsets[0]}, unless that was resent from an earlier failed batch"
-        )
-        overtaken = replace(overtaken, uncertainty=uncertainty)
+        reason = f"{place} was overtaken by @{ahead.offsets[0]}, unless that was resent from an earlier failed batch"
+        overtaken = replace(overtaken, uncertainty=reason)
+
     # A resend on another connection may come from a successor, which starts again from an earlier record.
-    own = {late.first.connection} if late.is_resend else {late.first.connection, late.batch.connection}
-    others = {ahead.first.connection, ahead.batch.connection}
-    if own & others:
+    late_connections = {late.first.connection} if late.is_resend else {late.first.connection, late.batch.connection}
+    ahead_connections = {ahead.first.connection, ahead.batch.connection}
+    if late_connections & ahead_connections:
         yield overtaken
-    elif not late.is_resend and not any(
-        connections.is_other_producer(connection, other, ahead.batch) for connection in own for other in others
-    ):
-        client = shown(late.batch.event.client)
-        yield replace(
-            overtaken, uncertainty=f"{place} may have been overtaken, unless several producers are named {client}"
-        )
+        return
+    if late.is_resend:
+        return
+    are_two_producers = any(
+        connections.is_other_producer(connection, other, ahead.batch)
+        for connection in late_connections
+        for other in ahead_connections
+    )
+    if not are_two_producers:
+        reason = f"{place} may have been overtaken, unless several producers are named {shown(late.batch.event.client)}"
+        yield replace(overtaken, uncertainty=reason)
 
 
 def _by_timestamp(
@@ -237,40 +308,47 @@ def _by_timestamp(
     connections: _Connections,
     repetitions: Repetitions,
 ) -> Iterator[Overtaken]:
-    """Detect possible retries by timestamp. After a reconnection, it is the only sign of a lost or delayed request."""
+    """Yield, as uncertain, the records that are stored after newer ones once their producer has reconnected.
+
+    No broker saw a request that was lost or delayed on the way, so the old timestamp is the only sign of it.
+    """
     if len(first_used_us) < 2:
         return
-    reconnected_us = sorted(first_used_us.values())[1]
+    second_connection_us = sorted(first_used_us.values())[1]
     # The two newest parts of each connection. Listing every pair would take quadratic time.
     newest: defaultdict[ObservedConnection, list[_BatchSlice]] = defaultdict(list)
     latest_timestamp = -1
-    seen: set[tuple[int, int, int]] = set()
-    for part in parts:
+    for part in _first_copies_without_sequence(parts):
         batch, timestamp = part.batch, part.batch.event.first_timestamp
-        identity = timestamp, batch.event.first_record, batch.event.checksum if batch.event.first_record < 0 else 0
-        if batch.event.producer_id >= 0 or identity in seen:
-            continue
-        seen.add(identity)
-        if timestamp <= latest_timestamp and reconnected_us <= batch.arrived_us:
+        if timestamp <= latest_timestamp and second_connection_us <= batch.arrived_us:
             # Only a fault holds up a request for so long that its producer moves to another connection.
             had_fault = repetitions.had_fault(batch, batch.connection.opened_us)
-            for candidates in newest.values() if had_fault else [newest[batch.connection]]:
-                if newer := [
-                    candidate for candidate in candidates if _may_be_newer(candidate.batch, batch, connections)
-                ]:
-                    place, ahead = f"{batch.log.key}@{part.offsets[0]}", newer[-1]
-                    uncertainty = f"{place} may have been sent before @{ahead.offsets[0]}, in a lost or delayed request"
-                    yield Overtaken(
-                        batch,
-                        part.offsets,
-                        ahead.batch,
-                        ahead.offsets,
-                        uncertainty,
-                        has_other_overtakers=len(newer) > 1,
-                    )
+            candidates_by_connection = newest.values() if had_fault else [newest[batch.connection]]
+            for candidates in candidates_by_connection:
+                newer = [candidate for candidate in candidates if _may_be_newer(candidate.batch, batch, connections)]
+                if newer:
+                    yield _possibly_delayed(part, newer)
         latest_timestamp = max(latest_timestamp, timestamp)
-        own = newest[batch.connection]
-        own[:] = sorted((*own, part), key=lambda kept: kept.batch.event.first_timestamp)[-2:]
+        by_age = sorted((*newest[batch.connection], part), key=lambda kept: kept.batch.event.first_timestamp)
+        newest[batch.connection] = by_age[-2:]
+
+
+def _first_copies_without_sequence(parts: Sequence[_BatchSlice]) -> Iterator[_BatchSlice]:
+    """Yield the first slice of each batch without idempotence, unless an equal batch is stored before it."""
+    seen: set[tuple[int, int, int]] = set()
+    for part in parts:
+        event = part.batch.event
+        identity = event.first_timestamp, event.first_record, event.checksum if event.first_record < 0 else 0
+        if event.producer_id < 0 and identity not in seen:
+            seen.add(identity)
+            yield part
+
+
+def _possibly_delayed(late: _BatchSlice, newer: Sequence[_BatchSlice]) -> Overtaken:
+    """Return a slice as uncertainly overtaken by the last of some newer ones."""
+    place, ahead = f"{late.batch.log.key}@{late.offsets[0]}", newer[-1]
+    reason = f"{place} may have been sent before @{ahead.offsets[0]}, in a lost or delayed request"
+    return Overtaken(late.batch, late.offsets, ahead.batch, ahead.offsets, reason, has_other_overtakers=len(newer) > 1)
 
 
 def _may_be_newer(ahead: LedgerBatch, late: LedgerBatch, connections: _Connections) -> bool:

@@ -8,6 +8,9 @@ and are no evidence for any.
 That can still take another reader on the same host for a member. It shows when both connections fetch in turns,
 or when the first one looks up an offset after the second has taken over. The cursor then `is_shared`, and whatever
 depends on its fetches is unknown.
+
+A *lookup* is an OffsetFetch or ListOffsets request. A *reset* is the ListOffsets request with which a consumer finds a
+position when it has no valid offset. The *mark* is the start of the current test, or of a run's faults.
 """
 
 from __future__ import annotations
@@ -49,6 +52,8 @@ from fencepost.base.trace.groups import (
 )
 from fencepost.base.trace.histories import EARLIEST, LATEST
 
+_Responses = dict[ReadCursor, OffsetResponse]
+
 
 class _Stream(Struct):
     """The fetches of one partition on one connection."""
@@ -81,9 +86,8 @@ class LedgerReads(GroupCursors):
         self.listed: defaultdict[tuple[str, TopicPartition], set[int]] = defaultdict(set)
         """The offsets that each client has looked up."""
         self._streams: dict[tuple[ObservedConnection, TopicPartition], _Stream] = {}
-        self._offset_responses: defaultdict[tuple[str, TopicPartition], dict[ReadCursor, OffsetResponse]] = defaultdict(
-            dict
-        )
+        self._offset_responses: defaultdict[tuple[str, TopicPartition], _Responses] = defaultdict(dict)
+        """By client ID and partition: the OffsetFetch response for each group, until a fetch follows it."""
         self._followed: dict[tuple[str, ReadCursor], OffsetResponse] = {}
         """The last lookup that a fetch with the same client ID has followed."""
         self._listings: defaultdict[tuple[ObservedConnection, TopicPartition], list[Listing]] = defaultdict(list)
@@ -125,46 +129,61 @@ class LedgerReads(GroupCursors):
         )
 
     def changes(self, cursor: ReadCursor) -> list[PositionChange]:
-        """Return a cursor's position changes since the mark."""
-        change = self._unfetched_change(cursor)
-        return cursor.changes if change is None or self._was_rejected(cursor, change) else [*cursor.changes, change]
+        """Return a cursor's position changes since the mark, including a last one that no fetch has confirmed."""
+        unfetched = self._unfetched_change(cursor)
+        if unfetched is None or self._was_rejected(cursor, unfetched):
+            return cursor.changes
+        return [*cursor.changes, unfetched]
 
     def _was_rejected(self, cursor: ReadCursor, change: PositionChange) -> bool:
         """Whether a consumer could not go back to an offset, because the log no longer has it."""
-        log, rejected_us = self._log(cursor.key), self._rejected_us(change.client, cursor.key)
-        return (
-            log is not None and rejected_us >= change.time_us and change.offset < min(change.previous, log.start_offset)
-        )
+        log = self._log(cursor.key)
+        if log is None:
+            return False
+        got_error_since = self._rejected_us(change.client, cursor.key) >= change.time_us
+        return got_error_since and change.offset < change.previous and change.offset < log.start_offset
 
     def _unfetched_change(self, cursor: ReadCursor) -> PositionChange | None:
-        """Return where a consumer has resumed without receiving a record since. An empty fetch is not traced."""
-        responses = [
-            (response, client)
-            for client in cursor.clients
-            if (response := self._offset_responses[client, cursor.key].get(cursor))
-        ]
-        if not responses or not (cursor.ownership.is_resuming or cursor.connection is None):
+        """Return where a consumer has resumed without receiving a record since.
+
+        An empty fetch is not traced, so only its latest lookup shows that position.
+        """
+        if cursor.connection is not None and not cursor.ownership.is_resuming:
             return None
-        response, client = max(responses, key=lambda pair: pair[0].time_us)
+        responses = self._unfollowed_responses(cursor)
+        if not responses:
+            return None
+        client = max(responses, key=lambda client_id: responses[client_id].time_us)
+        response = responses[client]
         time_us, offset, lookup = response.time_us, response.offset, None
         if response.resets:
             reset = response.lowest_reset
             time_us, offset, lookup = reset.time_us, reset.offset, reset.timestamp
-        abandons_fetches = lookup is not None and cursor.ownership.has_new_owner  # even if it resumes where they ended
-        if offset == -1 or (offset == cursor.position and not abandons_fetches):
-            return None
-        if cursor.changes and cursor.changes[-1].time_us >= time_us:
+
+        # A new owner that resets its position abandons the earlier fetches, even if it resumes where they ended.
+        abandons_fetches = lookup is not None and cursor.ownership.has_new_owner
+        is_same_position = offset == cursor.position and not abandons_fetches
+        is_already_recorded = bool(cursor.changes) and cursor.changes[-1].time_us >= time_us
+        if offset == -1 or is_same_position or is_already_recorded:
             return None
         return PositionChange(
             response.cause,
             time_us,
             client,
-            cursor.position,
-            offset,
-            lookup,
-            response.cause_us,
-            cursor.ownership.has_new_owner,
+            previous=cursor.position,
+            offset=offset,
+            lookup=lookup,
+            cause_us=response.cause_us,
+            is_new_owner=cursor.ownership.has_new_owner,
         )
+
+    def _unfollowed_responses(self, cursor: ReadCursor) -> dict[str, OffsetResponse]:
+        """Return the OffsetFetch responses for a cursor that no fetch has followed yet, by client ID."""
+        return {
+            client: response
+            for client in cursor.clients
+            if (response := self._offset_responses[client, cursor.key].get(cursor))
+        }
 
     def possible_reset(self, cursor: ReadCursor) -> TimedOffset | None:
         """Return where a consumer may have reset its position, if it may only have measured the group's lag.
@@ -175,91 +194,123 @@ class LedgerReads(GroupCursors):
         bypassed = self._bypassed(cursor)
         if bypassed and bypassed.resets and self._awaited_reset(cursor, bypassed.resets[0].connection):
             return TimedOffset(bypassed.lowest_reset.offset, bypassed.lowest_reset.time_us)
-        responses = (self._offset_responses[client, cursor.key].get(cursor) for client in cursor.clients)
-        for response in filter(None, responses):
-            if cursor.ownership.owner is None and response.resets and response.time_us == cursor.ownership.replaced_us:
+        assigns_itself = cursor.ownership.owner is None
+        for response in self._unfollowed_responses(cursor).values():
+            is_from_successor = response.time_us == cursor.ownership.replaced_us
+            if assigns_itself and is_from_successor and response.resets:
                 return TimedOffset(response.lowest_reset.offset, response.lowest_reset.time_us)
         return None
 
     # --- fetches -----------------------------------------------------------------------------------
 
     def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
+        """Find the cursor that a fetch belongs to, and add its records to that cursor's deliveries."""
         key, client, time_us = partition_key(event.topic, event.partition), event.client, traced.time_us
         log = self._log(key, traced.node)
         if log is None or client in OWN_CLIENTS:
             return
         connection = self._connections.get(traced.node, event.connection, client)
         first, end = event.first_offset, event.last_offset + 1
+
         stream = self._streams.get((connection, key))
         if stream is not None and stream.position == first and not self._may_have_moved(stream, client):
-            cursor = stream.cursor
-            stream.position, stream.fetched_us, stream.bypassed = end, time_us, None
+            stream.bypassed = None
         else:
-            if stream is not None:
-                self._restore_response(stream, client, first)
-            self._restore_reset(connection, key, first)
-            cursor, response = self._reposition(connection, log, first, time_us)
-            own = cursor.client_fetches.get(client)
-            is_bypassed = (
-                response is not None and not response.leads_to(first) and own is not None and first <= own.stop
-            )
-            if stream is None or stream.cursor is not cursor:
-                stream = self._streams[connection, key] = _Stream(cursor, end, time_us, time_us)
-            stream.position, stream.fetched_us, stream.bypassed = end, time_us, response if is_bypassed else None
+            stream = self._stream_after_jump(connection, log, first, time_us)
+        stream.position, stream.fetched_us = end, time_us
+        cursor = stream.cursor
         if cursor.connection is not connection and stream.began_us < time_us:
             self._on_turn(stream, connection)
         self._listings.pop((connection, key), None)
+
         if first < log.compacted_below:
             cursor.fetched_compacted.add(first, min(end, log.compacted_below))
         for appender, offsets in log.by_appender(event.leader_epoch, first, end):
             cursor.deliver(appender, offsets.start, offsets.stop, time_us, client, committed_only=event.committed_only)
-        cursor.connection, cursor.last_fetch, cursor.position = connection, range(first, end), end
-        cursor.positions[log], cursor.client_fetches[client] = TimedOffset(end, time_us), cursor.last_fetch
-        cursor.is_active, cursor.fetched_us, cursor.ownership.vanished_us = True, time_us, None
+        cursor.connection, cursor.last_fetch, cursor.fetched_us = connection, range(first, end), time_us
+        cursor.client_fetches[client] = cursor.last_fetch
+        cursor.position, cursor.positions[log] = end, TimedOffset(end, time_us)
+        cursor.is_active = True
+        cursor.ownership.vanished_us = None
+
+    def _stream_after_jump(
+        self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
+    ) -> _Stream:
+        """Return the stream of a fetch that does not simply continue the previous one on its connection."""
+        key, client = log.key, connection.client
+        stream = self._streams.get((connection, key))
+        if stream is not None:
+            self._restore_response(stream, client, offset)
+        self._restore_reset(connection, key, offset)
+        cursor, response = self._reposition(connection, log, offset, time_us)
+        if stream is None or stream.cursor is not cursor:
+            stream = self._streams[connection, key] = _Stream(cursor, offset, time_us, began_us=time_us)
+
+        # A fetch that ignores a lookup, and skips nothing, may have been sent before that lookup.
+        previous_fetch = cursor.client_fetches.get(client)
+        skips_nothing = previous_fetch is not None and offset <= previous_fetch.stop
+        ignores_lookup = response is not None and not response.leads_to(offset)
+        stream.bypassed = response if ignores_lookup and skips_nothing else None
+        return stream
 
     def _on_turn(self, stream: _Stream, connection: ObservedConnection) -> None:
-        """Note that a stream continues after another's fetch. Once is a late request, but not on both connections."""
+        """Note that a connection fetches for a cursor again, after another connection has fetched for it.
+
+        If that happens once, a request was late. If it happens on both connections, they may be two readers.
+        """
         cursor = stream.cursor
         other = stream.resumed_after = cursor.connection
-        rival = None if other is None else self._streams.get((other, cursor.key))
-        if rival is not None and rival.resumed_after is connection:
+        other_stream = None if other is None else self._streams.get((other, cursor.key))
+        if other_stream is not None and other_stream.resumed_after is connection:
             self._compare_readers(stream, connection)
 
     def _compare_readers(self, stream: _Stream, connection: ObservedConnection) -> None:
         """Mark a cursor as shared if a connection that is still in use looks like the one that fetched last."""
         cursor, other = stream.cursor, stream.cursor.connection
-        rival = None if other is None else self._streams.get((other, cursor.key))
-        if other is None or rival is None:
+        other_stream = None if other is None else self._streams.get((other, cursor.key))
+        if other is None or other_stream is None:
             return
         is_alike = (other.client, other.machine) == (connection.client, connection.machine)
-        has_former_owner = (cursor.ownership.replaced_us or -1) >= min(stream.began_us, rival.began_us)
-        if is_alike and other.is_other_instance(connection) and not has_former_owner:
+        # If the partition has changed hands since either began, both may be members: the former owner and the new one.
+        may_be_two_owners = (cursor.ownership.replaced_us or -1) >= min(stream.began_us, other_stream.began_us)
+        if is_alike and other.is_other_instance(connection) and not may_be_two_owners:
             cursor.ambiguity.is_shared = not self.is_built_in(cursor)
 
     def _may_have_moved(self, stream: _Stream, client: str) -> bool:
         """Whether a fetch that continues its stream may also be the first after an assignment."""
         cursor = stream.cursor
-        if not cursor.group:
+        if not cursor.group:  # its client ID may have joined a group since
             return any(client in grouped.clients for grouped in self.cursors[cursor.key].values())
         response = self._offset_responses[client, cursor.key].get(cursor)
         is_former_owner = response is not None and not response.leads_to(stream.position)
         return cursor.ownership.is_resuming and not is_former_owner
 
     def _restore_response(self, stream: _Stream, client: str, offset: int) -> None:
-        """If a consumer follows a lookup one fetch late, it discarded that fetch and did not seek."""
+        """Make a lookup count again that the previous fetch ignored, if this fetch at `offset` follows it.
+
+        The previous fetch was then in flight during the lookup. The consumer discarded it, and did not seek.
+        """
         cursor, response = stream.cursor, stream.bypassed
-        if response is not None and cursor.has_used_last_fetch:  # so the lookups after it only measured the lag
-            own, fetched_us = cursor.connection, stream.fetched_us
+        if response is None:
+            return
+        if cursor.has_used_last_fetch:  # so the lookups after it on its connection only measured the lag
             response.resets = [
-                reset for reset in response.resets if reset.connection is not own or reset.time_us <= fetched_us
+                reset
+                for reset in response.resets
+                if reset.connection is not cursor.connection or reset.time_us <= stream.fetched_us
             ]
-        if response is not None and response.leads_to(offset):
-            self._offset_responses[client, cursor.key].setdefault(cursor, response)
-            if cursor.changes and (cursor.changes[-1].time_us, cursor.changes[-1].cause) == (stream.fetched_us, "seek"):
-                cursor.changes[-1] = replace(cursor.changes[-1], cause="refetch")
+        if not response.leads_to(offset):
+            return
+        self._offset_responses[client, cursor.key].setdefault(cursor, response)
+        last_change = cursor.changes[-1] if cursor.changes else None
+        if last_change is not None and last_change.cause == "seek" and last_change.time_us == stream.fetched_us:
+            cursor.changes[-1] = replace(last_change, cause="refetch")
 
     def _restore_reset(self, connection: ObservedConnection, key: TopicPartition, offset: int) -> None:
-        """If a connection follows its own reset, the fetch that bypassed it on another one was a former owner's."""
+        """Make a lookup count again that another connection's fetch ignored, if this connection follows its own reset.
+
+        The other fetch then came from a former owner of the partition.
+        """
         for cursor in self.cursors[key].values():
             response = self._bypassed(cursor)
             if response and any(reset.connection is connection and reset.offset == offset for reset in response.resets):
@@ -268,50 +319,43 @@ class LedgerReads(GroupCursors):
     def _reposition(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
     ) -> tuple[ReadCursor, OffsetResponse | None]:
-        """Record the position change of a fetch that does not simply continue a group's previous one.
+        """Return the cursor of a fetch that does not continue its stream, and the OffsetFetch response before it.
 
-        Returns its cursor, and the lookup that preceded it.
+        If the fetch moves that cursor's position, this records the change and its cause.
         """
         key, client = log.key, connection.client
-        listing = next(
-            (listed for listed in reversed(self._listings[connection, key]) if listed.offset == offset), None
-        )
+        listings = reversed(self._listings[connection, key])
+        listing = next((listed for listed in listings if listed.offset == offset), None)
         stream = self._streams.get((connection, key))
         was_rejected = self._rejected_us(client, key) >= (stream.fetched_us if stream else 0)
         cursor = self._attribute(connection, log, offset, is_seek=listing is not None and not was_rejected)
+        ownership = cursor.ownership
+
         response = self._offset_responses[client, key].get(cursor)
-        is_resumed = response is not None and response.leads_to(offset)
-        if is_resumed and cursor.ownership.owner is None and cursor.connection not in (None, connection):
-            cursor.ownership.replaced_us = time_us
-        is_continued = offset == (stream.position if stream and stream.cursor is cursor else cursor.position)
-        is_former_owner = cursor.ownership.owner is not None and cursor.ownership.owner.connection.client != client
-        own = cursor.client_fetches.get(client)
-        # A member that was cut off continues its latest fetch, or repeats it if the response did not arrive.
-        expected = (() if own is None else (own.start, own.stop)) if is_former_owner else (cursor.position,)
-        is_known = offset in expected and not is_resumed
-        is_new_start = is_resumed and (cursor.ownership.is_resuming or cursor.connection is not connection)
-        if is_new_start or not (is_continued or is_known):
-            cursor.clients[client] = None
-            if not is_resumed:  # it may have resumed, and moved on before its first record
+        follows_response = response is not None and response.leads_to(offset)
+        if follows_response and ownership.owner is None and cursor.connection not in (None, connection):
+            ownership.replaced_us = time_us  # without a group protocol, this is the only sign of a new instance
+
+        is_jump = _is_jump(cursor, stream, connection, offset, follows_response=follows_response)
+        cursor.clients[client] = None
+        if is_jump:
+            if not follows_response:  # it may have resumed, and moved on before its first record
                 self._settle(cursor, log)
-            change = PositionChange(
-                "seek", time_us, client, cursor.position, offset, is_new_owner=cursor.ownership.has_new_owner
-            )
-            change = replace(change, is_by_other=cursor.is_read_by_other(connection))
+            change = _assumed_seek(cursor, connection, offset, time_us)
             lookup = response or self._followed_by_other(cursor, connection, offset)
             change = explain_change(change, cursor, log, lookup, listing, was_rejected=was_rejected)
             if change.cause == "seek" and change.lookup is None and has_dropped_buffer(cursor, connection, offset):
                 change = replace(change, cause="refetch")
             cursor.set_position(_without_false_reset(cursor, change), log)
-        cursor.clients[client] = None
-        if cursor.ownership.hosts:
-            cursor.ownership.hosts.add(connection.machine)
-        if not is_resumed and cursor.is_owned_elsewhere(connection):
+
+        if ownership.hosts:
+            ownership.hosts.add(connection.machine)
+        if not follows_response and cursor.is_owned_elsewhere(connection):
             return cursor, None  # the owner has yet to follow its lookup
         if response is not None:
             self._followed[client, cursor] = response
         self._offset_responses[client, key].pop(cursor, None)
-        cursor.ownership.is_resuming = cursor.ownership.has_new_owner = False
+        ownership.is_resuming = ownership.has_new_owner = False
         return cursor, response
 
     def _followed_by_other(
@@ -326,21 +370,25 @@ class LedgerReads(GroupCursors):
     def _attribute(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, *, is_seek: bool
     ) -> ReadCursor:
+        """Return the cursor of the group that a fetch belongs to, or else its client ID's cursor without a group."""
         key, client = log.key, connection.client
-        if self._timeline.setting.client(client).group:
+        if self._timeline.setting.client(client).group:  # a built-in consumer has declared its group
             return self.cursor_of_client(client, key)
         stream = self._streams.get((connection, key))
-        if stream is not None and stream.cursor.group:
+        if stream is not None and stream.cursor.group:  # a connection stays with its group
             return stream.cursor
+
+        # Prefer a group whose offset the client has just looked up.
         responses = self._offset_responses[client, key]
         for cursor, response in responses.items():
             if self._is_outsider(cursor, connection):
                 continue
-            is_expected = client in cursor.clients or cursor.ownership.owner is None
-            if any(reset.connection is connection for reset in response.resets) or (
-                is_expected and response.offset == offset
-            ):
+            has_reset_here = any(reset.connection is connection for reset in response.resets)
+            may_be_its_consumer = client in cursor.clients or cursor.ownership.owner is None
+            if has_reset_here or (may_be_its_consumer and response.offset == offset):
                 return cursor
+
+        # Otherwise take a group whose position it continues. Those that another instance is reading come last.
         for cursor in sorted(self.cursors[key].values(), key=lambda candidate: candidate.is_read_by_other(connection)):
             is_candidate = client in cursor.clients and cursor.may_be_member(connection)
             if is_candidate and _continues(cursor, log, responses.get(cursor), offset, is_seek=is_seek):
@@ -353,34 +401,35 @@ class LedgerReads(GroupCursors):
             cursor.set_position(change, log)
 
     def _on_offset_fetched(self, traced: Traced, event: OffsetFetched) -> None:
+        """Remember an OffsetFetch response, so that the fetch that follows it can be attributed and explained."""
         if event.client in OWN_CLIENTS:
             return
         cursor = self.cursor(event.group, event.topic, event.partition)
-        reason = self._explain_response(cursor, event.offset, traced.time_us)
-        log, earlier = self._log(cursor.key), self._offset_responses[event.client, cursor.key].get(cursor)
-        if (
-            earlier
-            and cursor.ownership.owner
-            and earlier.offset == event.offset
-            and earlier.time_us >= cursor.ownership.owner.since_us
-        ):
-            return  # the member only inspects its offset
+        cause, cause_us = self._explain_response(cursor, event.offset, traced.time_us)
+        log, owner = self._log(cursor.key), cursor.ownership.owner
+        responses = self._offset_responses[event.client, cursor.key]
+        earlier = responses.get(cursor)
+        if earlier and owner and earlier.offset == event.offset and earlier.time_us >= owner.since_us:
+            return  # the member got the same response since its assignment, and only inspects its offset
         if log is not None:
             self._settle(cursor, log)
-        self._offset_responses[event.client, cursor.key][cursor] = OffsetResponse(traced.time_us, event.offset, *reason)
-        is_unseen_commit = event.offset >= 0 and (
-            cursor.commits.latest is None or event.offset > cursor.commits.latest.offset
-        )
+        responses[cursor] = OffsetResponse(traced.time_us, event.offset, cause, cause_us)
+
+        known_commit = cursor.commits.latest
+        is_unseen_commit = event.offset >= 0 and (known_commit is None or event.offset > known_commit.offset)
         if is_unseen_commit and log is not None:  # its response was lost, or is not traced
             self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
-        has_ended = cursor.connection is not None and cursor.connection.is_closed_by_client
-        if cursor.ownership.owner is None and has_ended and event.client in cursor.clients:
+
+        has_reader_ended = cursor.connection is not None and cursor.connection.is_closed_by_client
+        if owner is None and has_reader_ended and event.client in cursor.clients:  # a new instance assigns itself
             cursor.ownership.replaced_us = traced.time_us
 
     def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
+        """Remember a ListOffsets response. One for an end of the log may also reset a group's position."""
         key = partition_key(event.topic, event.partition)
         connection = self._connections.get(traced.node, event.connection, event.client)
         listing = Listing(traced.time_us, connection, event.timestamp, event.offset)
+        # Keep the previous kind of lookup too, because a client may look up both ends before it fetches.
         others = [earlier for earlier in self._listings[connection, key] if earlier.timestamp != event.timestamp]
         self._listings[connection, key] = [*others[-1:], listing]
         self.listed[event.client, key].add(event.offset)
@@ -389,17 +438,25 @@ class LedgerReads(GroupCursors):
         if event.timestamp not in (EARLIEST, LATEST):
             return
         self._reset_invalid_position(key, listing)
-        responses = self._offset_responses[event.client, key].items()
-        waiting = [
-            response for cursor, response in responses if response.offset < 0 and self._may_reset(cursor, connection)
-        ]
-        waiting += filter(None, (self._awaited_reset(cursor, connection) for cursor in self.cursors[key].values()))
-        own = [response for response in waiting if response.resets and response.resets[0].connection is connection]
-        for response in (own or [response for response in waiting if not response.resets])[:1]:
-            if all(
-                reset.timestamp != event.timestamp for reset in response.resets
-            ):  # a later one only measures the lag
+        if response := self._response_to_reset(key, connection):
+            is_first_of_this_end = all(reset.timestamp != event.timestamp for reset in response.resets)
+            if is_first_of_this_end:  # a later one only measures the lag
                 response.resets.append(listing)
+
+    def _response_to_reset(self, key: TopicPartition, connection: ObservedConnection) -> OffsetResponse | None:
+        """Return the OffsetFetch response without an offset that a ListOffsets request on a connection follows."""
+        without_offset = [
+            response
+            for cursor, response in self._offset_responses[connection.client, key].items()
+            if response.offset < 0 and self._may_reset(cursor, connection)
+        ]
+        without_offset += filter(
+            None, (self._awaited_reset(cursor, connection) for cursor in self.cursors[key].values())
+        )
+        for response in without_offset:
+            if response.resets and response.resets[0].connection is connection:
+                return response  # this connection has already begun to reset it
+        return next((response for response in without_offset if not response.resets), None)
 
     def _may_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
         """Whether a lookup can come from the consumer that has to reset a group's position."""
@@ -427,22 +484,30 @@ class LedgerReads(GroupCursors):
         return self.members.has_owner(cursor) and not cursor.may_be_member(connection)
 
     def _reset_invalid_position(self, key: TopicPartition, listing: Listing) -> None:
-        """Record the reset of a position that is outside the log. No fetch follows it in an idle partition."""
+        """Move a group's position to a listed offset, if it was outside the log and got OFFSET_OUT_OF_RANGE.
+
+        This cannot wait for the next fetch, because none is traced in an idle partition.
+        """
         client, log = listing.connection.client, self._log(key, listing.connection.node)
-        if log is None or not log.leaders or (rejected_us := self._rejected_us(client, key)) < 0:
+        rejected_us = self._rejected_us(client, key)
+        if log is None or not log.leaders or rejected_us < 0:
             return
         leader = log.leaders[-1]
         for cursor in self.cursors[key].values():
             is_candidate = client in cursor.clients and cursor.may_be_member(listing.connection)
-            if not is_candidate or cursor.fetched_us > rejected_us:
+            has_fetched_since = cursor.fetched_us > rejected_us
+            if not is_candidate or has_fetched_since:
                 continue
             response = self._offset_responses[client, key].get(cursor) if cursor.ownership.is_resuming else None
-            position = cursor.position if response is None else response.offset
+            if response is None:
+                position, moved_us = cursor.position, cursor.changes[-1].time_us if cursor.changes else 0
+            else:
+                position, moved_us = response.offset, response.time_us
+
             # The log may have grown since the rejection, which concerns only a position that is older than it.
-            last_change_us = cursor.changes[-1].time_us if cursor.changes else 0
-            moved_us = last_change_us if response is None else response.time_us
-            end = leader.end_before(rejected_us + 1) if max(moved_us, leader.began_us) <= rejected_us else leader.end
-            if position >= 0 and not log.start_offset <= position <= end:
+            predates_rejection = max(moved_us, leader.began_us) <= rejected_us
+            log_end = leader.end_before(rejected_us + 1) if predates_rejection else leader.end
+            if position >= 0 and not log.start_offset <= position <= log_end:
                 self._settle(cursor, log)
                 self._offset_responses[client, key].pop(cursor, None)
                 change = PositionChange(
@@ -463,10 +528,12 @@ class LedgerReads(GroupCursors):
     # --- processing --------------------------------------------------------------------------------
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        """Count a record that a built-in member of a group has received as processed. The final read does not count."""
         if not event.final and (group := self._timeline.setting.client(traced.node).group):
             self._process(self.cursor(group, event.topic, event.partition), event.offset, traced.time_us, traced.node)
 
     def _on_processed(self, traced: Traced, event: RecordProcessed) -> None:
+        """Credit an application's report to the group that it names, or to the only one that reads its partition."""
         share_groups = self._shares.groups_reading(event)
         if event.group and share_groups:
             cursors = []
@@ -477,7 +544,7 @@ class LedgerReads(GroupCursors):
             cursors = [cursor for cursor in known if cursor.is_active] or [cursor for cursor in known if cursor.clients]
         if len(cursors) == 1:
             self._adopt_only_reader(cursors[0], event.offset)
-            self._process(cursors[0], event.offset, traced.time_us, "")
+            self._process(cursors[0], event.offset, traced.time_us, workload="")
         elif not cursors and len(share_groups) == 1:
             self._shares.process(share_groups[0], event, traced.time_us)
         else:
@@ -492,61 +559,79 @@ class LedgerReads(GroupCursors):
         if len(fetchers) == 1 and not fetchers[0].group:
             self._adopt(cursor, next(iter(fetchers[0].clients)))
 
-    def _process(self, cursor: ReadCursor, offset: int, time_us: int, client: str) -> None:
+    def _process(self, cursor: ReadCursor, offset: int, time_us: int, workload: str) -> None:
+        """Mark the record at an offset as processed. `workload` is empty if a user's application reported it.
+
+        Several leaders may have used that offset, so the fetch that delivered it decides which record it was.
+        """
         self.reporting.add(cursor.group)
         cursor.is_active = True
-        run = cursor.latest_delivery(offset, client)
-        if run is None and not client and not self._was_written(cursor.key, offset):
-            cursor.ambiguity.unwritten_report = offset
-            return
-        if run is not None and offset in cursor.processed[run.appender]:
-            run = self._attribute_second_report(cursor, run, offset)
-        elif run is not None and not client:  # a built-in consumer has no queue
-            self._update_possible_skips(cursor, run, offset, time_us)
+        fetch = cursor.latest_delivery(offset, workload)
+        if fetch is None:
+            if not workload and not self._was_written(cursor.key, offset):
+                cursor.ambiguity.unwritten_report = offset
+                return
+        elif offset in cursor.processed[fetch.appender]:
+            fetch = self._attribute_second_report(cursor, fetch, offset)
+        elif not workload:  # a built-in consumer has no queue
+            self._update_possible_skips(cursor, fetch, offset, time_us)
         cursor.last_processed = offset
-        if run is not None:
-            appender, member = run.appender, run.client
+
+        if fetch is not None:
+            appender, client = fetch.appender, fetch.client
         elif (log := self._log(cursor.key)) is not None and log.leaders:  # fetched before the mark, or not traced yet
-            appender, member = (log.appenders(offset) or log.leaders)[-1], client
+            appender, client = (log.appenders(offset) or log.leaders)[-1], workload
         else:
             return
-        if self._keeps_details and not client and offset not in cursor.processed[appender]:
+        if self._keeps_details and not workload and offset not in cursor.processed[appender]:
             cursor.first_reports.append(Report(appender, offset, time_us))
-        cursor.process(appender, offset, time_us, member, cursor.changes[-1] if cursor.changes else None)
+        cursor.process(appender, offset, time_us, client, cursor.changes[-1] if cursor.changes else None)
 
     def _was_written(self, key: TopicPartition, offset: int) -> bool:
         return any(offset < leader.end for log in self._timeline.logs.get(key, ()) for leader in log.leaders)
 
-    def _attribute_second_report(self, cursor: ReadCursor, run: RecordRange, offset: int) -> RecordRange:
-        """Return the fetch that a report is for, if the latest one at its offset has been reported already."""
-        if other := self._replacement(cursor, run, offset) or cursor.unprocessed_predecessor(run, offset):
-            cursor.ambiguity.possible_repeats.add(offset, offset + 1)
-        cursor.ambiguity.possible_skips.pop(offset, None)
-        return other or run
+    def _attribute_second_report(self, cursor: ReadCursor, latest: RecordRange, offset: int) -> RecordRange:
+        """Return the fetch that a report is for, if the `latest` one at its offset has been reported already.
 
-    def _update_possible_skips(self, cursor: ReadCursor, run: RecordRange, offset: int, time_us: int) -> None:
-        """A report names only an offset, so it may be for a lost record that the same instance still had in a queue."""
-        lost = cursor.unprocessed_predecessor(run, offset)
-        if lost is not None and not self.members.was_interrupted(cursor, lost.time_us):
-            cursor.ambiguity.possible_skips[offset] = time_us
-        elif cursor.ambiguity.possible_skips and (log := self._log(cursor.key)) is not None:
-            first, reported_us = next(iter(cursor.ambiguity.possible_skips.items()))
-            has_moved_on = offset > first and run.appender in log.leaders and log.survives(run.appender, offset)
-            if has_moved_on and not self.members.was_interrupted(cursor, reported_us):
-                cursor.ambiguity.possible_skips.clear()
-
-    def _replacement(self, cursor: ReadCursor, run: RecordRange, offset: int) -> RecordRange | None:
-        """Return another same-ID reader's fetch of a record that has reused an offset.
-
-        The group may have made that fetch.
+        If the offset was reused, the report may be for its other record, and so it is not certainly a repeat.
         """
-        namesake = self.ungrouped[cursor.key].get(run.client)
-        other = None if namesake is None else namesake.latest_delivery(offset)
-        return other if other is not None and other.appender.began_us > run.appender.began_us else None
+        other_record = self._replacement(cursor, latest, offset) or cursor.unprocessed_predecessor(latest, offset)
+        if other_record:
+            cursor.ambiguity.possible_repeats.add(offset, offset + 1)
+        cursor.ambiguity.possible_skips.pop(offset, None)  # with two reports, neither record was skipped
+        return other_record or latest
+
+    def _update_possible_skips(self, cursor: ReadCursor, fetch: RecordRange, offset: int, time_us: int) -> None:
+        """Track the reused offsets whose first report may be for the lost record, and not for the one in the log.
+
+        A report names only an offset, and the instance may still have had the lost record in a queue.
+        """
+        possible_skips = cursor.ambiguity.possible_skips
+        lost = cursor.unprocessed_predecessor(fetch, offset)
+        if lost is not None and not self.members.was_interrupted(cursor, lost.time_us):
+            possible_skips[offset] = time_us
+        elif possible_skips and (log := self._log(cursor.key)) is not None:
+            # An instance that has since reached a later record of the current log has worked through its queue.
+            first_uncertain, reported_us = next(iter(possible_skips.items()))
+            has_moved_on = (
+                offset > first_uncertain and fetch.appender in log.leaders and log.survives(fetch.appender, offset)
+            )
+            if has_moved_on and not self.members.was_interrupted(cursor, reported_us):
+                possible_skips.clear()
+
+    def _replacement(self, cursor: ReadCursor, fetch: RecordRange, offset: int) -> RecordRange | None:
+        """Return a fetch of a newer record at the same offset, which has the same client ID and no known group.
+
+        The group may have made that fetch too.
+        """
+        ungrouped = self.ungrouped[cursor.key].get(fetch.client)
+        other = None if ungrouped is None else ungrouped.latest_delivery(offset)
+        return other if other is not None and other.appender.began_us > fetch.appender.began_us else None
 
     # --- commits -----------------------------------------------------------------------------------
 
     def _on_commit_requested(self, traced: Traced, event: OffsetCommitAsked | OffsetCommitted) -> None:
+        """Identify a group's consumer by its commit, because that request names both the client ID and the group."""
         cursor = self.cursor(event.group, event.topic, event.partition)
         key, client = cursor.key, event.client
         response = self._offset_responses[client, key].get(cursor)
@@ -578,6 +663,7 @@ class LedgerReads(GroupCursors):
         self._reassign_streams(cursor, client)
 
     def _reassign_streams(self, cursor: ReadCursor, client: str) -> None:
+        """Delete a client ID's cursor without a group, and let its connections continue with a group's cursor."""
         ungrouped = self.ungrouped[cursor.key].pop(client)
         self._offset_responses[client, cursor.key].pop(cursor, None)
         for stream in self._streams.values():
@@ -585,11 +671,12 @@ class LedgerReads(GroupCursors):
                 stream.cursor = cursor
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted) -> None:
+        """Record a commit. It is an operator's if its client is no member and has never read for the group."""
         self._on_commit_requested(traced, event)
         cursor = self.cursor(event.group, event.topic, event.partition)
-        is_consumer = event.generation >= 0 or any(
-            event.client in cursors[event.group].clients for cursors in self.cursors.values() if event.group in cursors
-        )
+        is_member = event.generation >= 0
+        group_cursors = (by_group[event.group] for by_group in self.cursors.values() if event.group in by_group)
+        is_consumer = is_member or any(event.client in other.clients for other in group_cursors)
         if is_consumer:
             cursor.clients[event.client] = None
             cursor.commits.has_plain = cursor.is_active = True
@@ -603,6 +690,7 @@ class LedgerReads(GroupCursors):
             self._mark()
 
     def _mark(self) -> None:
+        """Begin a new test: bring each group's position up to date, and then discard what happened before."""
         self.reporting.clear()
         self.unattributed.clear()
         for key, cursors in self.cursors.items():
@@ -619,13 +707,50 @@ class LedgerReads(GroupCursors):
                 cursor.mark()
 
 
+def _is_jump(
+    cursor: ReadCursor, stream: _Stream | None, connection: ObservedConnection, offset: int, *, follows_response: bool
+) -> bool:
+    """Whether a fetch at an offset changes a cursor's position. `follows_response`: an OffsetFetch led there."""
+    stream_position = stream.position if stream and stream.cursor is cursor else cursor.position
+    if follows_response:
+        is_new_start = cursor.ownership.is_resuming or cursor.connection is not connection
+        return is_new_start or offset != stream_position
+    if offset == stream_position:
+        return False
+    owner = cursor.ownership.owner
+    if owner is None or owner.connection.client == connection.client:
+        return offset != cursor.position
+    # A former owner that was cut off continues its latest fetch, or repeats it if the response did not arrive.
+    latest_fetch = cursor.client_fetches.get(connection.client)
+    return latest_fetch is None or offset not in (latest_fetch.start, latest_fetch.stop)
+
+
+def _assumed_seek(cursor: ReadCursor, connection: ObservedConnection, offset: int, time_us: int) -> PositionChange:
+    """Return the jump of a cursor to an offset as a seek, which it is unless a lookup or a truncation explains it."""
+    return PositionChange(
+        "seek",
+        time_us,
+        connection.client,
+        previous=cursor.position,
+        offset=offset,
+        is_new_owner=cursor.ownership.has_new_owner,
+        is_by_other=cursor.is_read_by_other(connection),
+    )
+
+
 def _without_false_reset(cursor: ReadCursor, change: PositionChange) -> PositionChange:
-    """Let a fetch correct the reset that a lookup had suggested. That lookup only measured the lag."""
+    """Return the reset that a fetch shows. Remove the cursor's last one if that went to the other end of the log.
+
+    The last one was assumed from a lookup alone. If no fetch followed it, that lookup only measured the lag.
+    """
     last = cursor.changes[-1] if cursor.changes else None
-    if last is None or not last.cause == change.cause == "out-of-range":
+    if last is None or last.cause != "out-of-range" or change.cause != "out-of-range":
         return change
-    is_refuted = last.time_us > cursor.fetched_us and last.lookup != change.lookup
-    return replace(change, previous=cursor.changes.pop().previous) if is_refuted else change
+    was_never_followed = last.time_us > cursor.fetched_us
+    if was_never_followed and last.lookup != change.lookup:
+        cursor.changes.pop()
+        return replace(change, previous=last.previous)
+    return change
 
 
 def _continues(

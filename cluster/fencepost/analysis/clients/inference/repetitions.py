@@ -36,10 +36,10 @@ class Repetitions:
             return Repetition("resend", original)
         if original in copy.attempts:
             return Repetition("retry", original)
-        first, second = _timestamp(original, offset, records), _timestamp(copy, again_at, records)
-        if first is None or second is None:
+        original_timestamp, copy_timestamp = _timestamp(original, offset, records), _timestamp(copy, again_at, records)
+        if original_timestamp is None or copy_timestamp is None:
             return Repetition("unknown", original)
-        if first == second:
+        if original_timestamp == copy_timestamp:
             return Repetition("retry", original)
         # Without idempotence, some libraries build a retry from scratch. Sarama gives it a new timestamp.
         return Repetition("unknown" if copy.event.producer_id < 0 else "resend", original)
@@ -76,20 +76,21 @@ class Repetitions:
     def is_late_retry_by_workload(
         self, overtaker: LedgerBatch, late: LedgerBatch, rejections: Sequence[Rejection]
     ) -> bool:
-        """Whether a batch may be a retry. A connection preserves order, so that takes a reconnection or a failure."""
-        key = late.event.client, late.event.topic, late.event.partition
+        """Whether a workload's batch may be late because its library retried it.
+
+        A connection preserves order, so that takes a reconnection or a failure.
+        """
+        if may_be_retry(overtaker, late) or late.attempts:
+            return True
         # A request that waited behind another on a connection that broke was never traced.
         predates_connection = late.created_us < max(late.connection.opened_us, late.leader.began_us)
-        return (
-            may_be_retry(overtaker, late)
-            or bool(late.attempts)
-            or (predates_connection and self.had_fault(late, 0))
-            or any(
-                (rejection.event.client, rejection.event.topic, rejection.event.partition) == key
-                and rejection.arrived_us <= overtaker.appended_us
-                for rejection in rejections
-            )
+        if predates_connection and self.had_fault(late, since_us=0):
+            return True
+        stream = late.event.client, late.event.topic, late.event.partition
+        earlier_rejections = (
+            rejection.event for rejection in rejections if rejection.arrived_us <= overtaker.appended_us
         )
+        return any((event.client, event.topic, event.partition) == stream for event in earlier_rejections)
 
     def _may_lack_response(self, original: LedgerBatch, copy: LedgerBatch) -> bool:
         """Whether the process that sent a copy may still have waited for the response to the original.

@@ -38,17 +38,18 @@ def has_every_poll(run: RecordedRun, recorded: ReadCursor, observed: ReadCursor,
 
 def _first_unpolled(ledger: Ledger, recorded: ReadCursor, observed: ReadCursor) -> int | None:
     """Return a record that a group fetched and committed, and that its histories neither polled nor jumped over."""
+    # Resuming at a committed offset explains no gap, because an unwatched member may have committed it.
     jumps = (change for change in recorded.changes if change.cause not in ("committed-offset", "unknown"))
-    known = Ranges(*(range(max(0, change.previous), change.offset) for change in jumps)) | observed.fetched_compacted
+    jumped_over = Ranges(*(range(max(0, change.previous), change.offset) for change in jumps))
+    explained = jumped_over | observed.fetched_compacted
     for polled in recorded.delivered.values():
-        known |= polled
+        explained |= polled
+
     committed = max((commit.offset for commit in observed.commits.since_mark), default=0)
     for log in ledger.timeline.logs[observed.key]:
         for appender in log.leaders:
-            fetched = (
-                observed.delivered.get(appender, Ranges()).below(committed) - known - _once_aborted(ledger, appender)
-            )
-            for offsets in fetched:
+            fetched = observed.delivered.get(appender, Ranges()).below(committed)
+            for offsets in fetched - explained - _once_aborted(ledger, appender):
                 if records := ledger.writes.consumable(log, appender, offsets):
                     return records.first
     return None

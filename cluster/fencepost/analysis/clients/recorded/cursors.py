@@ -6,6 +6,7 @@ from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from heapq import merge
+from typing import NamedTuple
 
 from msgspec import field
 
@@ -47,8 +48,16 @@ class RecordedCursor(ReadCursor, eq=False):
     undone: dict[RecordId, tuple[Work, Transaction]] = field(default_factory=dict)
 
 
+class _Replay(NamedTuple):
+    """A group's `polls` by offset, its position `changes` with their step numbers, and its reported `work`."""
+
+    polls: Mapping[int, Sequence[PolledOffset]]
+    changes: Sequence[tuple[int, PositionChange]]
+    work: Sequence[Work]
+
+
 def repeating_change(earlier: Work, later: Work) -> PositionChange | None:
-    """Return the position change that made a group receive a record twice."""
+    """Return the position change that made a group receive a record twice, or None if both reports are of one poll."""
     if earlier.delivery is later.delivery:
         return None
     changes = filter(None, (later.delivery.change, earlier.delivery.change))
@@ -71,46 +80,56 @@ class RecordedCursors:
             return None
         members = self._without_monitors(observed, members, steps)
         members = {name: member for name, member in members.items() if not self._only_peeks(member, observed, steps)}
-        records, positions = (
-            PolledRecords(self._run, observed.key, steps),
-            Positions(self._ledger, observed, members),
-        )
-        deliveries: defaultdict[int, list[PolledOffset]] = defaultdict(list)
-        latest: dict[Client, PolledOffset] = {}
+        replay = self._replay(observed, members, steps)
+        if replay is None:
+            return None
+
+        cursor = self._new_cursor(observed)
+        self._add_polls(cursor, replay.changes, [polled for polls in replay.polls.values() for polled in polls])
+        if not all(member.is_simulated for member in members.values()):  # a member may be unwatched, or watched late
+            if not replay.polls or not has_every_poll(self._run, cursor, observed, replay.work):
+                return None
+            if not replay.work:  # nothing shows whether an unwatched member had these records, and did not commit them
+                cursor.redeliveries += observed.redeliveries
+        self._add_work(cursor, replay.work)
+        cursor.polls, cursor.abandoned = replay.polls, self._abandoned(replay.polls)
+        return cursor
+
+    def _replay(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> _Replay | None:
+        """Return what a group's members did in a partition, or None if a report fits no polled record."""
+        records = PolledRecords(self._run, observed.key, steps)
+        positions = Positions(self._ledger, observed, members)
+        polls: defaultdict[int, list[PolledOffset]] = defaultdict(list)
+        latest_by_consumer: dict[Client, PolledOffset] = {}
         work: list[Work] = []
         for step in merge(steps, self._steps.errors["OffsetFetch"], key=lambda entry: entry.number):
             if isinstance(step.event, RecordsPolled) and step.node in members:
                 for polled in records.deliveries(members[step.node], step):
                     positions.polled(polled)
-                    deliveries[polled.offset].append(polled)
-                    latest[polled.consumer] = polled
+                    polls[polled.offset].append(polled)
+                    latest_by_consumer[polled.consumer] = polled
             elif _is_report_of(observed, step):
-                if (delivery := reported_delivery(deliveries[step.event.offset], step)) is None:
+                if (delivery := reported_delivery(polls[step.event.offset], step)) is None:
                     return None
                 delivery.is_reported = True
-                work.append(work_on(delivery, deliveries[delivery.offset], latest.values(), step))
+                work.append(work_on(delivery, polls[delivery.offset], latest_by_consumer.values(), step))
             else:
                 positions.follow(step)
-        cursor = self._new_cursor(observed)
-        self._add_polls(cursor, positions.changes(), [polled for same in deliveries.values() for polled in same])
-        if not all(member.is_simulated for member in members.values()):  # a member may be unwatched, or watched late
-            if not deliveries or not has_every_poll(self._run, cursor, observed, work):
-                return None
-            if not work:  # nothing shows whether an unwatched member had these records, and did not commit them
-                cursor.redeliveries += observed.redeliveries
-        self._add_work(cursor, work)
-        cursor.polls, cursor.abandoned = deliveries, self._abandoned(deliveries)
-        return cursor
+        return _Replay(polls, positions.changes(), work)
 
-    def _abandoned(self, deliveries: Mapping[int, Sequence[PolledOffset]]) -> Ranges:
-        """Return the offsets below the seek from which the group read last, if their consumers had ended by then."""
-        last = max((same[-1] for same in deliveries.values()), key=lambda polled: polled.poll.number, default=None)
+    def _abandoned(self, polls: Mapping[int, Sequence[PolledOffset]]) -> Ranges:
+        """Return the polled offsets that no consumer will process any more.
+
+        They are below the seek from which the group read last, and all consumers that polled them had ended by then.
+        """
+        latest_of_each_offset = (of_offset[-1] for of_offset in polls.values())
+        last = max(latest_of_each_offset, key=lambda polled: polled.poll.number, default=None)
         seek = None if last is None else last.change
         if seek is None or seek.cause != "seek":
             return Ranges()
-        passed = (offset for offset in sorted(deliveries) if offset < seek.offset)
+        passed = (offset for offset in sorted(polls) if offset < seek.offset)
         return Ranges.of(
-            at for at in passed if all(polled.consumer.has_ended(seek.time_us) for polled in deliveries[at])
+            offset for offset in passed if all(polled.consumer.has_ended(seek.time_us) for polled in polls[offset])
         )
 
     def _members(self, observed: ReadCursor) -> dict[str, Client]:
@@ -132,33 +151,43 @@ class RecordedCursors:
         """
         polls, commits = self._steps.polls, self._steps.by_instance
         has_reader = any(polls[name] for name in members)
-        seekers = {step.node for step in steps if has_reader and isinstance(step.event, SeekCalled)}
+        seekers = {step.node for step in steps if isinstance(step.event, SeekCalled)}
         monitors = {name for name in seekers if not polls[name] and not commits[name]}
-        for step in _assignments(observed, steps) if monitors else ():
+        if not has_reader or not monitors:
+            return dict(members)
+        for step in _assignments(observed, steps):
             running = (
                 member
                 for member in members.values()
                 if member.opened_us <= step.time_us and not member.has_ended(step.time_us)
             )
             owners = {member.name for member in running if member.may_own(step.connection)}
-            if owners <= monitors:
+            if owners <= monitors:  # only one of these can have been assigned the partition, so it has joined
                 monitors -= owners
         return {name: member for name, member in members.items() if name not in monitors}
 
     def _only_peeks(self, consumer: Client, observed: ReadCursor, steps: Sequence[Step]) -> bool:
         """Whether a consumer read ahead of its group without joining it, and without committing or reporting that."""
         assignments = _assignments(observed, steps)
-        later = (assignment for assignment in assignments if consumer.opened_us <= assignment.time_us)
-        may_have_joined = any(consumer.may_own(assignment.connection) for assignment in later)
-        if not consumer.is_simulated or not assignments or may_have_joined or self._steps.by_instance[consumer.name]:
+        if not consumer.is_simulated or not assignments:  # so nothing shows that it has not joined
             return False
+        since_opened = (assignment for assignment in assignments if consumer.opened_us <= assignment.time_us)
+        may_have_joined = any(consumer.may_own(assignment.connection) for assignment in since_opened)
+        has_called_commit = bool(self._steps.by_instance[consumer.name])
+        if may_have_joined or has_called_commit:
+            return False
+
         polls = (step.event for step in steps if step.node == consumer.name and isinstance(step.event, RecordsPolled))
-        first = min((offset for poll in polls for offset in poll.offsets), default=None)
-        reported = [step.event.offset + 1 for step in steps if _is_report_of(observed, step)]
+        first_polled = min((offset for poll in polls for offset in poll.offsets), default=None)
+        reported_ends = [step.event.offset + 1 for step in steps if _is_report_of(observed, step)]
         committed = [commit.offset for commit in observed.commits.since_mark]
-        return first is not None and bool(committed) and max(reported + committed) <= first
+        if first_polled is None or not committed:
+            return False
+        group_progress = max(reported_ends + committed)
+        return group_progress <= first_polled
 
     def _are_all_recorded(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> bool:
+        """Whether every assignment of the partition in this group may have gone to a member with a history."""
         owners = (assignment.connection for assignment in _assignments(observed, steps))
         is_known = bool(members) and observed.key in self._ledger.timeline.logs
         return is_known and all(any(member.may_own(owner) for member in members.values()) for owner in owners)
@@ -177,28 +206,33 @@ class RecordedCursors:
     def _add_polls(
         self, cursor: RecordedCursor, changes: Sequence[tuple[int, PositionChange]], polled: Sequence[PolledOffset]
     ) -> None:
-        moved: list[tuple[tuple[int, ...], PositionChange | PolledOffset]] = []
+        """Apply operators' resets, members' position changes and polled records to a cursor, in order of time."""
+        # The sort key is the time, then the step number, and then the offset.
+        events: list[tuple[tuple[int, ...], PositionChange | PolledOffset]] = []
         for commit in cursor.commits.since_mark:
             if commit.is_by_operator:
-                reset = PositionChange("operator-reset", commit.time_us, "", -1, commit.offset, None, commit.time_us)
-                moved.append(((commit.time_us,), reset))
-        moved += [((change.time_us, number), change) for number, change in changes]
-        moved += [((record.poll.time_us, record.poll.number, record.offset), record) for record in polled]
+                reset = PositionChange("operator-reset", commit.time_us, "", -1, commit.offset, cause_us=commit.time_us)
+                events.append(((commit.time_us,), reset))
+        events += [((change.time_us, number), change) for number, change in changes]
+        events += [((record.poll.time_us, record.poll.number, record.offset), record) for record in polled]
+
         logs = self._ledger.timeline.logs[cursor.key]
-        for (time_us, *_), event in sorted(moved, key=lambda pair: pair[0]):
+        for _, event in sorted(events, key=lambda keyed: keyed[0]):
             if isinstance(event, PositionChange):
-                removed_later = (log for log in logs if log.removal and log.removal.time_us > time_us)
+                # If the topic was deleted and created again, the change belongs to the log that existed at its time.
+                removed_later = (log for log in logs if log.removal and log.removal.time_us > event.time_us)
                 cursor.set_position(event, next(removed_later, logs[-1]))
             else:
                 _add_poll(cursor, event)
 
     def _add_work(self, cursor: RecordedCursor, reports: Sequence[Work]) -> None:
+        """Mark the reported records as processed, in the order of the reports, except for work that an abort undid."""
         by_record: defaultdict[RecordId, list[Work]] = defaultdict(list)
         for work in reports:
             by_record[work.delivery.appender, work.delivery.offset].append(work)
-        kept = [
-            work for record, same in by_record.items() for work in _in_order(self._not_undone(cursor, record, same))
-        ]
+        kept: list[Work] = []
+        for record, its_reports in by_record.items():
+            kept += _in_order(self._not_undone(cursor, record, its_reports))
         for work in sorted(kept, key=lambda kept_work: kept_work.report.number):
             delivery, time_us = work.delivery, work.report.time_us
             earlier = cursor.work.setdefault((delivery.appender, delivery.offset), [])
@@ -209,37 +243,55 @@ class RecordedCursors:
             earlier.append(work)
 
     def _not_undone(self, cursor: RecordedCursor, record: RecordId, reports: Sequence[Work]) -> Sequence[Work]:
-        """Return the reports of one record that count, and be inconclusive if an uncertain one matters."""
+        """Return the reports of one record that still count after the transactions that did not commit.
+
+        If the record's outcome depends on a report that may or may not have been undone, the check is inconclusive.
+        """
         rollbacks = [(work, self._transactions.rollback(work, cursor)) for work in reports]
-        kept = [work for work, found in rollbacks if found is None or found.kind == "later"]
-        failed = [(work, found) for work, found in rollbacks if found is not None]
-        possible = [(work, found) for work, found in failed if found.kind == "possible"]
-        if possible and len(kept) + len(possible) > 1:
-            self._add_inconclusive(cursor, "group-repeat", *possible[0])
-        if len(failed) < len(reports):
+        kept = [work for work, rollback in rollbacks if rollback is None or rollback.kind == "later"]
+        affected = [(work, rollback) for work, rollback in rollbacks if rollback is not None]
+        possibly_undone = [(work, rollback) for work, rollback in affected if rollback.kind == "possible"]
+        if possibly_undone and len(kept) + len(possibly_undone) > 1:  # it was processed once or twice
+            self._add_inconclusive(cursor, "group-repeat", *possibly_undone[0])
+        if len(affected) < len(reports):  # at least one report certainly counts
             return kept
-        work, last = failed[-1]
-        rewritten = self._transactions.rewritten_by(last.transaction)
-        if rewritten and self._is_same_work(work, last.transaction, rewritten):
+
+        # Every report is connected to a failed transaction, so the last one decides whether the record was processed.
+        work, rollback = affected[-1]
+        offset = work.delivery.offset
+        rewritten = self._transactions.rewritten_by(rollback.transaction)
+        if rewritten and self._is_same_work(work, rollback.transaction, rewritten):
             return kept or [work]
-        if not kept and not possible and not rewritten:
-            cursor.undone[record] = work, last.transaction
-            cursor.rolled_back.add(work.delivery.offset, work.delivery.offset + 1)
+        is_certainly_undone = not kept and not possibly_undone and not rewritten
+        if is_certainly_undone:
+            cursor.undone[record] = work, rollback.transaction
+            cursor.rolled_back.add(offset, offset + 1)
             return []
-        if cursor.commits.latest is not None and cursor.commits.latest.offset > work.delivery.offset:
-            self._add_inconclusive(cursor, "group-skip", work, last)
+        is_committed_past = cursor.commits.latest is not None and cursor.commits.latest.offset > offset
+        if is_committed_past:
+            self._add_inconclusive(cursor, "group-skip", work, rollback)
         elif not kept:
-            cursor.ambiguity.maybe_aborted.add(work.delivery.offset, work.delivery.offset + 1)
+            cursor.ambiguity.maybe_aborted.add(offset, offset + 1)
         return kept or [work]
 
     def _is_same_work(self, work: Work, aborted: Transaction, rewritten: Sequence[Transaction]) -> bool:
-        """Whether output that equals an aborted transaction's is its repetition. Other input can have equal output."""
-        end, steps = max(transaction.end for transaction in rewritten), self._steps
-        new_input = steps.polls[work.delivery.consumer.name], steps.first_reports[work.report.event.group]
-        has_new_input = any(bisect_left(numbers, aborted.end) < bisect_left(numbers, end) for numbers in new_input)
-        is_replaced = any(work.delivery.consumer.has_ended(transaction.began.time_us) for transaction in rewritten)
+        """Whether the transactions that committed the output of an aborted one repeated its work.
+
+        Other input can have equal output. So it takes stronger evidence if the consumer has moved on or ended since.
+        """
+        consumer = work.delivery.consumer
+        rewritten_end = max(transaction.end for transaction in rewritten)
+
+        def has_step_in_between(numbers: Sequence[int]) -> bool:
+            return bisect_left(numbers, aborted.end) < bisect_left(numbers, rewritten_end)
+
+        has_polled_more = has_step_in_between(self._steps.polls[consumer.name])
+        has_reported_more = has_step_in_between(self._steps.first_reports[work.report.event.group])
+        is_replaced = any(consumer.has_ended(transaction.began.time_us) for transaction in rewritten)
+        if not (has_polled_more or has_reported_more or is_replaced):
+            return True
         committed = Counter(content for transaction in dict.fromkeys(rewritten) for content in transaction.output)
-        return not (has_new_input or is_replaced) or is_carried_over(Counter(aborted.output), committed)
+        return is_carried_over(Counter(aborted.output), committed)
 
     def _add_inconclusive(self, cursor: RecordedCursor, anomaly: str, work: Work, rollback: Rollback) -> None:
         reason = (
@@ -253,6 +305,7 @@ class RecordedCursors:
 
 
 def _add_poll(cursor: RecordedCursor, polled: PolledOffset) -> None:
+    """Record the delivery of a polled record, and move the position past it."""
     time_us, end = polled.poll.time_us, polled.offset + 1
     cursor.deliver(polled.appender, polled.offset, end, time_us, polled.client, committed_only=polled.committed_only)
     cursor.position, cursor.positions[polled.log] = end, TimedOffset(end, time_us)

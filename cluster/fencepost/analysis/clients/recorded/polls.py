@@ -80,6 +80,7 @@ class Steps:
                 self._add(Step(number, traced.time_us, node, event, ObservedConnection(node, client, host)))
 
     def _add(self, step: Step) -> None:
+        """Index a step by its partitions or its instance. Also note it if it is an error, or the group's progress."""
         event = step.event
         if isinstance(event, _OF_ONE_PARTITION):
             self.by_partition[partition_key(event.topic, event.partition)].append(step)
@@ -144,12 +145,13 @@ class PolledRecords:
         event: histories.RecordsPolled = poll.event
         for offset, timestamp, checksum in zip(event.offsets, event.timestamps, event.checksums, strict=True):
             logs = [log for log in self._logs if any(offset < leader.end for leader in log.leaders)]
-            held = [(log, leader) for log in logs for leader in log.appenders(offset) or log.leaders[:1]]
+            # A record from before the trace has no known appender, and counts as the first leader's.
+            candidates = [(log, leader) for log in logs for leader in log.appenders(offset) or log.leaders[:1]]
             fetch = self._fetch(consumer, poll, offset)
-            if len(held) > 1:
-                held.sort(key=lambda holder: self._match(holder, offset, timestamp, checksum, fetch))
-            if held:
-                log, appender = held[-1]
+            if len(candidates) > 1:  # the offset was reused, so put the best match last
+                candidates.sort(key=lambda holder: self._match(holder, offset, timestamp, checksum, fetch))
+            if candidates:
+                log, appender = candidates[-1]
                 client = consumer.client_id or (fetch.event.client if fetch else consumer.name)
                 is_filtered = fetch is not None and offset not in self._unfiltered_offsets(consumer)
                 yield PolledOffset(consumer, poll, offset, timestamp, checksum, client, log, appender, is_filtered)
@@ -157,11 +159,9 @@ class PolledRecords:
     def _unfiltered_offsets(self, consumer: Client) -> Ranges:
         """Return what a consumer may have fetched with read_uncommitted. Another can have the same client ID."""
         if consumer not in self._unfiltered:
-            own = (fetch_event.event for fetch_event in self._fetches if consumer.may_own(fetch_event.connection))
+            fetches = (step.event for step in self._fetches if consumer.may_own(step.connection))
             offsets = (
-                range(fetch_event.first_offset, fetch_event.last_offset + 1)
-                for fetch_event in own
-                if not fetch_event.committed_only
+                range(fetch.first_offset, fetch.last_offset + 1) for fetch in fetches if not fetch.committed_only
             )
             self._unfiltered[consumer] = Ranges(*offsets)
         return self._unfiltered[consumer]
@@ -184,36 +184,49 @@ class PolledRecords:
         log, appender = holder
         batch = self._run.ledger.writes.appended_by(appender, offset)
         record = None if batch is None else record_at(self._run.records.get(batch, ()), offset)
-        is_equal = record is not None and checksum_of(record.key, record.value) == checksum
-        is_other = record is not None and timestamp not in (-1, record.timestamp)
+        has_same_content = record is not None and checksum_of(record.key, record.value) == checksum
+        has_other_timestamp = record is not None and timestamp not in (-1, record.timestamp)
         was_served = False
         if fetch is not None and appender.began_us <= fetch.time_us:
-            was_served = (
-                log.by_appender(fetch.event.leader_epoch, offset, fetch.event.last_offset + 1)[0][0] is appender
-            )
-        is_retry = is_equal and (not is_other or len(self._logs) == 1)
-        return is_retry, not is_other, was_served
+            served_appender, _ = log.by_appender(fetch.event.leader_epoch, offset, fetch.event.last_offset + 1)[0]
+            was_served = served_appender is appender
+        # A retry may change the timestamp. But if the topic was created again, equal content may be another record.
+        is_same_record = has_same_content and (not has_other_timestamp or len(self._logs) == 1)
+        return is_same_record, not has_other_timestamp, was_served
 
 
 def work_on(
     delivery: PolledOffset, deliveries: Sequence[PolledOffset], latest: Iterable[PolledOffset], report: Step
 ) -> Work:
-    """Return the work of a report, given all `deliveries` of its offset, and each consumer's `latest` of any."""
-    own = delivery.consumer
+    """Return the work of a report, given all `deliveries` of its offset, and each consumer's `latest` of any.
 
-    def is_neighbor(other: PolledOffset) -> bool:
-        return other.consumer is not own and other.consumer.host == own.host
+    A report names only its host. So this also notes whether a neighbor, another consumer on that host, is involved.
+    """
+    consumer = delivery.consumer
 
-    others = list(filter(is_neighbor, deliveries))
-    is_taken_over = any(is_neighbor(other) and other.poll.number > delivery.poll.number for other in latest)
-    is_waiting = any(not other.is_reported and not other.consumer.has_ended(report.time_us) for other in others)
-    had_record = any(not other.consumer.has_ended(delivery.poll.time_us) for other in others)
-    return Work(delivery, report, has_rival=is_taken_over or is_waiting, is_shared=is_taken_over or had_record)
+    def is_by_neighbor(polled: PolledOffset) -> bool:
+        return polled.consumer is not consumer and polled.consumer.host == consumer.host
+
+    has_neighbor_taken_over = any(
+        is_by_neighbor(other) and other.poll.number > delivery.poll.number for other in latest
+    )
+    by_neighbors = list(filter(is_by_neighbor, deliveries))
+    may_be_neighbors_report = any(
+        not other.is_reported and not other.consumer.has_ended(report.time_us) for other in by_neighbors
+    )
+    neighbor_had_record = any(not other.consumer.has_ended(delivery.poll.time_us) for other in by_neighbors)
+    return Work(
+        delivery,
+        report,
+        has_rival=has_neighbor_taken_over or may_be_neighbors_report,
+        is_shared=has_neighbor_taken_over or neighbor_had_record,
+    )
 
 
 def reported_delivery(deliveries: Sequence[PolledOffset], report: Step) -> PolledOffset | None:
     """Return which of the earlier deliveries of an offset a report is for, or None if the record is not certain."""
     event: clients.RecordProcessed = report.event
+    # Each line narrows the candidates down, unless it would leave none.
     found = [polled for polled in deliveries if polled.checksum == event.checksum] or deliveries
     found = [polled for polled in found if polled.timestamp == event.timestamp] or found
     found = [polled for polled in found if polled.consumer.host == event.host] or found

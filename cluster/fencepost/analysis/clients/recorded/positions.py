@@ -31,7 +31,10 @@ _POLICIES = {"earliest": (EARLIEST,), "latest": (LATEST,), "none": ()}
 
 
 class _Jump(Struct, eq=False):
-    """A position change that one of some consumers may have made, at a step of the trace."""
+    """A position change that one of some consumers may have made, at a step of the trace.
+
+    `is_expected`: the library had to make it, or the application called seek. `is_followed`: a poll continued there.
+    """
 
     number: int
     change: PositionChange
@@ -79,18 +82,19 @@ class Positions:
         return [(jump.number, jump.change) for jump in happened]
 
     def _is_committed(self, change: PositionChange) -> bool:
-        """Whether only a commit shows where a seek to the end of the log has led."""
-        if change.cause != "seek" or not 0 <= change.previous < change.offset:
+        """Whether the group committed the target of a forward seek without polling the records that it passed.
+
+        If no record follows a seek to the end of the log, only that commit shows where the seek has led.
+        """
+        is_forward_seek = change.cause == "seek" and 0 <= change.previous < change.offset
+        if not is_forward_seek:
             return False
-        commits = [
-            commit
-            for commit in self._observed.commits.since_mark
-            if commit.offset == change.offset and not commit.is_by_operator
-        ]
-        if not commits:
+        by_members = (commit for commit in self._observed.commits.since_mark if not commit.is_by_operator)
+        commit = next((commit for commit in by_members if commit.offset == change.offset), None)
+        if commit is None:
             return False
         # Earlier polls cannot explain a commit that follows the seek.
-        since_us = change.time_us if commits[0].time_us >= change.time_us else 0
+        since_us = change.time_us if commit.time_us >= change.time_us else 0
         return all(self._polled_us.get(offset, -1) < since_us for offset in range(change.previous, change.offset))
 
     def follow(self, step: Step) -> None:
@@ -115,24 +119,27 @@ class Positions:
                 self._on_listed(step, event)
 
     def polled(self, delivery: PolledOffset) -> None:
-        """Set the position change that led to a delivery."""
+        """Apply a polled record: find the jump from which its consumer has been reading, and set `delivery.change`."""
         consumer = delivery.consumer
         self._polled_us[delivery.offset] = delivery.poll.time_us
         previous = self._latest.get(consumer)
-        since = bisect_left(self._jumps, previous.poll.number if previous else 0, key=lambda jump: jump.number)
-        recent = [jump for jump in self._jumps[since:] if consumer in jump.consumers]
-        followed = self._leading_to(delivery, [jump for jump in recent if jump.is_expected])
+        first_recent = bisect_left(self._jumps, previous.poll.number if previous else 0, key=lambda jump: jump.number)
+        since_last_poll = [jump for jump in self._jumps[first_recent:] if consumer in jump.consumers]
+
+        followed = self._leading_to(delivery, [jump for jump in since_last_poll if jump.is_expected])
         if followed is None and previous is not None and self._reaches(previous.offset + 1, delivery):
             delivery.change = previous.change  # the consumer simply read on
+            self._rule_out(consumer, since_last_poll)
         else:
-            followed = followed or self._unexpected_jump(delivery, previous, recent)
+            followed = followed or self._unexpected_jump(delivery, previous, since_last_poll)
             delivery.change, followed.is_followed = followed.change, True
             if followed.other_end is not None:
                 followed.other_end.is_expected = False
             self._unplaced.discard(consumer)
             self._is_new_owner = False
-        self._rule_out(consumer, [jump for jump in recent if followed is None or jump.number > followed.number])
-        if consumer.is_simulated:
+            self._rule_out(consumer, [jump for jump in since_last_poll if jump.number > followed.number])
+
+        if consumer.is_simulated:  # otherwise this poll may be traced late, and be older than the need for a reset
             self._needs.pop(consumer, None)
         self._latest[consumer], self._position = delivery, delivery.offset + 1
 
@@ -150,6 +157,7 @@ class Positions:
                 jump.is_expected &= bool(jump.consumers)
 
     def _leading_to(self, delivery: PolledOffset, jumps: Sequence[_Jump]) -> _Jump | None:
+        """Return the latest of some jumps after which a delivery is the next record."""
         return next((jump for jump in reversed(jumps) if self._reaches(jump.change.offset, delivery)), None)
 
     def _reaches(self, position: int, delivery: PolledOffset) -> bool:
@@ -162,14 +170,17 @@ class Positions:
 
     def _without_lookup(self, delivery: PolledOffset, previous: PolledOffset | None, recent: Sequence[_Jump]) -> _Jump:
         """Add a jump that needs no lookup: back to where the log was truncated (KIP-320), or else an unknown one."""
-        expected = [jump.change.offset for jump in recent if jump.is_expected]
-        position = expected[-1] if expected else -1 if previous is None else previous.offset + 1
+        if expected := [jump for jump in recent if jump.is_expected]:
+            position = expected[-1].change.offset
+        else:
+            position = -1 if previous is None else previous.offset + 1
         log, poll = delivery.log, delivery.poll
-        starts = (leader.inherited.end for leader in log.leaders if diverges_at(log, leader.inherited.end, position))
-        start = next((offset for offset in starts if self._reaches(offset, delivery)), None)
+        ends_at_elections = (leader.inherited.end for leader in log.leaders)
+        truncations = (end for end in ends_at_elections if diverges_at(log, end, position))
+        truncated_to = next((end for end in truncations if self._reaches(end, delivery)), None)
         change = PositionChange("unknown", poll.time_us, delivery.client, position, delivery.offset)
-        if start is not None:
-            change = replace(change, cause="truncation", offset=start)
+        if truncated_to is not None:
+            change = replace(change, cause="truncation", offset=truncated_to)
         self._jumps.append(_Jump(poll.number, change, (), is_expected=True))
         return self._jumps[-1]
 
@@ -194,12 +205,16 @@ class Positions:
         )
 
     def _is_outside_log(self, step: Step) -> bool:
+        """Whether the group's position was below the log's start or beyond its end at the time of a step."""
         log = self._ledger.timeline.logs[self._observed.key][-1]
+        leaders = [leader for leader in log.leaders if leader.began_us <= step.time_us]
+        if self._position < 0 or not leaders:
+            return False
         start = max((deletion.below for deletion in log.deletions if deletion.time_us <= step.time_us), default=0)
-        ends = [leader.end_before(step.time_us) for leader in log.leaders if leader.began_us <= step.time_us]
-        return self._position >= 0 and bool(ends) and not start <= self._position <= ends[-1]
+        return not start <= self._position <= leaders[-1].end_before(step.time_us)
 
     def _add(self, step: Step, change: PositionChange, consumers: Sequence[Client], *, is_expected: bool) -> _Jump:
+        """Add a jump that one of some consumers may have made. Only an expected one moves the group's position."""
         change = replace(change, is_new_owner=self._is_new_owner)
         self._jumps.append(_Jump(step.number, change, consumers, is_expected))
         if is_expected:
@@ -209,6 +224,10 @@ class Positions:
         return self._jumps[-1]
 
     def _on_seek(self, step: Step, consumer: Client, offset: int) -> None:
+        """Add the jump of a seek.
+
+        A negative offset stands for an end of the log, which the library has yet to look up.
+        """
         self._unplaced.discard(consumer)
         self._needs.pop(consumer, None)
         client = consumer.client_id or next(iter(self._observed.clients), consumer.name)
@@ -222,42 +241,52 @@ class Positions:
             self._add(step, change, [consumer], is_expected=False)
 
     def _on_offset_fetched(self, step: Step, event: OffsetFetched) -> None:
-        cause, cause_us = self._observed.commits.explanations.get(
-            (step.time_us, event.offset), ("committed-offset", step.time_us)
-        )
+        """Add a jump to the committed offset, or note that a reset must follow if there is none.
+
+        That is certain only for a consumer without a position. Any other may only inspect the group's offset.
+        """
+        explanations = self._observed.commits.explanations
+        cause, cause_us = explanations.get((step.time_us, event.offset), ("committed-offset", step.time_us))
         senders = self._senders(step)
         unplaced = [sender for sender in senders if sender in self._unplaced]
-        if event.offset >= 0:
-            change = PositionChange(cause, step.time_us, event.client, self._position, event.offset, None, cause_us)
-            self._add(step, change, unplaced or senders, is_expected=bool(unplaced))
         for consumer in unplaced:
             self._needs.pop(consumer, None)
-        for consumer in senders if event.offset < 0 else ():
+        if event.offset >= 0:
+            change = PositionChange(cause, step.time_us, event.client, self._position, event.offset, cause_us=cause_us)
+            self._add(step, change, unplaced or senders, is_expected=bool(unplaced))
+            return
+        for consumer in senders:
             if consumer not in self._needs:
                 self._require_reset(consumer, cause, cause_us, is_certain=consumer in unplaced)
 
     def _require_reset(self, consumer: Client, cause: ChangeCause, cause_us: int, *, is_certain: bool) -> None:
+        """Note that a consumer has to look up the end of the log that its `auto.offset.reset` names."""
         need = self._needs.get(consumer)
-        if need is None or need.cause != "seek" or need.jump is not None:  # a seek replaces the invalid position
+        has_unfinished_seek = need is not None and need.cause == "seek" and need.jump is None
+        if not has_unfinished_seek:  # that seek replaces the invalid position
             ends = _POLICIES.get(consumer.reset_policy, (EARLIEST, LATEST))
             self._needs[consumer] = _Need(cause, cause_us, ends, is_certain)
 
     def _on_listed(self, step: Step, event: OffsetListed) -> None:
+        """Add the jump that a ListOffsets response leads to, if a consumer had to look up that end of the log."""
         self._listed[event.timestamp] = step
-        senders = [member for member in self._senders(step) if member in self._needs]
-        waiting = [member for member in senders if event.timestamp in self._needs[member].ends]
+        with_need = [member for member in self._senders(step) if member in self._needs]
+        waiting = [member for member in with_need if event.timestamp in self._needs[member].ends]
         if not waiting:
             return
+        # Prefer a need that no lookup has served yet, then a certain one, and then the latest.
         needs = (self._needs[member] for member in waiting)
         need = max(needs, key=lambda need: (need.jump is None, need.is_certain, need.cause_us))
-        previous = self._position if need.jump is None else need.jump.change.previous
-        if need.jump is not None and (need.jump.change.lookup, event.timestamp) == (LATEST, EARLIEST):
-            need.jump.is_expected = False  # its policy is not known, so only a poll can show which end it went to
+        earlier = need.jump
+        if earlier is not None and earlier.change.lookup == LATEST and event.timestamp == EARLIEST:
+            earlier.is_expected = False  # its policy is not known, so only a poll can show which end it went to
+
+        previous = self._position if earlier is None else earlier.change.previous
         change = PositionChange(
             need.cause, step.time_us, event.client, previous, event.offset, event.timestamp, need.cause_us
         )
-        jump = self._add(step, change, waiting, is_expected=need.is_certain and need.jump is None)
-        if need.jump is not None and need.jump.change.lookup != event.timestamp:
-            jump.other_end = need.jump
+        jump = self._add(step, change, waiting, is_expected=need.is_certain and earlier is None)
+        if earlier is not None and earlier.change.lookup != event.timestamp:
+            jump.other_end = earlier
         for consumer in waiting:
             self._needs[consumer].jump = self._needs[consumer].jump or jump

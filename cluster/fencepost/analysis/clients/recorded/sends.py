@@ -16,6 +16,7 @@ from fencepost.analysis.clients.model import Client, Send
 from fencepost.analysis.clients.overtaken import Overtaken
 from fencepost.analysis.logs.attempts import StoredRecords
 from fencepost.analysis.logs.batch import LedgerBatch, record_at
+from fencepost.analysis.logs.timeline import PartitionLog
 from fencepost.base.trace.recorder import checksum_of, crc_of
 
 _EQUAL_SENDS_MAX = 64
@@ -40,6 +41,7 @@ class SentRecords:
         self._acknowledged: dict[tuple[LedgerBatch, int], Send] = {}
         self._by_content: defaultdict[tuple[str, int], list[Send]] = defaultdict(list)
         self._first: dict[Send, Send] = {}
+        """For each send: the first one of the same application with the same destination, key and value."""
         self._unidentified: dict[Client, Send] = {}
         """Each producer's first failed send without a checksum, whose resend cannot be recognized."""
         self.abandoned: dict[Send, None] = {}
@@ -71,18 +73,15 @@ class SentRecords:
         if not self._by_content:
             return []
         checksum, timestamp = self._identity(batch, offset)
-        equal = self._by_content.get((batch.event.topic, checksum), ())
-        if len(equal) > _EQUAL_SENDS_MAX:
+        same_content = self._by_content.get((batch.event.topic, checksum), ())
+        if len(same_content) > _EQUAL_SENDS_MAX:
             return []
-        found = [
-            candidate
-            for candidate in equal
-            if _may_be_in(candidate, batch) and self._timestamp(candidate) in (-1, timestamp)
+        possible = [
+            send for send in same_content if _may_be_in(send, batch) and self._timestamp(send) in (-1, timestamp)
         ]
-        stamped_by_library = [
-            candidate for candidate in found if candidate.timestamp < 0 and self._timestamp(candidate) == timestamp
-        ]
-        return stamped_by_library or found
+        # An application may give several sends one timestamp. A match with one that the library chose is stronger.
+        stamped_by_library = [send for send in possible if send.timestamp < 0 and self._timestamp(send) == timestamp]
+        return stamped_by_library or possible
 
     def _identity(self, batch: LedgerBatch, offset: int) -> tuple[int, int]:
         """Return a record's checksum and timestamp. Of a deleted batch, the trace has those of the first record."""
@@ -92,6 +91,7 @@ class SentRecords:
         return (event.first_record, event.first_timestamp) if offset == event.base_offset else (-1, -1)
 
     def _timestamp(self, send: Send) -> int:
+        """Return the timestamp that the application gave a send, or else that of its acknowledged record, or -1."""
         if send.timestamp >= 0 or send.batch is None:
             return send.timestamp
         return self._identity(send.batch, send.offset)[1]
@@ -115,73 +115,99 @@ class SentRecords:
         return not may_be_resend and all(self._is_ordered(batch, offset) for offset in batch.offsets)
 
     def _is_ordered(self, batch: LedgerBatch, offset: int) -> bool:
+        """Whether a stored record's place in the order of sending is known.
+
+        That takes exactly one possible send, or several that all resend one that failed.
+        """
         senders = self.senders(batch, offset)
         return len(senders) == 1 or (bool(senders) and self.first_send(senders[0]).has_failed)
 
     def possible_resends(self) -> Iterator[Overtaken]:
-        """Yield the records that may be a late resend, because a watched producer gave no checksum of what failed."""
-        first: dict[tuple[object, ...], tuple[LedgerBatch, range]] = {}
+        """Yield the records that may be a late resend, because a watched producer gave no checksum of what failed.
+
+        Any later send to the same topic may be that resend. It is out of order unless it is the first in its log.
+        """
+        first_after_failure: dict[tuple[Client, PartitionLog], tuple[LedgerBatch, range]] = {}
         for (batch, offset), send in self._acknowledged.items():
-            failed, place = self._unidentified.get(send.producer), (batch, range(offset, offset + 1))
+            failed = self._unidentified.get(send.producer)
             if failed is None or send.producer.is_simulated or batch.event.transactional_id:
                 continue
-            is_later = failed.partition.topic == send.partition.topic and failed.rank < send.rank
-            if is_later and (ahead := first.setdefault((send.producer, batch.log), place)) != place:
+            if failed.partition.topic != send.partition.topic or send.rank <= failed.rank:
+                continue
+            record = batch, range(offset, offset + 1)
+            ahead = first_after_failure.setdefault((send.producer, batch.log), record)
+            if ahead != record:
                 uncertainty = (
                     f"{batch.log.key}@{offset} may be the resend of an earlier send that failed. To decide it, "
                     "serialize each key and value before you pass them to the producer"
                 )
-                yield Overtaken(*place, *ahead, uncertainty, has_other_overtakers=True)
+                yield Overtaken(*record, *ahead, uncertainty, has_other_overtakers=True)
 
     def overtaken(self, batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
-        """Yield the late records among a log's batches, with the last-sent record ahead, and that of the same key.
+        """Yield the records among a log's batches that are stored after one that their producer accepted later.
 
-        A deleted record may have had the same key, so the last-sent one of those counts too.
+        There are two orders of sending. In one, a resend after an error has the place of the send that failed. In the
+        other, every send has its own place.
         """
-        latest: dict[tuple[object, ...], _Place] = {}
-        stored: set[tuple[str, Send]] = set()
-        unknown_clients: set[str] = set()
-        for batch, offset in ((in_log, held) for in_log in batches for held in in_log.offsets):
+        by_first_send, by_own_send = _SendOrder(), _SendOrder()
+        with_unidentified_records: set[str] = set()
+        for batch, offset in ((stored, offset) for stored in batches for offset in stored.offsets):
             if not self._is_ordered(batch, offset):
-                unknown_clients.add(batch.event.client)
+                with_unidentified_records.add(batch.event.client)
                 continue
-            senders, record = self.senders(batch, offset), record_at(self._records.get(batch, ()), offset)
-            send, first = senders[-1], self.first_send(senders[-1])
-            is_resend = first.has_failed and first is not send and not batch.event.transactional_id
             uncertainty = ""
-            if batch.event.client in unknown_clients:
+            if batch.event.client in with_unidentified_records:
                 uncertainty = (
                     f"{batch.log.key}@{offset} was overtaken, unless a record that cannot be identified is its copy. "
                     f"{remedies.READ_BACK}"
                 )
-            for order, ranked, may_be_late in (("first", first, is_resend), ("own", senders[0], len(senders) == 1)):
-                if (order, ranked) in stored:
+            senders, record = self.senders(batch, offset), record_at(self._records.get(batch, ()), offset)
+            key = _UNREADABLE_KEY if record is None else record.key
+            last_send = senders[-1]
+            first_send = self.first_send(last_send)
+            is_resend = first_send.has_failed and first_send is not last_send and not batch.event.transactional_id
+
+            orders = (by_first_send, first_send, is_resend), (by_own_send, senders[0], len(senders) == 1)
+            for order, send, is_checked in orders:
+                overtakers = order.add(send, last_send.producer, key, _Place(send.rank, batch, offset))
+                if not is_checked:
                     continue
-                stored.add((order, ranked))
-                keys = _ANY_KEY, _UNREADABLE_KEY if record is None else record.key
-                streams = dict.fromkeys((order, call.producer, key) for call in (ranked, send) for key in keys)
-                ahead = dict.fromkeys(_advance(latest, streams, _Place(ranked.rank, batch, offset)))
-                deleted = (latest.get((order, call.producer, _UNREADABLE_KEY)) for call in (ranked, send))
-                ahead |= dict.fromkeys(
-                    overtaker for overtaker in deleted if overtaker is not None and overtaker.rank > ranked.rank
-                )
-                for overtaker in ahead if may_be_late else ():
-                    late, early = range(offset, offset + 1), range(overtaker.offset, overtaker.offset + 1)
-                    yield Overtaken(batch, late, overtaker.batch, early, uncertainty, send=ranked)
+                for ahead in overtakers:
+                    late, early = range(offset, offset + 1), range(ahead.offset, ahead.offset + 1)
+                    yield Overtaken(batch, late, ahead.batch, early, uncertainty, send=send)
 
 
-def _advance(
-    latest: dict[tuple[object, ...], _Place], streams: Iterable[tuple[object, ...]], place: _Place
-) -> Iterator[_Place]:
-    """Make a record the last-sent one of its streams, or else yield the one that is."""
-    for stream in streams:
-        if latest.get(stream, place).rank > place.rank:
-            yield latest[stream]
-        else:
-            latest[stream] = place
+class _SendOrder:
+    """Follows the records of a log, and remembers the last-sent one of each producer, overall and for each key."""
+
+    def __init__(self) -> None:
+        self._last_sent: dict[tuple[Client, object], _Place] = {}
+        self._stored: set[Send] = set()
+
+    def add(self, send: Send, resender: Client, key: object, place: _Place) -> list[_Place]:
+        """Add the next record, and return those ahead of it that were sent later. A second copy is not late.
+
+        Only the last-sent ones are returned: of all, of those with its key, and of the deleted ones, which may have had
+        its key. `resender` is the producer that sent the record last, which may be a successor of the first.
+        """
+        if send in self._stored:
+            return []
+        self._stored.add(send)
+        producers = dict.fromkeys((send.producer, resender))
+        overtakers: list[_Place] = []
+        for stream in ((producer, stream_key) for producer in producers for stream_key in (_ANY_KEY, key)):
+            last_sent = self._last_sent.get(stream, place)
+            if last_sent.rank > place.rank:
+                overtakers.append(last_sent)
+            else:
+                self._last_sent[stream] = place
+        deleted = (self._last_sent.get((producer, _UNREADABLE_KEY), place) for producer in producers)
+        overtakers += [last_sent for last_sent in deleted if last_sent.rank > place.rank]
+        return list(dict.fromkeys(overtakers))
 
 
 def _may_be_in(send: Send, batch: LedgerBatch) -> bool:
+    """Whether a send's partition, producer, outcome and time allow that its record is in a batch."""
     never_left = send.outcome == "failed"
     is_later = send.producer.is_simulated and send.called_us > batch.appended_us
     is_for_partition = send.requested_partition in (-1, batch.event.partition)

@@ -65,7 +65,9 @@ class Transactions:
         self._run = run
         self._by_producer: dict[Client, list[Transaction]] = {}
         self._groups: defaultdict[str, set[str]] = defaultdict(set)
+        """By a producer's `_identity`: the groups whose offsets it has sent."""
         self._topics: defaultdict[str, set[str]] = defaultdict(set)
+        """By a producer's `_identity`: the topics that it has written in transactions."""
         self._committed: defaultdict[tuple[str, int], list[Transaction]] = defaultdict(list)
         """By the topic and the checksum of each of their sends."""
         latest: dict[str, Transaction] = {}
@@ -73,35 +75,41 @@ class Transactions:
             for transaction in self._read(producer, steps.by_instance[producer.name]):
                 previous = latest.get(_identity(producer))
                 if previous is not None and previous.began.number < transaction.began.number:
-                    previous.end = min(previous.end, transaction.began.number)
+                    previous.end = min(previous.end, transaction.began.number)  # a successor has fenced it by now
                 latest[_identity(producer)] = transaction
-                self._by_producer.setdefault(producer, []).append(transaction)
-                self._groups[_identity(producer)].update(group for group, _ in transaction.offsets)
-                self._topics[_identity(producer)].update(send.partition.topic for send in transaction.sends)
-                if transaction.outcome == "unknown":
-                    transaction.outcome = self._outcome_in_logs(transaction)
-                if transaction.outcome == "committed":
-                    for content in dict.fromkeys(transaction.output):
-                        self._committed[content].append(transaction)
+                self._add(transaction)
+
+    def _add(self, transaction: Transaction) -> None:
+        """Index a transaction. If its producer never learned its outcome, take that from the logs."""
+        producer = transaction.producer
+        self._by_producer.setdefault(producer, []).append(transaction)
+        self._groups[_identity(producer)].update(group for group, _ in transaction.offsets)
+        self._topics[_identity(producer)].update(send.partition.topic for send in transaction.sends)
+        if transaction.outcome == "unknown":
+            transaction.outcome = self._outcome_in_logs(transaction)
+        if transaction.outcome == "committed":
+            for content in dict.fromkeys(transaction.output):
+                self._committed[content].append(transaction)
 
     def _read(self, producer: Client, steps: Sequence[Step]) -> list[Transaction]:
-        found: list[Transaction] = []
+        """Return the transactions in a producer's history, each with its sends, offsets and reported outcome."""
+        transactions: list[Transaction] = []
         sends = self._run.ledger.histories.sends
         for step in steps:
             event = step.event
             if isinstance(event, TransactionBegan):
-                found.append(Transaction(producer, step))
-            elif not found or found[-1].outcome != "unknown":
+                transactions.append(Transaction(producer, step))
+            elif not transactions or transactions[-1].outcome != "unknown":
                 continue
             elif isinstance(event, SendCalled) and (step.node, event.serial) in sends:
-                found[-1].sends.append(sends[step.node, event.serial])
+                transactions[-1].sends.append(sends[step.node, event.serial])
             elif isinstance(event, OffsetsSent):
                 for partition, offset in zip(event.partitions, event.offsets, strict=True):
-                    if group := event.group or self._group_of(found[-1], partition, offset):
-                        found[-1].offsets[group, partition] = offset
+                    if group := event.group or self._group_of(transactions[-1], partition, offset):
+                        transactions[-1].offsets[group, partition] = offset
             elif isinstance(event, TransactionFinished):
-                found[-1].outcome, found[-1].end = event.outcome, step.number
-        return found
+                transactions[-1].outcome, transactions[-1].end = event.outcome, step.number
+        return transactions
 
     @cached_property
     def _accepted(self) -> Mapping[tuple[str, int], Sequence[TxnOffsetCommitted]]:
@@ -126,7 +134,9 @@ class Transactions:
         batch = next((send.batch for send in sends if send.batch is not None), None)
         if batch is not None:
             decision = run.ledger.transactions.decision(batch)
-            return "committed" if decision else "aborted" if is_over or decision is False else "unknown"
+            if decision is None:  # it is still open
+                return "aborted" if is_over else "unknown"
+            return "committed" if decision else "aborted"
         # A producer commits only after all of its sends are acknowledged.
         return "aborted" if is_over and (sends or not transaction.offsets) else "unknown"
 
@@ -142,21 +152,20 @@ class Transactions:
         return found
 
     def rollback(self, work: Work, cursor: ReadCursor) -> Rollback | None:
-        """Return the transaction that has, or may have, undone some work."""
+        """Return the transaction that has, or may have, undone some work. None means that the work counts."""
         report, offset = work.report, work.delivery.offset
         nearby = list(self._since_poll(work, cursor))
-        committed = (txn for txn in nearby if txn.end < report.number and txn.outcome == "committed")
-        unfinished = [txn for txn in nearby if txn.end > report.number]
-        open_at_report = [txn for txn in unfinished if txn.began.number < report.number]
-        if committers := {txn.producer for txn in committed if txn.offset_of(cursor) > offset}:
+        committed_before_report = (txn for txn in nearby if txn.end < report.number and txn.outcome == "committed")
+        ended_after_report = [txn for txn in nearby if txn.end > report.number]
+        open_at_report = [txn for txn in ended_after_report if txn.began.number < report.number]
+
+        if committers := {txn.producer for txn in committed_before_report if txn.offset_of(cursor) > offset}:
             # It was reported after its own commit, unless that was another member's.
             others = (txn for txn in open_at_report if work.is_shared and committers != {txn.producer})
             return next((Rollback("possible", txn) for txn in others if txn.outcome != "committed"), None)
-        candidates = open_at_report or [txn for txn in unfinished if txn.sends and self._commits_offsets(txn)]
-        # The offsets of an older transaction prove nothing: it may be that of a member that took the partition over.
-        newer = (txn for txn in candidates if txn.began.number > work.delivery.poll.number and not work.has_rival)
-        candidates = [txn for txn in newer if txn.offset_of(cursor) > offset] or candidates
-        candidates = [txn for txn in candidates if not txn.offsets or txn.offset_of(cursor) >= 0] or candidates
+
+        candidates = open_at_report or [txn for txn in ended_after_report if txn.sends and self._commits_offsets(txn)]
+        candidates = _best_matches(candidates, work, cursor)
         failed = [txn for txn in candidates if txn.outcome != "committed"]
         if not failed:
             return None
@@ -170,20 +179,33 @@ class Transactions:
         return bool(self._groups[_identity(transaction.producer)])
 
     def _since_poll(self, work: Work, cursor: ReadCursor) -> Iterator[Transaction]:
-        """Yield the last transaction between a poll and its report, and the next, of each producer that may matter."""
+        """Yield the transactions that some work may belong to.
+
+        For each related producer on the same host, these are the last one to end between the poll and the report, and
+        the first one to end after the report.
+        """
         report = work.report
         hosts = report.event.host, work.delivery.consumer.host
-        for producer, own in self._by_producer.items():
+        for producer, transactions in self._by_producer.items():
             groups, topics = self._groups[_identity(producer)], self._topics[_identity(producer)]
+            # It commits only the offsets of other groups, or it commits none and writes this group's input.
             is_unrelated = cursor.group not in groups if groups else cursor.key.topic in topics
             is_running = producer.opened_us <= report.time_us and not producer.has_ended(report.time_us)
             if producer.host in hosts and is_running and not is_unrelated:
-                index = bisect_left(own, report.number, key=lambda transaction: transaction.end)
-                yield from (
-                    transaction
-                    for transaction in own[max(0, index - 1) : index + 1]
-                    if transaction.end > work.delivery.poll.number
-                )
+                next_index = bisect_left(transactions, report.number, key=lambda transaction: transaction.end)
+                around_report = transactions[max(0, next_index - 1) : next_index + 1]
+                yield from (transaction for transaction in around_report if transaction.end > work.delivery.poll.number)
+
+
+def _best_matches(candidates: list[Transaction], work: Work, cursor: ReadCursor) -> list[Transaction]:
+    """Return those of some transactions that their offsets connect to a piece of work, or all if none stands out."""
+    if not work.has_rival:
+        # The offsets of an older transaction prove nothing: it may be that of a member that took the partition over.
+        began_after_poll = (txn for txn in candidates if txn.began.number > work.delivery.poll.number)
+        if covering_record := [txn for txn in began_after_poll if txn.offset_of(cursor) > work.delivery.offset]:
+            return covering_record
+    not_for_other_partitions = [txn for txn in candidates if not txn.offsets or txn.offset_of(cursor) >= 0]
+    return not_for_other_partitions or candidates
 
 
 def _identity(producer: Client) -> str:
