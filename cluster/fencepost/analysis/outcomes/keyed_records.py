@@ -93,9 +93,10 @@ class KeyedRecords:
     def may_be_removed(self, record: KeyedRecord, time_us: int) -> bool:
         """Whether a record may be missing from a read at `time_us`, given what is known so far."""
         known = self._keys[(record.partition, record.key)]
-        if known.last is not None and known.last.last_offset > record.offset:
+        is_superseded = known.last is not None and known.last.last_offset > record.offset
+        if is_superseded or not self.is_last(record):
             return True
-        return not self.is_last(record) or (record.tombstone and self._is_old(record, time_us))
+        return record.tombstone and self._is_old(record, time_us)
 
     def is_last(self, record: KeyedRecord) -> bool:
         """Whether no record of the same key with an unknown offset can come after this one."""
@@ -113,6 +114,7 @@ class KeyedRecords:
         return other is record or (is_ordered and other.number < record.number)
 
     def _is_old(self, record: KeyedRecord, time_us: int) -> bool:
+        """Whether a tombstone may have outlived `delete.retention.ms`. After a clock fault, any may have."""
         retention_us = self._setting.topic(record.partition.topic).delete_retention_ms * _US_PER_MS
         return self._has_clock_fault or time_us - record.sent_us >= retention_us
 
@@ -163,6 +165,7 @@ class KeyedRecords:
         known.unplaced[event.value] = record
 
     def _on_offset_known(self, record: KeyedRecord, offset: int) -> None:
+        """Note an offset of a record, and update which record of its key is the last in the log."""
         if offset < 0:
             return  # acks=0: stored at an unknown offset
         known = self._keys[(record.partition, record.key)]

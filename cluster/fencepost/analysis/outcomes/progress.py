@@ -81,10 +81,10 @@ class GroupProgress:
         self.is_reported = self.is_built_in or cursor.group in reads.reporting
         self.is_running = reads.members.is_running(cursor)
         self.changes = cursor.changes if cursor.is_recorded else reads.changes(cursor)
-        self._first_move = cursor.first_change or next(iter(self.changes), None)
+        self._first_change = cursor.first_change or next(iter(self.changes), None)
         self._possible_reset = None if cursor.is_recorded else reads.possible_reset(cursor)
         others = () if cursor.is_recorded else reads.readers(cursor.key)
-        self.namesakes = [
+        self.same_id_readers = [
             reader for reader in others if reader is not cursor and reader.clients.keys() & cursor.clients
         ]
         """The readers with the same client ID, whose fetches may have been mistaken for this group's."""
@@ -179,18 +179,19 @@ class GroupProgress:
         writes, end_at_mark = self._ledger.writes, appender.end_before(self._since_us)
         records = writes.consumable(log, appender, offsets)
         surviving = log.surviving(appender).within(max(offsets.start, appender.inherited.end), offsets.stop)
-        start = self._cursor.start
-        if start is None:
-            start = self.changes[0].offset if self.changes else end_at_mark
         partition = self._ledger.timeline.model.partitions.get(log.key)
         has_no_transactions = partition is not None and not partition.markers and not partition.transactions.unstable
         if has_no_transactions:
             # The batches from before a mark may be forgotten. Without transactions, each offset is a record.
             records |= surviving.below(end_at_mark if writes.is_traced else appender.end)
-        elif not writes.is_traced:
+        elif not writes.is_traced:  # an old trace has no batches, so only what the group finished is surely a record
             records |= done & surviving
+
+        group_start = self._cursor.start
+        if group_start is None:
+            group_start = self.changes[0].offset if self.changes else end_at_mark
         written_since_mark = records.within(end_at_mark)
-        older_and_unread_at_mark = records.within(start, end_at_mark)
+        older_and_unread_at_mark = records.within(group_start, end_at_mark)
         older_and_done = done.below(end_at_mark) & log.surviving(appender)
         return written_since_mark | older_and_unread_at_mark | older_and_done
 
@@ -202,35 +203,42 @@ class GroupProgress:
         return -1
 
     def _subscribed_us(self, log: PartitionLog) -> int:
-        """Return when the group subscribed: the time of its first position, unless the partition was created later."""
+        """Return from when on the group is responsible for a log's records. Usually that is its first position.
+
+        It is earlier if the group already had the topic, and this partition was created or assigned later.
+        """
         cursor, members = self._cursor, self._ledger.reads.members
-        key = cursor.group, cursor.key.topic
-        if key in members.assigned_us:
-            is_newer_partition = bool(log.versions) and log.versions[0].time_us > members.joined_us[key]
+        subscription = cursor.group, cursor.key.topic
+        topic_assigned_us = members.assigned_us.get(subscription)
+        if topic_assigned_us is not None:
+            joined_us = members.joined_us[subscription]
+            is_newer_partition = bool(log.versions) and log.versions[0].time_us > joined_us
             if is_newer_partition:
-                return members.joined_us[key]
-            was_assigned_late = (cursor.ownership.first_assigned_us or 0) > members.assigned_us[
-                key
-            ] + _ASSIGNMENT_SPREAD_US
-            if was_assigned_late:
-                return members.assigned_us[key]
-        return members.assigned_us.get(key, 0) if self._first_move is None else self._first_move.time_us
+                return joined_us
+            partition_assigned_us = cursor.ownership.first_assigned_us or 0
+            if partition_assigned_us > topic_assigned_us + _ASSIGNMENT_SPREAD_US:
+                return topic_assigned_us
+        if self._first_change is not None:
+            return self._first_change.time_us
+        return topic_assigned_us or 0
 
     def _subscription_offset(self, log: PartitionLog, appender: Leadership) -> int:
         """Return the offset below which records were written before the group subscribed, and were passed over."""
         subscribed_us = self._subscribed_us(log)
-        deleted = max((deletion.below for deletion in log.deletions if deletion.time_us <= subscribed_us), default=0)
-        change, processed = self._first_move, self._cursor.processed.values()
-        if change is None and not self._ledger.writes.is_traced and any(processed):  # an old trace has no fetches
+        first_change, processed = self._first_change, self._cursor.processed.values()
+        if first_change is None and not self._ledger.writes.is_traced and any(processed):  # an old trace has no fetches
             return min(offsets.first for offsets in processed if offsets)
+
         # A seek to an offset that was not looked up skips records. Without reports, a late start is inconclusive.
-        is_seek = change is not None and change.cause == "seek" and not self._was_listed(change)
+        is_seek = first_change is not None and first_change.cause == "seek" and not self._was_listed(first_change)
         is_skip = is_seek and self.is_reported and not self.is_built_in
-        start = deleted if change is None or is_skip else change.offset
-        rewinds = (
-            reset.offset for reset in self.changes if reset.cause == "operator-reset"
-        )  # they ask for older records
-        return passed(appender, TimedOffset(min([start, *rewinds]), subscribed_us))
+        if first_change is None or is_skip:  # only the records that were already deleted are excused
+            start = max((deletion.below for deletion in log.deletions if deletion.time_us <= subscribed_us), default=0)
+        else:
+            start = first_change.offset
+        # An operator who resets the group to older records wants it to process them.
+        operator_resets = (change.offset for change in self.changes if change.cause == "operator-reset")
+        return passed(appender, TimedOffset(min([start, *operator_resets]), subscribed_us))
 
     def _was_listed(self, change: PositionChange) -> bool:
         """Whether a ListOffsets response had given the client the offset that it moved to."""
@@ -248,21 +256,24 @@ class GroupProgress:
         return commit.offset if is_valid else passed(appender, commit)
 
     def _outdated_commit(self, log: PartitionLog) -> int:
-        """Return the offset below which an invalid commit leaves records undecided.
+        """Return the offset below which an invalid commit leaves records undecided, or 0 if the commit is valid.
 
         If it is from before a truncation, the next member skips the records below it, unless it detects that (KIP-320).
         If it is below the log's start, all records depend on that member's auto.offset.reset.
         """
-        commit = self._cursor.commits.by_log.get(log)
-        if commit is None or self._cursor.commits.latest is None or log.removal is not None:
+        commits = self._cursor.commits
+        commit = commits.by_log.get(log)
+        if commit is None or commits.latest is None or log.removal is not None:
             return 0
         is_truncated = log.was_truncated(commit.offset - 1)
         if self.is_running:
             return commit.offset if is_truncated and self._is_unaware_of_leader(log) else 0
-        stored = commit.offset if self._cursor.commits.loaded is None else self._cursor.commits.loaded
-        if any(0 <= stored < self._removed_below(log, leader) for leader in log.leaders):
+        next_start = commit.offset if commits.loaded is None else commits.loaded
+        is_below_log_start = any(0 <= next_start < self._removed_below(log, leader) for leader in log.leaders)
+        if is_below_log_start:
             return END_OF_LOG
-        return commit.offset if is_truncated and commit.time_us < log.leaders[-1].began_us else 0
+        predates_election = commit.time_us < log.leaders[-1].began_us
+        return commit.offset if is_truncated and predates_election else 0
 
     def _is_unaware_of_leader(self, log: PartitionLog) -> bool:
         """Whether the histories have no position change since the last election. A killed member may look like that."""
@@ -270,48 +281,50 @@ class GroupProgress:
 
     def _unsettled_offsets(self, log: PartitionLog, appender: Leadership) -> Ranges:
         """Return the offsets that the group may or may not get again, because its last commit no longer holds."""
-        cursor, commit = self._cursor, self._cursor.commits.by_log.get(log)
+        commits = self._cursor.commits
+        commit = commits.by_log.get(log)
         if commit is None or log.removal is not None:
             return Ranges()
         leader, committed = log.leaders[-1], self._committed(log, appender)
         since_commit = [change for change in self.changes if change.time_us > commit.time_us]
-        if since_commit and since_commit[-1].time_us >= leader.began_us and since_commit[-1].offset > leader.end:
-            return Ranges(range(since_commit[-1].offset))  # its first fetch from there will be rejected
-        if any(change.cause in ("offset-lost", "offset-expired") for change in since_commit):
-            return Ranges(range(min(change.offset for change in since_commit), committed))
+        if since_commit:
+            latest = since_commit[-1]
+            if latest.time_us >= leader.began_us and latest.offset > leader.end:
+                return Ranges(range(latest.offset))  # it moved beyond the log end, so its next fetch will be rejected
+            if any(change.cause in ("offset-lost", "offset-expired") for change in since_commit):
+                return Ranges(range(min(change.offset for change in since_commit), committed))  # it went back for these
 
         is_beyond_end = log.was_truncated(commit.offset - 1) and commit.offset > leader.end
-        is_lost = (
-            cursor.commits.loaded is not None and cursor.commits.loaded != commit.offset
-        )  # a new coordinator loaded another
-        if self.is_running and is_beyond_end and not since_commit:  # its member has yet to reset it
-            return Ranges(range(committed))
-        if self.is_running and not (is_lost and cursor.is_recorded):  # its member continues from its own position
-            return Ranges()
+        has_coordinator_lost_it = commits.loaded is not None and commits.loaded != commit.offset
+        if self.is_running:
+            if is_beyond_end and not since_commit:  # its member has yet to reset it
+                return Ranges(range(committed))
+            if not (has_coordinator_lost_it and self._cursor.is_recorded):  # its member continues from its own position
+                return Ranges()
 
         # From here on, the outcome depends on where the next member starts.
-        if cursor.commits.removal is not None:
-            reason, _ = cursor.commits.removal
+        if commits.removal is not None:
+            reason, _ = commits.removal
             return Ranges(range(committed if reason == "expired" else 0))
         if is_beyond_end:  # the next member resets it
             return Ranges(range(committed))
-        if cursor.commits.loaded is None or not is_lost:
+        if commits.loaded is None or not has_coordinator_lost_it:
             return Ranges()
-        low, high = sorted((cursor.commits.loaded, commit.offset))
+        low, high = sorted((commits.loaded, commit.offset))
         return Ranges(range(max(0, low), high))
 
     def _abandoned_seek(self) -> int:
-        """Return where the latest position changes began, if they were seeks of a member that has ended since."""
-        changes = (change for change in reversed(self.changes) if change.cause != "refetch")
-        starts = [
-            change.previous
-            for change in takewhile(lambda change: change.cause == "seek", changes)
-            if change.previous >= 0
-        ]
-        if not starts or self.is_built_in:
+        """Return the offset from which a member that has since ended made its last seeks, or else END_OF_LOG.
+
+        Its successor starts at the committed offset, and may yet get the records that those seeks passed.
+        """
+        newest_first = (change for change in reversed(self.changes) if change.cause != "refetch")
+        last_seeks = takewhile(lambda change: change.cause == "seek", newest_first)
+        sought_from = [seek.previous for seek in last_seeks if seek.previous >= 0]
+        if not sought_from or self.is_built_in:
             return END_OF_LOG
         was_interrupted = self._ledger.reads.members.was_interrupted(self._cursor, self._cursor.fetched_us)
-        return min(starts) if was_interrupted else END_OF_LOG
+        return min(sought_from) if was_interrupted else END_OF_LOG
 
     def _position(self, log: PartitionLog) -> TimedOffset | None:
         """Return the group's position in a log: that of its latest fetch, or of a position change that followed it."""
@@ -323,7 +336,10 @@ class GroupProgress:
         return position
 
     def _reset_offset(self, appender: Leadership) -> int:
-        """Return how far the latest position change has jumped, if it abandoned the records that had been fetched."""
+        """Return the offset to which the latest position change has reset the group, or 0 if it was no reset.
+
+        A reset abandons the records that had been fetched and not processed.
+        """
         for change in reversed(self.changes):
             if change.cause != "refetch":
                 is_reset = change.lookup is not None and change.cause != "seek"
@@ -331,7 +347,10 @@ class GroupProgress:
         return 0
 
     def _restored(self, log: PartitionLog) -> Ranges:
-        """Return the offsets that were deleted when a member reset to the earliest one, but that its successor gets."""
+        """Return the offsets that a member passed because they were deleted, and that an election has brought back.
+
+        That member reset its position to the earliest offset, and has ended. Its successor gets these records.
+        """
         if not log.restored_from or self.is_running or log.removal is not None:
             return Ranges()
         starts = (change.offset for change in self.changes if change.lookup == EARLIEST and change.cause != "seek")
@@ -346,16 +365,17 @@ class GroupProgress:
 
     def _ambiguous(self, appender: Leadership, skipped: Ranges, committed: Ranges) -> Ranges:
         """Return the records whose outcome depends on which of several readers with one client ID is the group's."""
-        cursor, found = self._cursor, Ranges()
-        for other in self.namesakes:
+        cursor, ambiguous = self._cursor, Ranges()
+        assigned_us = cursor.ownership.first_assigned_us or 0
+        first_commit_us = cursor.commits.first_request_us or END_OF_LOG
+        for other in self.same_id_readers:
+            # A record that seems skipped was not, if the other reader is the group's and fetched it at any time.
             fetched_by_other, first_fetch = other.delivered.get(appender, Ranges()), other.deliveries[0]
-            before_mark = min(other.start or 0, appender.end_before(self._since_us))
-            found |= (skipped & fetched_by_other) | skipped.below(before_mark)
-            is_concurrent = (
-                (cursor.ownership.first_assigned_us or 0)
-                <= first_fetch.time_us
-                <= (cursor.commits.first_request_us or END_OF_LOG)
-            )
-            if is_concurrent and any(change.offset == first_fetch.first for change in self.changes):
-                found |= committed - fetched_by_other
-        return found
+            end_fetched_before_mark = min(other.start or 0, appender.end_before(self._since_us))
+            ambiguous |= (skipped & fetched_by_other) | skipped.below(end_fetched_before_mark)
+
+            # If both began alike, the two may be swapped. The group then committed records that it never fetched.
+            began_at_same_time = assigned_us <= first_fetch.time_us <= first_commit_us
+            if began_at_same_time and any(change.offset == first_fetch.first for change in self.changes):
+                ambiguous |= committed - fetched_by_other
+        return ambiguous

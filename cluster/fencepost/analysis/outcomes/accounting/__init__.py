@@ -8,5 +8,9 @@
     duplicates     which stored records are copies of each other
     order          which stored records were overtaken
 
-Where the evidence is insufficient, the check is inconclusive, and the reason is recorded.
+Each module counts the outcomes, and adds a finding where a guarantee may be broken. Where the evidence is insufficient,
+it adds the reason why the check is inconclusive. For example, billing fetches 0-9, commits 10, and is killed:
+
+    it reported 0-7 as processed     8 processed, 2 skipped     a finding for 8-9
+    it reports nothing               10 delivered               inconclusive, because brokers cannot see processing
 """

@@ -33,28 +33,33 @@ def _is_complete(evidence: Evidence, batch: LedgerBatch) -> bool:
 
 
 def _compare_contents(evidence: Evidence, batches: Iterable[LedgerBatch]) -> None:
-    first: dict[tuple[object, ...], tuple[LedgerBatch, int]] = {}
+    """Add a finding for each record on disk that has the topic, key and value of an earlier one."""
+    first_stored: dict[tuple[object, ...], tuple[LedgerBatch, int]] = {}
     for batch in batches:
         for record in evidence.records[batch]:
-            if record.value is not None:  # deleting a key twice duplicates nothing
-                content = (batch.event.topic, record.key, record.value)
-                original, offset = first.setdefault(content, (batch, record.offset))
-                if (original, offset) != (batch, record.offset):
-                    value = shown(record.value.decode("utf-8", "replace"))
-                    finding = _duplicate(evidence, original, [offset], batch, record.offset)
-                    evidence.findings.add(replace(finding, value=value))
+            if record.value is None:  # deleting a key twice duplicates nothing
+                continue
+            content = batch.event.topic, record.key, record.value
+            original, original_offset = first_stored.setdefault(content, (batch, record.offset))
+            if original is not batch or original_offset != record.offset:
+                finding = _duplicate(evidence, original, [original_offset], batch, record.offset)
+                evidence.findings.add(replace(finding, value=shown(record.value.decode("utf-8", "replace"))))
 
 
 def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> None:
-    """Compare batches whose records are not all on disk by their checksums and first records."""
+    """Compare batches whose records are not all on disk by their checksums and first records.
+
+    That misses a copy in the middle of a batch, so the check is inconclusive wherever there may be one.
+    """
     visible = set(batches)
     unacknowledged: dict[tuple[str, str], LedgerBatch] = {}
     for batch in batches:
         event, is_complete = batch.event, _is_complete(evidence, batch)
         if found := original_of(batch, visible.__contains__):
-            original, records = found
-            if not (is_complete and _is_complete(evidence, original)):
-                offsets = original.offsets[:records]
+            original, copied_records = found
+            was_compared_by_content = is_complete and _is_complete(evidence, original)
+            if not was_compared_by_content:
+                offsets = original.offsets[:copied_records]
                 evidence.findings.add(_duplicate(evidence, original, offsets, batch, event.base_offset))
         elif earlier := unacknowledged.get((event.client, event.topic)):
             place = f"{earlier.log.key}@{earlier.offsets[0]}"

@@ -55,13 +55,29 @@ def group_cursors(ledger: Ledger) -> list[ReadCursor]:
 def account_for_groups(evidence: Evidence) -> list[Consumption]:
     """Return each group's outcomes by partition, and add findings and inconclusive reasons about them."""
     reads, model, cursors = evidence.ledger.reads, evidence.ledger.timeline.model, evidence.cursors
-    has_consumed = {
+    with_consumers = {
         cursor.group for cursor in cursors if cursor.ownership.owner or (cursor.connection and _has_offsets(cursor))
     }
-    has_consumed |= reads.reporting & {client.group for client in evidence.setting.clients.values()}
-    is_current = {cursor.group for cursor in cursors if cursor.is_active}
-    is_current |= {name for name, group in model.groups.items() if group.members}
-    for group in sorted(reads.reporting - has_consumed):
+    built_in_groups = {client.group for client in evidence.setting.clients.values()}
+    with_consumers |= reads.reporting & built_in_groups
+    _check_reports_without_group(evidence, with_consumers)
+
+    # Tests share a cluster, so a group counts only if it has been active since the mark, or still has members.
+    current = {cursor.group for cursor in cursors if cursor.is_active}
+    current |= {name for name, group in model.groups.items() if group.members}
+    subscribed = (
+        cursor
+        for cursor in cursors
+        if cursor.clients or cursor.processed or (cursor.group, cursor.key.topic) in reads.members.assigned_us
+    )
+    checked_groups = with_consumers & current
+    return [_GroupAccounting(evidence, cursor).settle() for cursor in subscribed if cursor.group in checked_groups]
+
+
+def _check_reports_without_group(evidence: Evidence, with_consumers: set[str]) -> None:
+    """Be inconclusive if a report of processing names a group that has no consumer, or needs a group and names none."""
+    reads = evidence.ledger.reads
+    for group in sorted(reads.reporting - with_consumers):
         reason = (
             f"records were reported as processed by group {shown(group)}, which no consumer is a member of. "
             "Pass the consumer's group.id to processed()"
@@ -70,28 +86,13 @@ def account_for_groups(evidence: Evidence) -> list[Consumption]:
     if reads.unattributed:
         report = reads.unattributed[0]
         place = f"{report.topic}-{report.partition}@{report.offset}"
-        _add_inconclusive_reports(
-            evidence,
-            InconclusiveReason(
-                f"{place} was reported as processed, but not by which group. Pass group= to processed()",
-                topic=report.topic,
-            ),
-        )
-    subscribed = (
-        cursor
-        for cursor in cursors
-        if cursor.clients or cursor.processed or (cursor.group, cursor.key.topic) in reads.members.assigned_us
-    )
-    return [
-        _GroupAccounting(evidence, cursor).settle()
-        for cursor in subscribed
-        if cursor.group in has_consumed & is_current
-    ]
+        reason = f"{place} was reported as processed, but not by which group. Pass group= to processed()"
+        _add_inconclusive_reports(evidence, InconclusiveReason(reason, topic=report.topic))
 
 
 def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Consumption]:
     """Return the outcomes of built-in groups from their history alone, where brokers are not traced."""
-    processed: dict[tuple[str, str], Counter[int]] = {}
+    processed: dict[tuple[str, str], Counter[int]] = {}  # by group and partition: how often each offset was polled
     clients: dict[str, dict[str, None]] = {}
     times_us: dict[tuple[str, str], list[tuple[int, int]]] = {}
     for operation in history.history:
@@ -130,13 +131,14 @@ def totals(consumption: Iterable[Consumption]) -> list[GroupRecords]:
 
 
 def _total(parts: Sequence[GroupRecords]) -> GroupRecords:
+    """Return the sum of every count in some records of one group."""
     counts = (column.name for column in fields(parts[0]) if column.name not in ("group", "is_reported"))
     sums: dict[str, Any] = {name: sum(getattr(part, name) for part in parts) for name in counts}
     return replace(parts[0], **sums)
 
 
 def _has_offsets(cursor: ReadCursor) -> bool:
-    """A consumer that assigns partitions to itself counts as a group only if it commits or reports."""
+    """Whether a group commits or reports. Only then does a consumer that assigns itself partitions count as a group."""
     return bool(cursor.commits.latest or cursor.commits.removal or cursor.processed)
 
 
@@ -165,9 +167,9 @@ class _GroupAccounting:
         for log, appender in self._progress.by_appender():
             self._settle_records(log, appender)
             self._settle_aborted(appender)
-        for run in cursor.repeats:
-            for offsets in Ranges(run.offsets) - self._before_abort:
-                self._report_repeat(run, offsets)
+        for repeat in cursor.repeats:
+            for offsets in Ranges(repeat.offsets) - self._before_abort:  # an abort may have undone the first time
+                self._report_repeat(repeat, offsets)
         self._check_reused_offsets()
         if cursor.ambiguity.unwritten_report is not None:
             self._add_invalid_report(cursor.ambiguity.unwritten_report, "no record had that offset")
@@ -187,65 +189,62 @@ class _GroupAccounting:
 
     def _settle_records(self, log: PartitionLog, appender: Leadership) -> None:
         """Count the committed records that one leader appended, and report those that were skipped."""
-        cursor, found = self._cursor, self._progress.outcomes(log, appender, compaction=self._compacted)
-        self._check_unknown_records(log, found)
+        cursor, outcomes = self._cursor, self._progress.outcomes(log, appender, compaction=self._compacted)
+        self._check_unknown_records(log, outcomes)
         unfetched = self._unfetched(appender)
         if unfetched:
             self._add_invalid_report(unfetched.first, "no client had fetched it")
-        self._check_aborted_work(found)
+        self._check_aborted_work(outcomes)
 
         # A record that is done counts as unknown if its report may be for another record, or for aborted work.
-        at_reused_offsets = (cursor.ambiguity.possible_repeats | self._possible_skips()) - found.repeated
-        uncertain = found.done & (
-            unfetched | cursor.ambiguity.maybe_aborted | self._possibly_undone | at_reused_offsets
-        )
-        redone = (found.repeated & self._before_abort) - uncertain
-        self._earlier += len((found.done - uncertain).below(appender.end_before(self._evidence.since_us)))
+        at_reused_offsets = (cursor.ambiguity.possible_repeats | self._possible_skips()) - outcomes.repeated
+        may_be_aborted = cursor.ambiguity.maybe_aborted | self._possibly_undone
+        uncertain = outcomes.done & (unfetched | may_be_aborted | at_reused_offsets)
+        # One that was reported before an abort and again after it was processed at least once, and perhaps twice.
+        redone = (outcomes.repeated & self._before_abort) - uncertain
+        self._earlier += len((outcomes.done - uncertain).below(appender.end_before(self._evidence.since_us)))
         uncertain |= redone
         self._redone += len(redone)
 
-        once = found.done - found.repeated - uncertain
+        once = outcomes.done - outcomes.repeated - uncertain
         self._counts["processed" if self._progress.is_reported else "delivered"] += len(once)
-        self._counts["repeated"] += len(found.repeated - uncertain)
-        self._counts["before_subscription"] += len(found.before_subscription)
-        self._counts["skipped"] += len(found.skipped)
-        self._counts["unknown"] += len(found.unknown) + len(uncertain)
-        self._counts["pending"] += len(found.pending)
-        self._report_skips(log, appender, found.skipped, found.done)
+        self._counts["repeated"] += len(outcomes.repeated - uncertain)
+        self._counts["before_subscription"] += len(outcomes.before_subscription)
+        self._counts["skipped"] += len(outcomes.skipped)
+        self._counts["unknown"] += len(outcomes.unknown) + len(uncertain)
+        self._counts["pending"] += len(outcomes.pending)
+        self._report_skips(log, appender, outcomes.skipped, outcomes.done)
 
-    def _check_unknown_records(self, log: PartitionLog, found: Outcomes) -> None:
+    def _check_unknown_records(self, log: PartitionLog, outcomes: Outcomes) -> None:
         """Be inconclusive about each kind of record that the group may or may not have skipped."""
         cursor = self._cursor
-        if found.overtaken:
-            first = found.overtaken.first
-            remedy = (
-                remedies.CATCH_UP
-                if cursor.ownership.owner or cursor.commits.latest or cursor.is_recorded
-                else _NAME_GROUP
-            )
+        if outcomes.overtaken:
+            first = outcomes.overtaken.first
+            is_consumer_known = cursor.ownership.owner or cursor.commits.latest or cursor.is_recorded
+            remedy = remedies.CATCH_UP if is_consumer_known else _NAME_GROUP
             self._add_inconclusive(
                 f"processed later records than {cursor.key}@{first}, but not that one. {remedy}", is_pending=True
             )
-        if found.before_subscription and self._may_have_subscribed_earlier(log):
-            count = len(found.before_subscription)
+        if outcomes.before_subscription and self._may_have_subscribed_earlier(log):
+            count = len(outcomes.before_subscription)
             self._add_inconclusive(
                 f"started {cursor.key} after {count:,} earlier records. Its member is older than the topic, and "
                 "skipped them if it had already subscribed, such as by a pattern. "
                 "To decide it, set auto.offset.reset=earliest"
             )
-        if found.behind_commit:
+        if outcomes.behind_commit:
             self._add_inconclusive(
-                f"has not processed {cursor.key}@{found.behind_commit.first}, and its committed offset has expired, "
+                f"has not processed {cursor.key}@{outcomes.behind_commit.first}, and its committed offset has expired, "
                 f"was lost, or is no longer in the log. {remedies.CATCH_UP}",
                 is_pending=True,
             )
-        if found.behind_move:
+        if outcomes.behind_move:
             self._add_inconclusive(
-                f"sought or looked up an offset beyond {cursor.key}@{found.behind_move.first}, and has not committed "
-                f"it. {remedies.CATCH_UP}",
+                f"sought or looked up an offset beyond {cursor.key}@{outcomes.behind_move.first}, and has not "
+                f"committed it. {remedies.CATCH_UP}",
                 is_pending=True,
             )
-        if found.ambiguous:
+        if outcomes.ambiguous:
             client = shown(next(iter(cursor.clients)))
             reason = f"shares the client ID {client} with another reader of {cursor.key}: give each its own"
             self._add_inconclusive(reason, is_pending=self._progress.is_reported)
@@ -260,11 +259,11 @@ class _GroupAccounting:
         cursor, reads = self._cursor, self._ledger.reads
         if self._progress.is_built_in or cursor.is_recorded or not self._ledger.writes.is_traced:
             return Ranges()
-        found = cursor.processed.get(appender, Ranges()).within(appender.end_before(self._evidence.since_us))
+        unfetched = cursor.processed.get(appender, Ranges()).within(appender.end_before(self._evidence.since_us))
         for reader in (*reads.cursors[cursor.key].values(), *reads.ungrouped[cursor.key].values()):
             for offsets in reader.delivered.values():
-                found -= offsets
-        return found
+                unfetched -= offsets
+        return unfetched
 
     def _compacted(self, log: PartitionLog, candidates: Ranges) -> tuple[Ranges, Ranges]:
         """Return the records that compaction has replaced, which no consumer needs, and those that it may have."""
@@ -277,7 +276,10 @@ class _GroupAccounting:
         return replaced, Ranges()
 
     def _settle_aborted(self, appender: Leadership) -> None:
-        """Count the processed records of aborted transactions. The history has the findings of built-in consumers."""
+        """Count and report the records that the group processed although their transaction did not commit.
+
+        Those of a built-in consumer are only counted, because `workloads` already reports them.
+        """
         cursor, evidence = self._cursor, self._evidence
         reused = reused_offsets(evidence, cursor.fetched)
         for batch, offsets, is_aborted in uncommitted(evidence, appender, cursor.processed.get(appender, Ranges())):
@@ -315,19 +317,20 @@ class _GroupAccounting:
 
     def _cause_boundaries(self, log: PartitionLog, delivered: Ranges) -> set[int]:
         """Return the offsets at which the cause of a skip may differ from that of the record before."""
-        cursor = self._cursor
+        cursor, commits = self._cursor, self._cursor.commits.since_mark
         boundaries = {end for offsets in (*delivered, *cursor.rolled_back) for end in (offsets.start, offsets.stop)}
+
+        # Where one reason for deleting records gives way to another.
         deletions = (deletion for deletion in log.deletions if deletion.reason != "leader")
         boundaries.update(deletion.below for deletion, later in pairwise(deletions) if deletion.reason != later.reason)
+
+        # For each jump: its target, and the log's start and the committed offset at that time.
         for change in self._progress.changes:
-            deleted = max(
-                (deletion.below for deletion in log.deletions if deletion.time_us <= change.time_us), default=0
-            )
-            boundaries.update((change.offset, deleted))
-            if earlier_commits := bisect_left(
-                cursor.commits.since_mark, change.time_us, key=lambda commit: commit.time_us
-            ):
-                boundaries.add(cursor.commits.since_mark[earlier_commits - 1].offset)
+            earlier_deletions = (deletion for deletion in log.deletions if deletion.time_us <= change.time_us)
+            log_start = max((deletion.below for deletion in earlier_deletions), default=0)
+            boundaries.update((change.offset, log_start))
+            if earlier_commits := bisect_left(commits, change.time_us, key=lambda commit: commit.time_us):
+                boundaries.add(commits[earlier_commits - 1].offset)
         return boundaries
 
     def _report_skip(self, appender: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool) -> None:
@@ -337,47 +340,51 @@ class _GroupAccounting:
         appended_us = appender.appended_us(offsets.start) if batch is None else batch.appended_us
         passing = passing_event(cursor, self._progress.changes, offsets.start, appended_us)
         place = f"{cursor.key}@{span(offsets.start, offsets.stop)}"
-        what = "processed" if was_fetched else "received" if cursor.is_recorded else "fetched"
-        is_first = batch is not None and batch.event.base_offset == offsets.start
+        delivery_verb = "received" if cursor.is_recorded else "fetched"
+        missing_step = "processed" if was_fetched else delivery_verb
+        # The trace has the value of a batch's first record only.
+        value = shown(batch.event.value) if batch is not None and batch.event.base_offset == offsets.start else ""
+        may_yet_be_processed = evidence.is_running and was_fetched and self._progress.is_running and resumed is None
         finding = Finding(
             "group-skip",
-            f"group {shown(cursor.group)} skipped {place}, which no member {what}",
-            str(cursor.key),
-            offsets.start,
-            shown(batch.event.value) if batch is not None and is_first else "",
-            (passing.client if passing else "") or next(iter(cursor.clients), ""),
-            max(evidence.since_us, passing.time_us) if passing else evidence.time_us,
+            f"group {shown(cursor.group)} skipped {place}, which no member {missing_step}",
+            key=str(cursor.key),
+            offset=offsets.start,
+            value=value,
+            process=(passing.client if passing else "") or next(iter(cursor.clients), ""),
+            time_us=max(evidence.since_us, passing.time_us) if passing else evidence.time_us,
             again_at=-1 if resumed is None else resumed,
             consumer_group=cursor.group,
             count=len(offsets),
             appender=appender,
             appended_us=appended_us,
             owners=self._clients,
-            is_pending=evidence.is_running and was_fetched and self._progress.is_running and resumed is None,
+            is_pending=may_yet_be_processed,
         )
         evidence.findings.add(finding)
 
-    def _report_repeat(self, run: RecordRange, offsets: range) -> None:
+    def _report_repeat(self, repeat: RecordRange, offsets: range) -> None:
         cursor = self._cursor
-        member = f"{shown(run.client)} of " if run.client else ""
+        member = f"{shown(repeat.client)} of " if repeat.client else ""
         finding = Finding(
             "group-repeat",
             f"{member}group {shown(cursor.group)} processed {cursor.key}@{span(offsets.start, offsets.stop)} again",
-            str(cursor.key),
-            offsets.start,
-            "",
-            run.client,
-            run.time_us,
+            key=str(cursor.key),
+            offset=offsets.start,
+            value="",
+            process=repeat.client,
+            time_us=repeat.time_us,
             consumer_group=cursor.group,
             count=len(offsets),
-            appender=run.appender,
+            appender=repeat.appender,
             owners=self._clients,
         )
         self._evidence.findings.add(finding)
 
     def _report_aborted(self, batch: LedgerBatch, offsets: range) -> None:
+        """Add the finding that the group processed some records of a batch whose transaction was aborted."""
         cursor, first = self._cursor, offsets.start
-        fetches = [run for run in cursor.deliveries if run.appender is batch.leader and first in run.offsets]
+        fetches = [fetch for fetch in cursor.deliveries if fetch.appender is batch.leader and first in fetch.offsets]
         reports = (report for report in cursor.first_reports if report.appender is batch.leader)
         report = next(report for report in reports if report.offset == first)
         place = f"{cursor.key}@{span(first, offsets.stop)}"
@@ -388,22 +395,25 @@ class _GroupAccounting:
             time_us=report.time_us,
             consumer_group=cursor.group,
             owners=self._clients,
-            committed_only=bool(fetches) and all(run.committed_only for run in fetches),
+            committed_only=bool(fetches) and all(fetch.committed_only for fetch in fetches),
         )
         self._evidence.findings.add(finding)
 
     def _add_invalid_report(self, offset: int, flaw: str) -> None:
+        """Make every check that reads reports inconclusive, because one names an offset that it cannot be for."""
         reason = f"reported {self._cursor.key}@{offset} as processed, but {flaw}. Report the consumed record's offset"
         for anomaly in _READ_FROM_REPORTS:
             self._add_inconclusive(reason, anomaly=anomaly)
 
-    def _check_aborted_work(self, found: Outcomes) -> None:
-        """If an abort undid a report, a record that was not done again is skipped, and a second report is no repeat."""
+    def _check_aborted_work(self, outcomes: Outcomes) -> None:
+        """Be inconclusive about the reports that an abort may have undone.
+
+        If it did, a committed record that was not done again is skipped, and a second report is no repeat.
+        """
         cursor = self._cursor
-        undone = (found.done & self._possibly_undone).below(
-            0 if cursor.commits.latest is None else cursor.commits.latest.offset
-        )
-        for anomaly, records in (("group-skip", undone), ("group-repeat", found.repeated)):
+        committed = 0 if cursor.commits.latest is None else cursor.commits.latest.offset
+        possibly_skipped = (outcomes.done & self._possibly_undone).below(committed)
+        for anomaly, records in (("group-skip", possibly_skipped), ("group-repeat", outcomes.repeated)):
             if affected := records & self._before_abort:
                 self._add_inconclusive(
                     f"reported {cursor.key}@{affected.first} before an abort, which may have undone that work. To "
@@ -435,11 +445,11 @@ class _GroupAccounting:
         """Be inconclusive about each event after which a delivered record may not have been processed exactly once."""
         cursor, reads = self._cursor, self._ledger.reads
         remedy = f"Brokers cannot see processing: {how_to_report(cursor.group)}"
-        is_atomic = cursor.commits.has_transactional and not cursor.commits.has_plain
-        has_committed = (
-            cursor.commits.first_request_us is not None and cursor.commits.latest is not None and not is_atomic
-        )
-        if has_committed and reads.members.was_interrupted(cursor, cursor.commits.first_request_us or 0):
+        # A plain commit may precede the processing that it covers. One in a transaction takes effect with the output.
+        commits = cursor.commits
+        is_atomic = commits.has_transactional and not commits.has_plain
+        may_have_committed_early = commits.first_request_us is not None and commits.latest is not None and not is_atomic
+        if may_have_committed_early and reads.members.was_interrupted(cursor, commits.first_request_us or 0):
             self._add_inconclusive(f"lost or replaced a member after a commit of {cursor.key}. {remedy}")
         if self._has_reset_past_deliveries():
             self._add_inconclusive(f"replaced a member, and the next one went to the end of {cursor.key}. {remedy}")
@@ -478,7 +488,7 @@ class _GroupAccounting:
         cursor = self._cursor
         if cursor.redeliveries:
             yield cursor.redeliveries[0].first
-        for other in (reader for reader in self._progress.namesakes if not reader.group):
+        for other in (reader for reader in self._progress.same_id_readers if not reader.group):
             overlaps = (
                 offsets & other.delivered.get(appender, Ranges()) for appender, offsets in cursor.delivered.items()
             )

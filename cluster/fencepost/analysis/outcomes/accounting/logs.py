@@ -44,15 +44,18 @@ def stored_records(evidence: Evidence) -> dict[LedgerBatch, Sequence[Record]]:
 
 
 def compacted(evidence: Evidence, key: TopicPartition, candidates: Ranges) -> Ranges | None:
-    """Return the records that compaction has replaced, which no consumer needs, or None if the log cannot be read."""
+    """Return the records that compaction has replaced, which no consumer needs, or None if the log cannot be read.
+
+    Each replica compacts on its own, so these are the candidates that at least one replica lacks.
+    """
     replicas = list(evidence.replicas.get(key, {}).values())
     if not replicas:
         return None
-    kept = candidates
+    on_every_replica = candidates
     for replica in replicas:
         batches = (batch for batch in replica.batches if batch.base_offset < candidates.end and batch.is_intact)
-        kept &= Ranges.of(record.offset for batch in batches for record in batch.records)
-    return candidates - kept
+        on_every_replica &= Ranges.of(record.offset for batch in batches for record in batch.records)
+    return candidates - on_every_replica
 
 
 def batch_finding(
@@ -63,11 +66,11 @@ def batch_finding(
     return Finding(
         anomaly,
         message,
-        str(batch.log.key),
-        offsets[0],
-        shown(event.value) if event.value and offsets[0] == event.base_offset else "",
-        event.client,
-        batch.acknowledged_us or batch.appended_us,
+        key=str(batch.log.key),
+        offset=offsets[0],
+        value=shown(event.value) if event.value and offsets[0] == event.base_offset else "",  # only the first is traced
+        process=event.client,
+        time_us=batch.acknowledged_us or batch.appended_us,
         acknowledged=batch.acknowledged_us is not None,
         count=len(offsets),
         batch=batch,
@@ -97,37 +100,50 @@ class LogAccounting:
 
     def count(self, counts: Counts) -> None:
         """Count the records of observed clients, and report each that is not known to be stored."""
-        evidence = self._evidence
-        for batch in evidence.observed:
-            has_later_outcome = batch.acknowledged_us is None and not batch.survives and is_retried(batch)
-            for outcome, offsets in self.outcomes(batch):
-                if not has_later_outcome:
-                    counts[batch.event.topic][outcome] += len(offsets)
-                if batch.acknowledged_us is not None and outcome != "stored":
-                    self._report(batch, outcome, offsets)
-            if batch.acknowledged_us is not None and not batch.survives:
-                self._report_reused_offset(batch)
+        for batch in self._evidence.observed:
+            self._count_batch(batch, counts)
         for name, client in self._model.observed.items():
             for topic, rejected in client.outcomes.rejected.items():
                 if rejected and self._writes.is_observed(name, topic):
                     counts[topic]["rejected"] += rejected
+        self._count_untraced_appends(counts)
+        self._check_unplaced_sends()
+        self._check_batches_without_acks()
+
+    def _count_batch(self, batch: LedgerBatch, counts: Counts) -> None:
+        """Count a batch's records by outcome, and report those that were acknowledged and are not simply stored."""
+        is_acknowledged = batch.acknowledged_us is not None
+        is_counted_with_retry = not is_acknowledged and not batch.survives and is_retried(batch)
+        for outcome, offsets in self.outcomes(batch):
+            if not is_counted_with_retry:
+                counts[batch.event.topic][outcome] += len(offsets)
+            if is_acknowledged and outcome != "stored":
+                self._report(batch, outcome, offsets)
+        if is_acknowledged and not batch.survives:
+            self._report_reused_offset(batch)
+
+    def _count_untraced_appends(self, counts: Counts) -> None:
+        """Count records as unknown if the trace has their acknowledgement but not their append."""
         for time_us, event in self._writes.unmatched:
-            if time_us >= evidence.since_us and self._writes.is_observed(event.client, event.topic):
+            if time_us >= self._evidence.since_us and self._writes.is_observed(event.client, event.topic):
                 counts[event.topic]["unknown"] += event.count
                 place = f"{event.topic}-{event.partition}@{event.base_offset}"
                 reason = f"{place} was acknowledged, but its append is not in the trace. {remedies.READ_BACK}"
-                evidence.findings.add_inconclusive(
-                    "unseen", InconclusiveReason(reason, topic=event.topic, clients=(event.client,))
-                )
-        self._check_unplaced_sends()
-        for batch in self._writes.batches:  # with acks=0, not even a workload knows where its records are
-            if (
-                batch.event.acks == 0
-                and self._transactions.is_visible(batch)
-                and (missing := self._not_read_back(batch))
-            ):
+                inconclusive = InconclusiveReason(reason, topic=event.topic, clients=(event.client,))
+                self._evidence.findings.add_inconclusive("unseen", inconclusive)
+
+    def _check_batches_without_acks(self) -> None:
+        """Report the committed records with acks=0 that the read-back lacks.
+
+        Not even a workload knows their offsets.
+        """
+        for batch in self._writes.batches:
+            if batch.event.acks != 0 or not self._transactions.is_visible(batch):
+                continue
+            if missing := self._not_read_back(batch):
                 message = f"{batch.log.key}@{missing.first} was committed, and the read-back did not return it"
-                evidence.findings.add(batch_finding(evidence, "vanished", message, batch, next(iter(missing))))
+                first_gap = next(iter(missing))
+                self._evidence.findings.add(batch_finding(self._evidence, "vanished", message, batch, first_gap))
 
     def _check_unplaced_sends(self) -> None:
         """Be inconclusive if a history has a successful send at an offset that no broker acknowledged."""
@@ -146,19 +162,21 @@ class LogAccounting:
 
     def outcomes(self, batch: LedgerBatch) -> Iterator[tuple[LogOutcome, range]]:
         """Split a batch's offsets by outcome."""
-        transactions, offsets = self._transactions, batch.offsets
+        log, offsets = batch.log, batch.offsets
         gone: LogOutcome = "dropped" if batch.acknowledged_us is None else "lost"
-        if absence := transactions.absence(batch, is_final=self._evidence.read_back):
-            if own := offsets[
-                counted_elsewhere(batch, lambda attempt: attempt.log is batch.log and attempt.survives) :
-            ]:
-                yield gone if absence == "gone" else "unknown" if absence == "undecided" else "aborted", own
+
+        # An election or an abort has taken the whole batch.
+        if absence := self._transactions.absence(batch, is_final=self._evidence.read_back):
+            by_absence: dict[str, LogOutcome] = {"gone": gone, "undecided": "unknown", "aborted": "aborted"}
+            in_other_attempt = counted_elsewhere(batch, lambda attempt: attempt.log is log and attempt.survives)
+            if remaining := offsets[in_other_attempt:]:
+                yield by_absence[absence], remaining
             return
         if self.has_lost_marker(batch):
             yield "lost", offsets
             return
-        is_visible = transactions.is_visible(batch)
-        log = batch.log
+
+        # Otherwise, deletion or compaction may have taken some of its records, or the read-back may lack them.
         rest = Ranges(offsets)
         if log.deletions or log.removal or log.compacted_below:
             for deleted in rest.below(batch.deleted_below):
@@ -169,10 +187,11 @@ class LogAccounting:
             yield from ((gone, run) for run in keyless)  # no later record replaces them
             yield from (("removed", run) for run in compacted - keyless)
             rest -= compacted
+        is_visible = self._transactions.is_visible(batch)
         if rest and is_visible and (missing := self._not_read_back(batch)):
             yield from ((gone, run) for run in missing)
             rest -= missing
-        yield from ((self._state(batch, is_visible), run) for run in rest)
+        yield from ((self._outcome_in_log(batch, is_visible), run) for run in rest)
 
     def is_removed(self, batch: LedgerBatch, offset: int) -> bool:
         """Whether a record was deleted on purpose: by a request, with its topic, or by retention that was due."""
@@ -196,7 +215,7 @@ class LogAccounting:
         is_settled = self._evidence.read_back and batch.log.removal is None
         return is_settled and batch.acknowledged_us is not None and self._transactions.has_lost_marker(batch)
 
-    def _state(self, batch: LedgerBatch, is_visible: bool | None) -> LogOutcome:
+    def _outcome_in_log(self, batch: LedgerBatch, is_visible: bool | None) -> LogOutcome:
         """Return the outcome of records that are in the log according to the trace."""
         if is_visible is None or not self._has_leader(batch.log.key):
             return "blocked"
@@ -205,6 +224,7 @@ class LogAccounting:
         return "blocked" if self.is_blocked(batch) else "stored"
 
     def _has_leader(self, key: TopicPartition) -> bool:
+        """Whether a broker acts as a partition's leader in the epoch of the newest metadata."""
         leader = self._model.acting_leader(key)
         return leader is not None and leader.leader_epoch == self._model.leader_epoch(key)
 
@@ -228,6 +248,7 @@ class LogAccounting:
         return ""
 
     def _compacted(self, batch: LedgerBatch, offsets: Ranges) -> Ranges:
+        """Return those of a batch's offsets that compaction has covered, and whose records are no longer on disk."""
         candidates = offsets.below(batch.log.compacted_below)
         if not candidates:
             return candidates
@@ -244,6 +265,7 @@ class LogAccounting:
         return Ranges.of(offset for offset in batch.offsets if start <= offset < end and offset not in returned)
 
     def _was_fetched(self, batch: LedgerBatch, offsets: range) -> bool:
+        """Whether consumers, taken together, have fetched all of these records of a batch."""
         reads, unread = self._evidence.ledger.reads, Ranges(offsets)
         for cursor in (*reads.cursors[batch.log.key].values(), *reads.ungrouped[batch.log.key].values()):
             unread -= cursor.delivered.get(batch.leader, Ranges())
@@ -263,6 +285,7 @@ class LogAccounting:
             evidence.findings.add(batch_finding(evidence, "inconsistent-offsets", message, batch, offsets[:1]))
 
     def _report(self, batch: LedgerBatch, outcome: LogOutcome, offsets: range) -> None:
+        """Add a finding or an inconclusive reason for acknowledged records whose outcome is not `stored`."""
         evidence, key, client = self._evidence, batch.log.key, shown(batch.event.client)
         place = f"{key}@{span(offsets.start, offsets.stop)}"
         if outcome == "lost":

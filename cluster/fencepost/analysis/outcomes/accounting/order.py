@@ -11,18 +11,17 @@ from fencepost.base.plain_text import shown
 
 
 def find_reordering(evidence: Evidence) -> None:
-    """Add a finding or an inconclusive reason for each batch that was overtaken."""
+    """Add one finding for each batch that was overtaken, or an inconclusive reason if that is uncertain."""
     reported: set[LedgerBatch] = set()
     for late in evidence.overtaken:
         if late.uncertainty:
-            evidence.findings.add_inconclusive(
-                "nonmonotonic-send", inconclusive_batch(evidence, late.uncertainty, late.batch)
-            )
+            inconclusive = inconclusive_batch(evidence, late.uncertainty, late.batch)
+            evidence.findings.add_inconclusive("nonmonotonic-send", inconclusive)
         elif late.batch not in reported:
             reported.add(late.batch)
-            early, previous = late.overtaker_offsets[0], late.offsets[0]
+            overtaker_offset, late_offset = late.overtaker_offsets[0], late.offsets[0]
             client = shown(late.batch.event.client)
-            message = f"{client} sent {late.batch.log.key}@{early} after @{previous}, which it overtook"
-            finding = batch_finding(evidence, "nonmonotonic-send", message, late.overtaker, [early])
+            message = f"{client} sent {late.batch.log.key}@{overtaker_offset} after @{late_offset}, which it overtook"
+            finding = batch_finding(evidence, "nonmonotonic-send", message, late.overtaker, [overtaker_offset])
             repetition = late.repetition and evidence.ledger.repetitions.of_late_record(late.repetition, late.batch)
-            evidence.findings.add(replace(finding, previous=previous, repetition=repetition, send=late.send))
+            evidence.findings.add(replace(finding, previous=late_offset, repetition=repetition, send=late.send))

@@ -84,21 +84,26 @@ def _late_by_key(order: ProcessingOrder, keys: dict[tuple[Leadership, int], byte
 
     A record that is missing from `keys` could not be read, so it may have the key of any other.
     """
+    # Among the reports so far, those of the records that are furthest in the log.
     furthest = order.reports[0]
-    furthest_unread: Report | None = None
+    furthest_unreadable: Report | None = None
     furthest_by_key: dict[bytes, Report] = {}
     for report in order.reports:
+        record = report.appender, report.offset
         furthest = max(furthest, report, key=_position)
-        if (report.appender, report.offset) not in keys:
-            furthest_unread = max(furthest_unread or report, report, key=_position)
+        if record not in keys:
+            furthest_unreadable = max(furthest_unreadable or report, report, key=_position)
             if furthest is not report:
-                yield LateReport(order, report, furthest, None)
-        elif (key := keys[report.appender, report.offset]) is not None:
-            ahead = furthest_by_key[key] = max(furthest_by_key.get(key, report), report, key=_position)
-            if ahead is not report:
-                yield LateReport(order, report, ahead, key)
-            elif furthest_unread is not None and _position(furthest_unread) > _position(report):
-                yield LateReport(order, report, furthest_unread, None)
+                yield LateReport(order, report, furthest, key=None)
+            continue
+        key = keys[record]
+        if key is None:  # records without a key have no order to keep
+            continue
+        furthest_by_key[key] = max(furthest_by_key.get(key, report), report, key=_position)
+        if furthest_by_key[key] is not report:
+            yield LateReport(order, report, furthest_by_key[key], key)
+        elif furthest_unreadable is not None and _position(furthest_unreadable) > _position(report):
+            yield LateReport(order, report, furthest_unreadable, key=None)
 
 
 def _keys(evidence: Evidence, order: ProcessingOrder) -> dict[tuple[Leadership, int], bytes | None]:

@@ -44,7 +44,7 @@ def account_for_share_groups(evidence: Evidence, explain: Explain) -> list[Consu
     shares, groups = ledger.shares, ledger.timeline.model.groups
     current = shares.active | {name for name, group in groups.items() if group.members}
     return [
-        _ShareAccount(evidence, explain, shares.cursor(group, log), subscribed_us).settle()
+        _ShareAccounting(evidence, explain, shares.cursor(group, log), subscribed_us).settle()
         for (group, topic), subscribed_us in shares.subscribed_us.items()
         if group in current
         for key, logs in ledger.timeline.logs.items()
@@ -54,7 +54,7 @@ def account_for_share_groups(evidence: Evidence, explain: Explain) -> list[Consu
     ]
 
 
-class _ShareAccount(Struct):
+class _ShareAccounting(Struct):
     """Counts the outcomes for one share group in one log."""
 
     evidence: Evidence
@@ -69,7 +69,7 @@ class _ShareAccount(Struct):
 
     @property
     def _is_built_in(self) -> bool:
-        """One member of the user's makes it the user's group, whatever else has joined it."""
+        """Whether all members are built in. A single member of the user's makes it the user's group."""
         ledger = self.evidence.ledger
         return all(is_built_in(ledger.timeline.model, client) for client in ledger.shares.clients[self.cursor.group])
 
@@ -103,13 +103,13 @@ class _ShareAccount(Struct):
         """Return the committed records, except those that the group may have finished before the mark."""
         cursor = self.cursor
         records = self.evidence.ledger.writes.consumable(cursor.log, appender, WHOLE_LOG)
-        recent = appender.end_before(self.evidence.since_us)
+        end_at_mark = appender.end_before(self.evidence.since_us)
         partition = self.evidence.ledger.timeline.model.partitions.get(cursor.log.key)
         if partition is not None and not partition.markers and not partition.transactions.unstable:
             # The batches from before a mark may be forgotten. Without transactions, each offset is a record.
-            records |= seen.acquired.below(recent) & cursor.log.surviving(appender)
+            records |= seen.acquired.below(end_at_mark) & cursor.log.surviving(appender)
         if cursor.has_begun_before_mark:
-            return records.within(recent) | (records & seen.acquired)
+            return records.within(end_at_mark) | (records & seen.acquired)
         return records
 
     def _settle_finished(self, appender: Leadership, seen: SharedRecords, records: Ranges) -> None:
@@ -123,51 +123,65 @@ class _ShareAccount(Struct):
 
     def _settle_unfinished(self, appender: Leadership, seen: SharedRecords, rest: Ranges) -> None:
         """Count the records that no member accepted or rejected. Each step takes one outcome out of `rest`."""
-        cursor, evidence = self.cursor, self.evidence
         start = self._start_offset(appender)
-        locked = cursor.locked(appender, evidence.time_us).within(start) & rest
-        undecided = (rest - locked) & self._deleted_while_locked(appender, seen)
-        archived = (rest - locked - undecided) & seen.last_attempt
-        rest = rest - locked - undecided - archived
+        locked = self.cursor.locked(appender, self.evidence.time_us).within(start) & rest
+        rest -= locked
+        deleted_while_locked = rest & self._deleted_while_locked(appender, seen)
+        rest -= deleted_while_locked
+        archived = rest & seen.last_attempt
+        rest -= archived
         rest -= self._compacted(rest)
-        before = (rest - seen.acquired).below(self._subscription_offset(appender))
-        rest -= before
+        before_subscription = (rest - seen.acquired).below(self._subscription_offset(appender))
+        rest -= before_subscription
         removed = rest.below(self._removed_below(appender))
-        passed_over = Ranges() if self._may_have_lost_start_offset() else (rest - removed).below(start)
-        rest = rest - removed - passed_over
+        rest -= removed
+        passed_over = Ranges() if self._may_have_lost_start_offset() else rest.below(start)
+        rest -= passed_over
+
         self.counts["delivered"] += len(locked)
-        self.counts["unknown"] += len(undecided)
+        self.counts["unknown"] += len(deleted_while_locked)
         self.counts["archived"] += len(archived)
-        self.counts["before_subscription"] += len(before)
+        self.counts["before_subscription"] += len(before_subscription)
         self.counts["released"] += len(rest & seen.delivered)
         self.counts["pending"] += len(rest - seen.delivered)
+
         # A record that was processed, and whose acknowledgement failed, breaks no guarantee of the application.
-        unworked = archived - seen.processed
-        self._report("share-archived", appender, unworked, "never accepted {}, which reached the delivery limit")
+        unprocessed = archived - seen.processed
+        self._report("share-archived", appender, unprocessed, "never accepted {}, which reached the delivery limit")
         self._skip("share-removed", appender, removed, "had not finished {} when it was deleted", done=seen.processed)
-        late = Ranges.of(
+        self._skip_passed_over(appender, passed_over)
+        self._check_unfinished(deleted_while_locked - seen.processed, rest - seen.acquired, before_subscription)
+
+    def _skip_passed_over(self, appender: Leadership, passed_over: Ranges) -> None:
+        """Count and report the unfinished records below the start offset, by whether it passed them or was ahead."""
+        appended_below = Ranges.of(
             offset for offsets in passed_over for offset in offsets if self._is_appended_late(appender, offset)
         )
         moved = "moved its start offset past {}, which no member had finished"
-        self._skip("share-skip", appender, passed_over - late, moved)
-        self._skip("share-skip", appender, late, "never received {}, which was appended below its start offset")
-        if unreported := undecided - seen.processed:
-            self._add_inconclusive(
-                "group-skip", f"held {cursor.log.key}@{unreported.first} {_IGNORED}. {remedies.KEEP_RECORDS}"
-            )
+        self._skip("share-skip", appender, passed_over - appended_below, moved)
+        self._skip(
+            "share-skip", appender, appended_below, "never received {}, which was appended below its start offset"
+        )
+
+    def _check_unfinished(
+        self, deleted_while_locked: Ranges, never_acquired: Ranges, before_subscription: Ranges
+    ) -> None:
+        """Be inconclusive about each kind of unfinished record that the group may or may not have skipped."""
+        cursor, key = self.cursor, self.cursor.log.key
+        if deleted_while_locked:
+            reason = f"held {key}@{deleted_while_locked.first} {_IGNORED}. {remedies.KEEP_RECORDS}"
+            self._add_inconclusive("group-skip", reason)
         # The start offset is from before a truncation. Only its next load shows whether it survived the failure too.
-        if cursor.starts and (behind := (rest - seen.acquired).below(cursor.starts[-1].offset)):
-            flaw = (
-                f"has not received {cursor.log.key}@{behind.first}, which is below its last known start offset. "
+        if cursor.starts and (behind := never_acquired.below(cursor.starts[-1].offset)):
+            reason = (
+                f"has not received {key}@{behind.first}, which is below its last known start offset. "
                 "Let a member poll again before the check"
             )
-            self._add_inconclusive("group-skip", flaw, is_pending=True)
-        if before and not self._is_reported:
+            self._add_inconclusive("group-skip", reason, is_pending=True)
+        if before_subscription and not self._is_reported:
             remedy = how_to_report(cursor.group)
-            self._add_inconclusive(
-                "group-skip",
-                f"started {cursor.log.key} after {len(before):,} earlier records. To accept that, {remedy}",
-            )
+            reason = f"started {key} after {len(before_subscription):,} earlier records. To accept that, {remedy}"
+            self._add_inconclusive("group-skip", reason)
 
     def _settle_repeats(self, appender: Leadership, seen: SharedRecords, records: Ranges) -> None:
         """Count and report the records that were delivered or finished more than once."""
@@ -244,13 +258,14 @@ class _ShareAccount(Struct):
     def _removed_below(self, appender: Leadership, until_us: int = END_OF_LOG) -> int:
         """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
         log, end_us = self.cursor.log, min(until_us, self.evidence.ledger.reads.members.end_us or END_OF_LOG)
-        deletions = [deletion for deletion in filter(None, (*log.deletions, log.removal)) if deletion.time_us <= end_us]
-        start = self._start_offset(appender)  # the group does not return to records that an election brought back
-        bounds = (
-            TimedOffset(max(log.still_deleted_below(deletion), min(deletion.below, start)), deletion.time_us)
-            for deletion in deletions
-        )
-        return max((passed(appender, bound) for bound in bounds), default=0)
+        start = self._start_offset(appender)
+        removed_below = 0
+        for deletion in filter(None, (*log.deletions, log.removal)):
+            if deletion.time_us <= end_us:
+                # An election can bring deleted records back, but the group does not return below its start offset.
+                below = max(log.still_deleted_below(deletion), min(deletion.below, start))
+                removed_below = max(removed_below, passed(appender, TimedOffset(below, deletion.time_us)))
+        return removed_below
 
     def _compacted(self, unfinished: Ranges) -> Ranges:
         """Return the records that compaction has replaced, which no member needs, or that it may have."""
@@ -284,18 +299,31 @@ class _ShareAccount(Struct):
     def _report(
         self, anomaly: str, appender: Leadership, records: Ranges, text: str, *, is_pending: bool = False
     ) -> None:
-        """Add a finding for each range of consecutive records that have the same explanation."""
+        """Add a finding for each range of consecutive records that have the same cause.
+
+        `text` says what the group did, and has a placeholder for the records.
+        """
         key, group = self.cursor.log.key, self.cursor.group
-        common = Finding(
-            anomaly, "", str(key), 0, "", "", 0, consumer_group=group, owners=self._clients, is_pending=is_pending
+        template = Finding(
+            anomaly,
+            message="",
+            key=str(key),
+            offset=0,
+            value="",
+            process="",
+            time_us=0,
+            consumer_group=group,
+            owners=self._clients,
+            is_pending=is_pending,
         )
         for offsets in records:
-            singles = (self._about_record(common, appender, offset) for offset in offsets)
-            for _, same in groupby(singles, self._reason):
-                first, *rest = same
-                place = f"{key}@{span(first.offset, first.offset + 1 + len(rest))}"
+            per_record = (self._about_record(template, appender, offset) for offset in offsets)
+            for _, with_same_cause in groupby(per_record, self._reason):
+                findings = list(with_same_cause)
+                first, count = findings[0], len(findings)
+                place = f"{key}@{span(first.offset, first.offset + count)}"
                 message = f"share group {shown(group)} {text.format(place)}"
-                self.evidence.findings.add(replace(first, message=message, count=1 + len(rest)))
+                self.evidence.findings.add(replace(first, message=message, count=count))
 
     def _about_record(self, finding: Finding, appender: Leadership, offset: int) -> Finding:
         """Return a finding for one record, with the time at which it was repeated, deleted or passed."""
@@ -309,6 +337,7 @@ class _ShareAccount(Struct):
         return replace(finding, offset=offset, time_us=time_us, batch=batch)
 
     def _deleted_us(self, offset: int, appended_us: int) -> int | None:
+        """Return when a record was first deleted, or None if it never was."""
         deletions = filter(None, (*self.cursor.log.deletions, self.cursor.log.removal))
         return next(
             (deletion.time_us for deletion in deletions if deletion.below > offset and deletion.time_us >= appended_us),
@@ -320,6 +349,7 @@ class _ShareAccount(Struct):
         return "" if found is None else found.reason
 
     def _repeats_us(self, seen: SharedRecords) -> dict[int, int]:
+        """Return when each offset was finished for the second time: by the group's reports if it has any."""
         return seen.processed_again if self._is_reported else seen.accepted_again
 
     def _add_inconclusive(self, anomaly: str, reason: str, *, is_pending: bool = False) -> None:

@@ -70,31 +70,39 @@ def history_findings(evidence: Evidence, history: HistoryReport, explain: Explai
 
 
 def batches_of(ledger: Ledger, versions: Versions, finding: Finding, offset: int) -> list[LedgerBatch]:
-    """Return the batches that may have held a finding's record at an offset: one, if it was acknowledged there."""
-    found = ledger.writes.at(finding.partition, offset)
+    """Return the batches that may have held a finding's record at an offset: one, if it was acknowledged there.
+
+    Several leaders may have used the offset. What the read-back and the sender saw narrows their batches down.
+    """
+    candidates = ledger.writes.at(finding.partition, offset)
     if finding.batch is not None:
-        return [finding.batch] if finding.batch in found else found[-1:]
-    known = versions[finding.key]
-    if known.final_at.get(offset) == finding.value:
-        found = [batch for batch in found if batch.survives and batch.log.removal is None]
-    sender = known.senders.get(finding.value)
+        return [finding.batch] if finding.batch in candidates else candidates[-1:]
+    key_versions = versions[finding.key]
+    was_read_back_there = key_versions.final_at.get(offset) == finding.value
+    if was_read_back_there:
+        candidates = [batch for batch in candidates if batch.survives and batch.log.removal is None]
+    sender = key_versions.senders.get(finding.value)
     if sender is None:
-        return found
-    found = [batch for batch in found if batch.appended_us >= sender.invoked_us]
-    found = [batch for batch in found if batch.event.client == sender.process] or found
+        return candidates
+
+    candidates = [batch for batch in candidates if batch.appended_us >= sender.invoked_us]
+    candidates = [batch for batch in candidates if batch.event.client == sender.process] or candidates
     acknowledged = [
-        batch for batch in found if batch.acknowledged_us is not None and batch.appended_us <= sender.ended_us
+        batch for batch in candidates if batch.acknowledged_us is not None and batch.appended_us <= sender.ended_us
     ]
-    if acknowledged and (finding.key, finding.value, offset) in sender.sends:
+    was_acknowledged_there = (finding.key, finding.value, offset) in sender.sends
+    if acknowledged and was_acknowledged_there:
         return [max(acknowledged, key=lambda batch: batch.appended_us)]
-    return found
+    return candidates
 
 
 def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounting, finding: Finding) -> LogOutcome:
     """Return the ledger's outcome of a missing value, at the offset where it was acknowledged or else first seen."""
-    known = versions[finding.key]
-    sender = known.senders.get(finding.value)
-    acknowledged_at = -1 if sender is None else sender.sends[0][2]
+    key_versions = versions[finding.key]
+    sender = key_versions.senders.get(finding.value)
+    acknowledged_at = -1
+    if sender is not None:
+        _, _, acknowledged_at = sender.sends[0]  # a workload sends one record at a time
     offset = acknowledged_at if acknowledged_at >= 0 else finding.offset
     batches = batches_of(ledger, versions, finding, offset) if offset >= 0 else []
     if not batches or not batches[0].survives:  # any later batch at that offset has other records
@@ -105,7 +113,7 @@ def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounting, finding: F
     if not logs.is_removed(batch, offset):
         return "blocked" if logs.is_blocked(batch) and ledger.transactions.is_visible(batch) else "lost"
     # The record was deleted on purpose. But the read-back must still have returned any other copy of it.
-    for other_offset in known.repeats.get(finding.value, ()):
+    for other_offset in key_versions.repeats.get(finding.value, ()):
         copies = batches_of(ledger, versions, finding, other_offset) if other_offset != offset else []
         if copies and copies[0].survives and not logs.is_removed(copies[0], other_offset):
             return "lost"
@@ -130,15 +138,18 @@ def _is_order_across_deletion(evidence: Evidence, finding: Finding) -> bool:
         batches = evidence.ledger.writes.at(finding.partition, offset)
         return [batch for batch in batches if batch.event.client == finding.process]
 
-    candidates = [batch for batch in own_batches_at(finding.offset) if batch.appended_us <= finding.time_us]
-    if not candidates:
+    overtakers = [batch for batch in own_batches_at(finding.offset) if batch.appended_us <= finding.time_us]
+    if not overtakers:
         return False
-    later, predecessors = candidates[-1], own_batches_at(finding.previous)
-    is_in_deleted_log = any(batch.log.removal and batch.appended_us < later.appended_us for batch in predecessors)
-    is_in_same_log = any(
-        batch.log is later.log and batch.event.first_timestamp <= later.event.first_timestamp for batch in predecessors
+    overtaker, predecessors = overtakers[-1], own_batches_at(finding.previous)
+    has_predecessor_in_deleted_log = any(
+        batch.log.removal and batch.appended_us < overtaker.appended_us for batch in predecessors
     )
-    return is_in_deleted_log and not is_in_same_log
+    has_predecessor_in_same_log = any(
+        batch.log is overtaker.log and batch.event.first_timestamp <= overtaker.event.first_timestamp
+        for batch in predecessors
+    )
+    return has_predecessor_in_deleted_log and not has_predecessor_in_same_log
 
 
 def count_workloads(evidence: Evidence, by_key: Versions, counts: Counts) -> None:
@@ -176,10 +187,13 @@ def _unread(evidence: Evidence, partition: TopicPartition, send: HistoryOperatio
     if send.outcome == FAIL:
         return "aborted" if is_transactional else "rejected"
     timeline = evidence.ledger.timeline
-    if not evidence.read_back and partition not in evidence.stable_offsets:
+    was_partition_read = evidence.read_back or partition in evidence.stable_offsets
+    if not was_partition_read:
         return "blocked" if send.outcome == OK and timeline.model.leader(partition) is None else "unknown"
     if send.outcome == OK:
         return "removed" if evidence.read_back else "unknown"  # only compaction leaves no finding
+
+    # Its producer never learned the outcome. Its absence shows that it was not stored, unless something else hides it.
     logs = timeline.logs.get(partition, ())
     was_cleaned = any(log.deletions or log.removal or log.compacted_below for log in logs)
     is_blocked = evidence.stable_offsets.get(partition, 0) < evidence.high_watermarks.get(partition, 0)

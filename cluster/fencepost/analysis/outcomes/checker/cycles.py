@@ -7,37 +7,40 @@ alone is not. Single sends and polls cannot form a cycle, and are bridged in the
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from itertools import pairwise
 
 from fencepost.analysis.outcomes.checker.operations import FAIL, OK, HistoryOperation
 from fencepost.analysis.outcomes.checker.versions import KeyVersions
 from fencepost.analysis.outcomes.findings import Finding, Findings
 
 Edges = list[list[int]]
+"""For each node, by its index: the nodes that must come after it."""
 
 
 def cycles(versions: Mapping[str, KeyVersions], operations: list[HistoryOperation], findings: Findings) -> None:
     """Find g0, g1c and g1c-with-ww; a component counts once, by the strongest anomaly that it shows."""
-    nodes = [
+    transactions = [
         operation
         for operation in operations
         if operation.outcome != FAIL and operation.sends and len(operation.sends) + len(operation.polls) > 1
     ]
-    if len(nodes) < 2:
+    if len(transactions) < 2:
         return
-    numbers = {node.number: place for place, node in enumerate(nodes)}
-    overwrites, reads, bridged = _edges(versions, nodes, numbers)
-    writes_only = _components(overwrites)
-    reads_only = _components(reads)
-    both = _components([[*a, *b, *c] for a, b, c in zip(overwrites, reads, bridged, strict=True)])
-    known: set[int] = set()
-    for anomaly, components in (("g1c", reads_only), ("g0", writes_only), ("g1c-with-ww", both)):
-        for component in components:
-            if known.isdisjoint(component):
-                known.update(component)
-                findings.add(_finding(anomaly, [nodes[number] for number in sorted(component)]))
+    node_of = {transaction.number: node for node, transaction in enumerate(transactions)}
+    last_writers = {key: _last_writers(key_versions, node_of) for key, key_versions in versions.items()}
+    overwrites = _overwrite_edges(last_writers, len(transactions))
+    reads, bridged = _read_edges(versions, transactions, node_of, last_writers)
+    all_edges = [overwrites[node] + reads[node] + bridged[node] for node in range(len(transactions))]
+    reported: set[int] = set()
+    for anomaly, edges in (("g1c", reads), ("g0", overwrites), ("g1c-with-ww", all_edges)):
+        for component in _components(edges):
+            if reported.isdisjoint(component):
+                reported.update(component)
+                findings.add(_finding(anomaly, [transactions[node] for node in sorted(component)]))
 
 
 def _finding(anomaly: str, members: Sequence[HistoryOperation]) -> Finding:
+    """Return the finding for the transactions on a cycle. It names the first four by their first values."""
     names = [f"{member.process}'s transaction of {member.sends[0][1]}" for member in members[:4]]
     more = f" and {len(members) - 4} more" if len(members) > 4 else ""
     key, value, offset = members[0].sends[0]
@@ -45,47 +48,51 @@ def _finding(anomaly: str, members: Sequence[HistoryOperation]) -> Finding:
     return Finding(anomaly, message, key, offset, value, members[0].process, members[0].ended_us)
 
 
-def _edges(
-    versions: Mapping[str, KeyVersions], nodes: list[HistoryOperation], numbers: Mapping[int, int]
-) -> tuple[Edges, Edges, Edges]:
-    """Return the write-order edges, the read edges, and the edges for reads beyond a transaction's last record."""
-    overwrites: Edges = [[] for _ in nodes]
-    reads: Edges = [[] for _ in nodes]
-    bridged: Edges = [[] for _ in nodes]
-    last_writers = {key: _last_writers(known, numbers) for key, known in versions.items()}
-    for key in versions:
-        previous = -1
-        for writer in last_writers[key]:
-            if writer not in (previous, -1):
-                if previous >= 0:
-                    overwrites[previous].append(writer)
-                previous = writer
-    for number, node in enumerate(nodes):
-        if node.outcome != OK:
+def _overwrite_edges(last_writers: Mapping[str, list[int]], node_count: int) -> Edges:
+    """Return an edge from each transaction to the next one that wrote the same key."""
+    edges: Edges = [[] for _ in range(node_count)]
+    for writers in last_writers.values():
+        for previous, writer in pairwise(writers):
+            if previous >= 0 and writer != previous:
+                edges[previous].append(writer)
+    return edges
+
+
+def _read_edges(
+    versions: Mapping[str, KeyVersions],
+    transactions: list[HistoryOperation],
+    node_of: Mapping[int, int],
+    last_writers: Mapping[str, list[int]],
+) -> tuple[Edges, Edges]:
+    """Return the edges to each reader from the writers of its values, and from the last writer that it read past."""
+    reads: Edges = [[] for _ in transactions]
+    bridged: Edges = [[] for _ in transactions]
+    for reader, transaction in enumerate(transactions):
+        if transaction.outcome != OK:
             continue
-        for key, records in node.polls:
+        for key, records in transaction.polls:
             if not records:
                 continue
             senders, indexes = versions[key].senders, versions[key].indexes
             # Add an edge for every value, not just the last: a path through write order would make a g1c look
             # permitted.
-            writers = [numbers.get(senders[value].number, number) for _, value in records if value in senders]
+            writers = [node_of.get(senders[value].number, -1) for _, value in records if value in senders]
             for writer in dict.fromkeys(writers):
-                if writer != number:
-                    reads[writer].append(number)
-            last = last_writers[key][indexes[max(offset for offset, _ in records)]]
-            if last not in (-1, number):
-                bridged[last].append(number)
-    return overwrites, reads, bridged
+                if writer not in (-1, reader):
+                    reads[writer].append(reader)
+            last_writer = last_writers[key][indexes[max(offset for offset, _ in records)]]
+            if last_writer not in (-1, reader):
+                bridged[last_writer].append(reader)
+    return reads, bridged
 
 
-def _last_writers(known: KeyVersions, numbers: Mapping[int, int]) -> list[int]:
+def _last_writers(key_versions: KeyVersions, node_of: Mapping[int, int]) -> list[int]:
     """Return, for every index, the last node that wrote at or below it; -1 for none."""
     writers: list[int] = []
     last = -1
-    for offset in known.sorted_offsets:
-        sender = known.senders.get(known.at[offset])
-        last = last if sender is None else numbers.get(sender.number, last)
+    for offset in key_versions.sorted_offsets:
+        sender = key_versions.senders.get(key_versions.at[offset])
+        last = last if sender is None else node_of.get(sender.number, last)
         writers.append(last)
     return writers
 
@@ -100,6 +107,11 @@ def _components(edges: Edges) -> list[list[int]]:
 
 
 class _Search:
+    """The state of Tarjan's depth-first search.
+
+    `order` numbers the nodes as they are entered. `_low` is the lowest such number that a node can reach on the stack.
+    """
+
     def __init__(self, edges: Edges) -> None:
         self._edges = edges
         self.order = [-1] * len(edges)
@@ -110,6 +122,7 @@ class _Search:
         self.found: list[list[int]] = []
 
     def from_root(self, root: int) -> None:
+        """Visit every new node that a root reaches. It keeps its own call stack, because a path can be very long."""
         self._enter(root)
         work = [(root, iter(self._edges[root]))]
         while work:
@@ -136,6 +149,7 @@ class _Search:
         self._on_stack[node] = True
 
     def _leave(self, node: int) -> None:
+        """Pop the component whose first node is `node`, and keep it if it is a cycle."""
         component: list[int] = []
         while True:
             member = self._stack.pop()

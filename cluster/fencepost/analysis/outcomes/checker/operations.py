@@ -87,7 +87,7 @@ class HistoryReader:
             self.line += 1
             if line.isspace() or not line:
                 continue
-            ended = self._take(line)
+            ended = self._read_line(line)
             if ended is not None:
                 yield ended
         for left in self._open.values():
@@ -95,22 +95,23 @@ class HistoryReader:
             yield left
         self._open.clear()
 
-    def _take(self, line: str) -> HistoryOperation | None:
+    def _read_line(self, line: str) -> HistoryOperation | None:
+        """Apply one line, and return the operation that it completes, if any. Raises HistoryError."""
         try:
             # A duplicate partition key in a poll would silently drop records, so polls use the slower, strict parser.
             row = read_json(line) if _POLL.search(line) else json.loads(line)
         except ValueError as error:
             if line.strip() in ("{", "[") or line.lstrip().startswith("[{"):
-                raise self._wrong("is not JSON: a history has one object per line, and no list around them") from None
-            raise self._wrong(f"is not JSON: {_reason(line) or error}") from None
+                raise self._error("is not JSON: a history has one object per line, and no list around them") from None
+            raise self._error(f"is not JSON: {_reason(line) or error}") from None
         except RecursionError:
-            raise self._wrong("is not a history: it is nested too deeply") from None
+            raise self._error("is not a history: it is nested too deeply") from None
         if not isinstance(row, dict):
-            raise self._wrong("must be an object, such as {...}: a history has one object per line")
+            raise self._error("must be an object, such as {...}: a history has one object per line")
         kind = row.get("type")
         if kind == SETTING:
             if self.setting is not None:
-                raise self._wrong("a history may have only one setting line")
+                raise self._error("a history may have only one setting line")
             self.setting, self.setting_line = row, self.line
             return None
         if not row.keys() <= _FIELDS:
@@ -121,12 +122,12 @@ class HistoryReader:
             self._begin(row, key, process)
             return None
         if kind not in _OUTCOMES:
-            raise self._wrong(f"'type' must be invoke, ok, fail, unknown or setting, not {_shown(kind)}")
+            raise self._error(f"'type' must be invoke, ok, fail, unknown or setting, not {_shown(kind)}")
         operation = self._open.pop(key, None)
         if operation is None:
-            raise self._wrong(f"{_who(key)} ends an operation that it did not begin")
+            raise self._error(f"{_who(key)} ends an operation that it did not begin")
         if row.get("operation", operation.name) != operation.name:
-            raise self._wrong(f"{_who(key)} began {operation.name!r} and ends {row['operation']!r}")
+            raise self._error(f"{_who(key)} began {operation.name!r} and ends {row['operation']!r}")
         operation.outcome = _OUTCOMES[kind]
         operation.ended_us = self._time(row)
         if "send" in row:
@@ -139,15 +140,16 @@ class HistoryReader:
         return operation
 
     def _begin(self, row: dict[str, Any], key: tuple[str, object], process: str) -> None:
+        """Open the operation of an invocation. `key` is its process and its `id`, by which the completion finds it."""
         name = row.get("operation")
         if name not in _OPERATIONS:
-            raise self._wrong(f"'operation' must be one of {', '.join(_OPERATIONS)}, not {_shown(name)}")
+            raise self._error(f"'operation' must be one of {', '.join(_OPERATIONS)}, not {_shown(name)}")
         if key in self._open:
-            raise self._wrong(f"{_who(key)} begins an operation before its last one ended; give each an 'id'")
+            raise self._error(f"{_who(key)} begins an operation before its last one ended; give each an 'id'")
         time_us = self._time(row)
         sends = self._sends(row["send"]) if "send" in row else ()
         if name == "send" and not sends:
-            raise self._wrong('a send needs "send": [[key, value]]')
+            raise self._error('a send needs "send": [[key, value]]')
         final = self._final(row)
         self._number += 1
         begun = self._open[key] = HistoryOperation(
@@ -165,13 +167,13 @@ class HistoryReader:
         for name in [name for name in row if name not in _FIELDS]:
             near = get_close_matches(name, _FIELDS, n=1, cutoff=0.75)
             if near:
-                raise self._wrong(f"unknown field {name!r}; did you mean {near[0]}?")
+                raise self._error(f"unknown field {name!r}; did you mean {near[0]}?")
 
     def _final(self, row: dict[str, Any]) -> bool:
         final = row.get("final", False)
         if isinstance(final, bool):
             return final
-        raise self._wrong(f"'final' must be true or false, not {_shown(final)}")
+        raise self._error(f"'final' must be true or false, not {_shown(final)}")
 
     def _sent(
         self, operation: HistoryOperation, sends: tuple[tuple[str, Value, int], ...]
@@ -181,7 +183,7 @@ class HistoryReader:
             begun = [(key, value) for key, value, _ in operation.sends]
             for key, value, _ in sends:
                 if (key, value) not in begun:
-                    raise self._wrong(f"{operation.process} did not begin to send {value!r} to {key}")
+                    raise self._error(f"{operation.process} did not begin to send {value!r} to {key}")
         return sends
 
     def _process(self, row: dict[str, Any]) -> str:
@@ -190,17 +192,17 @@ class HistoryReader:
             return process
         if isinstance(process, int) and not isinstance(process, bool):
             return str(process)
-        raise self._wrong(f"'process' must name the client, not {_shown(process)}")
+        raise self._error(f"'process' must name the client, not {_shown(process)}")
 
     def _time(self, row: dict[str, Any]) -> int:
         time_us = row.get("time_us")
         if type(time_us) is int:
             return time_us
-        raise self._wrong(f"'time_us' must be a whole number of microseconds, not {_shown(time_us)}")
+        raise self._error(f"'time_us' must be a whole number of microseconds, not {_shown(time_us)}")
 
     def _sends(self, given: object) -> tuple[tuple[str, Value, int], ...]:
         if not isinstance(given, list):
-            raise self._wrong("'send' must be a list of [key, value] or [key, value, offset]")
+            raise self._error("'send' must be a list of [key, value] or [key, value, offset]")
         return tuple([self._send(item) for item in given])
 
     def _send(self, item: object) -> tuple[str, Value, int]:
@@ -211,23 +213,23 @@ class HistoryReader:
                 return key, str(value), -1
             case [str(key), str() | int() as value, int(offset)]:
                 return key, str(value), offset
-        raise self._wrong(f"a send is [key, value] or [key, value, offset], not {json.dumps(item)}")
+        raise self._error(f"a send is [key, value] or [key, value, offset], not {json.dumps(item)}")
 
     def _polls(self, given: object) -> tuple[tuple[str, tuple[tuple[int, Value], ...]], ...]:
         if not isinstance(given, dict):
-            raise self._wrong("'poll' must be an object: {key: [[offset, value], ...]}")
+            raise self._error("'poll' must be an object: {key: [[offset, value], ...]}")
         return tuple([(key, self._records(key, records)) for key, records in given.items()])
 
     def _records(self, key: str, given: object) -> tuple[tuple[int, Value], ...]:
         if not isinstance(given, list):
-            raise self._wrong(f"the poll of {key} must be a list of [offset, value]")
+            raise self._error(f"the poll of {key} must be a list of [offset, value]")
         return tuple([self._record(key, item) for item in given])
 
     def _record(self, key: str, item: object) -> tuple[int, Value]:
         match item:
             case [int(offset), str() | int() as value] if offset >= 0:
                 return offset, str(value)
-        raise self._wrong(f"a record of {key} is [offset, value], not {json.dumps(item)}")
+        raise self._error(f"a record of {key} is [offset, value], not {json.dumps(item)}")
 
     def _record_keys(self, given: object, count: int) -> tuple[str | None, ...]:
         if (
@@ -236,19 +238,19 @@ class HistoryReader:
             and all(item is None or isinstance(item, str) for item in given)
         ):
             return tuple(given)
-        raise self._wrong("'record_keys' must be a list with a key, or null, for each record of 'send'")
+        raise self._error("'record_keys' must be a list with a key, or null, for each record of 'send'")
 
     def _tombstones(self, given: object) -> tuple[Value, ...]:
         if isinstance(given, list) and all(type(item) in (str, int) for item in given):
             return tuple(map(str, given))
-        raise self._wrong("'tombstones' must be a list of values")
+        raise self._error("'tombstones' must be a list of values")
 
     def _keys(self, given: object) -> tuple[str, ...]:
         if isinstance(given, list) and all(isinstance(item, str) for item in given):
             return tuple(given)
-        raise self._wrong("'rebalanced' must be a list of keys")
+        raise self._error("'rebalanced' must be a list of keys")
 
-    def _wrong(self, problem: str) -> HistoryError:
+    def _error(self, problem: str) -> HistoryError:
         return HistoryError(self.line, problem)
 
 
@@ -288,11 +290,12 @@ class _Line(msgspec.Struct, omit_defaults=True, gc=False):
 def to_lines(operations: Sequence[HistoryOperation]) -> Iterator[str]:
     """Serialize operations as lines for `HistoryReader`, with invocations and completions in time order."""
     numbered = sorted(operations, key=attrgetter("number"))
-    unended = sorted((operation for operation in numbered if not operation.is_open), key=attrgetter("ended_us"))[::-1]
+    completed = (operation for operation in numbered if not operation.is_open)
+    unended = sorted(completed, key=attrgetter("ended_us"))[::-1]  # a stack, with the next one to end on top
     for operation in sorted(numbered, key=attrgetter("invoked_us")):
         while unended and unended[-1].ended_us < operation.invoked_us:
-            yield _ended(unended.pop())
-        sends = [send[:2] for send in operation.sends] or None
+            yield _completion_line(unended.pop())
+        sends = [(key, value) for key, value, _ in operation.sends] or None
         keys, tombstones = operation.record_keys or None, operation.tombstones or None
         line = _Line(
             operation.invoked_us,
@@ -306,11 +309,11 @@ def to_lines(operations: Sequence[HistoryOperation]) -> Iterator[str]:
             operation.final,
         )
         yield _encode(line).decode()
-    yield from map(_ended, reversed(unended))
+    yield from map(_completion_line, reversed(unended))
 
 
-def _ended(operation: HistoryOperation) -> str:
-    sends = [send[:2] if send[2] < 0 else send for send in operation.sends] or None
+def _completion_line(operation: HistoryOperation) -> str:
+    sends = [(key, value) if offset < 0 else (key, value, offset) for key, value, offset in operation.sends] or None
     line = _Line(operation.ended_us, operation.process, operation.outcome, None, operation.number, sends)
     line.poll, line.rebalanced = dict(operation.polls) or None, operation.rebalanced or None
     return _encode(line).decode()

@@ -45,29 +45,32 @@ class _ConsumerIndexes:
         self._last.pop(process, None)
 
     def polled(self, operation: HistoryOperation) -> None:
-        last = self._last.setdefault(operation.process, {})
+        """Report each record of a poll that does not directly follow the consumer's previous one of its key."""
+        last_indexes = self._last.setdefault(operation.process, {})
         for key in operation.rebalanced:
-            last.pop(key, None)
+            last_indexes.pop(key, None)
         for key, records in operation.polls:
             if not records:
                 continue
             versions = self._versions[key]
             indexes = versions.indexes
-            before = last.get(key)
-            within = False
+            previous_index = last_indexes.get(key)
+            is_within_poll = False
             for offset, value in records:
                 index = indexes[offset]
-                is_excused = within and key in operation.rebalanced
-                jumps = before is not None and index != before + 1 and not is_excused
-                if jumps and before is not None and not versions.may_skip(before + 1, index):
-                    self._wrong(operation, key, offset, value, within=within, previous=versions.sorted_offsets[before])
-                before, within = index, True
-            assert before is not None
-            last[key] = before
+                if previous_index is not None and index != previous_index + 1:
+                    may_be_rebalance = is_within_poll and key in operation.rebalanced
+                    if not may_be_rebalance and not versions.may_skip(previous_index + 1, index):
+                        previous = versions.sorted_offsets[previous_index]
+                        self._report_jump(operation, key, offset, value, within=is_within_poll, previous=previous)
+                previous_index, is_within_poll = index, True
+            assert previous_index is not None
+            last_indexes[key] = previous_index
 
-    def _wrong(
+    def _report_jump(
         self, operation: HistoryOperation, key: str, offset: int, value: Value, *, within: bool, previous: int
     ) -> None:
+        """Add the finding for a jump from the offset `previous`. One `within` a poll is internal, or `int-`."""
         is_skip = offset > previous
         anomaly = ("int-" if within else "") + ("poll-skip" if is_skip else "nonmonotonic-poll")
         what = "skipped records that other consumers received, and continued with" if is_skip else "went back to"
@@ -100,28 +103,29 @@ def worst_realtime_lag_us(versions: Versions, operations: list[HistoryOperation]
 
 def _superseded(versions: Versions, operations: list[HistoryOperation]) -> dict[str, list[int | None]]:
     """For each index of each key, return when a later record was first seen, or None if none was."""
-    known: dict[str, list[int | None]] = {
-        key: [None] * len(key_versions.indexes) for key, key_versions in versions.items()
-    }
+    superseded: dict[str, list[int | None]] = {}
+    for key, seen_us in _first_seen_us(versions, operations).items():
+        superseded[key] = [None] * len(seen_us)
+        earliest_later_us: int | None = None
+        for index in reversed(range(len(seen_us))):
+            superseded[key][index] = earliest_later_us
+            own_us = seen_us[index]
+            if own_us is not None and (earliest_later_us is None or own_us < earliest_later_us):
+                earliest_later_us = own_us
+    return superseded
+
+
+def _first_seen_us(versions: Versions, operations: list[HistoryOperation]) -> dict[str, list[int | None]]:
+    """For each index of each key, return when a successful send or poll first showed that record, if one did."""
+    seen_us: dict[str, list[int | None]] = {key: [None] * len(known.indexes) for key, known in versions.items()}
     for operation in operations:
         if operation.outcome != OK:
             continue
-        time_us = operation.ended_us
-        seen = [(key, offset) for key, _, offset in operation.sends if offset >= 0]
-        seen += [(key, offset) for key, records in operation.polls for offset, _ in records]
-        for key, offset in seen:
-            times = known[key]
+        records = [(key, offset) for key, _, offset in operation.sends if offset >= 0]
+        records += [(key, offset) for key, polled in operation.polls for offset, _ in polled]
+        for key, offset in records:
             index = versions[key].indexes[offset]
-            first = times[index]
-            if first is None or time_us < first:
-                times[index] = time_us
-    for key, times in known.items():
-        later: int | None = None
-        behind: list[int | None] = [None] * len(times)
-        for index in range(len(times) - 1, -1, -1):
-            behind[index] = later
-            own = times[index]
-            if own is not None and (later is None or own < later):
-                later = own
-        known[key] = behind
-    return known
+            first_us = seen_us[key][index]
+            if first_us is None or operation.ended_us < first_us:
+                seen_us[key][index] = operation.ended_us
+    return seen_us

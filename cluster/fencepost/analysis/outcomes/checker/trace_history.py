@@ -49,7 +49,7 @@ def with_clock_faults(setting: Setting, trace: Sequence[Traced]) -> Setting:
 
 
 class WorkloadOperations:
-    """Subscribes itself to the clients of a trace."""
+    """Builds the histories of the built-in workloads. It subscribes itself to the clients of a trace."""
 
     def __init__(self, clients: Clients) -> None:
         self._done: list[HistoryOperation] = []
@@ -112,6 +112,7 @@ class WorkloadOperations:
         self._free_us[workload.name] = time_us
 
     def _flush(self, node: str) -> None:
+        """Turn the records that a consumer has received at one instant into a finished poll."""
         poll = self._polls.pop(node, None)
         if poll is None:
             return

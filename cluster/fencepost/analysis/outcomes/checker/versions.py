@@ -60,10 +60,12 @@ class KeyVersions:
     def order(self, topic: TopicSetting, read_us: int | None, compacted_below: int | None) -> None:
         """Assign indexes once all offsets are known. `compacted_below` is how far compaction ran, if that is known."""
         self._sorted = sorted(self.at)
-        if topic.is_compacted if compacted_below is None else compacted_below > 0:
+        may_be_compacted = topic.is_compacted if compacted_below is None else compacted_below > 0
+        if may_be_compacted:
             self._compaction = _Compaction(self, topic, read_us, compacted_below)
         indexes = range(len(self._sorted))
         is_dense = not indexes or (self._sorted[0], self._sorted[-1]) == (0, indexes[-1])
+        # Without gaps, each offset is its own index, and a range saves the memory of a dict.
         self.indexes = indexes if is_dense else dict(zip(self._sorted, indexes, strict=True))
 
     @property
@@ -91,6 +93,7 @@ class KeyVersions:
         ]
 
     def _is_expected(self, offset: int) -> bool:
+        """Whether every consumer should receive an offset: one has read a value there that cannot be absent."""
         values = (self.at[offset], *self.others.get(offset, ()))
         return any(
             value in self.read and not (self.may_have_failed(value) or self.may_be_compacted(value)) for value in values
@@ -130,32 +133,36 @@ class _Compaction:
     """
 
     def __init__(self, versions: KeyVersions, topic: TopicSetting, read_us: int | None, below: int | None) -> None:
-        self._below = below
-        self._keys: dict[Value, str] = {}
+        self._compacted_below = below
+        self._record_keys: dict[Value, str] = {}
         self._old_tombstones: set[Value] = set()
+        self._last_offsets: dict[str, int] = {}
+        """By record key."""
+        self._with_unlocated_record: set[str] = set()
+        """The record keys that were sent once more, and may be stored at an unknown offset."""
         retention_us = topic.delete_retention_ms * 1000
-        self._last: dict[str, int] = {}
-        self._maybe_later: set[str] = set()
         for value, sender in versions.senders.items():
-            for (_, sent, _), key in zip(sender.sends, sender.record_keys, strict=False):
-                if sent == value and key is not None:
-                    self._keys[value] = key
-                    if value in sender.tombstones and (read_us is None or sender.invoked_us <= read_us - retention_us):
-                        self._old_tombstones.add(value)
-                    if value not in versions.offsets and sender.outcome != FAIL:
-                        self._maybe_later.add(key)
+            for (_, sent_value, _), key in zip(sender.sends, sender.record_keys, strict=False):
+                if sent_value != value or key is None:
+                    continue
+                self._record_keys[value] = key
+                if value in sender.tombstones and (read_us is None or sender.invoked_us <= read_us - retention_us):
+                    self._old_tombstones.add(value)
+                if value not in versions.offsets and sender.outcome != FAIL:
+                    self._with_unlocated_record.add(key)
         for value, offset in versions.offsets.items():
-            key = self._keys.get(value)
+            key = self._record_keys.get(value)
             if key is not None:
-                last = max(versions.repeats[value]) if value in versions.repeats else offset
-                self._last[key] = max(last, self._last.get(key, -1))
+                last_offset = max(versions.repeats[value]) if value in versions.repeats else offset
+                self._last_offsets[key] = max(last_offset, self._last_offsets.get(key, -1))
 
     def may_remove(self, value: Value, offset: int) -> bool:
-        key = self._keys.get(value)
-        if key is None or (self._below is not None and offset >= self._below):
+        """Whether compaction reached a record, and that is an old tombstone or may have a successor with its key."""
+        key = self._record_keys.get(value)
+        if key is None or (self._compacted_below is not None and offset >= self._compacted_below):
             return False
-        is_superseded = self._last.get(key, -1) > offset or key in self._maybe_later
-        return is_superseded or value in self._old_tombstones
+        may_be_superseded = self._last_offsets.get(key, -1) > offset or key in self._with_unlocated_record
+        return may_be_superseded or value in self._old_tombstones
 
 
 def version_orders(
@@ -199,6 +206,7 @@ def _see_unknown(keys: dict[str, KeyVersions], operation: HistoryOperation, sett
 
 
 def _see_polls(keys: dict[str, KeyVersions], operation: HistoryOperation, *, is_proof: bool) -> None:
+    """Add the records of a poll to their keys. `is_proof`: it read with read_committed, so they were committed."""
     process = operation.process
     is_ok = operation.outcome == OK
     for key, records in operation.polls:

@@ -15,17 +15,17 @@ Versions = Mapping[str, KeyVersions]
 
 
 def lost_writes(versions: Versions, findings: Findings) -> None:
-    """Find values that no consumer ever read, below the highest offset that was read.
+    """Find values that no consumer ever read, below the highest_read_index offset that was read.
 
     A consumer does not return to offsets that it has passed, so no final read is needed. A transaction with an unknown
     outcome counts as committed if a read_committed consumer received any of its values.
     """
     for key, known in versions.items():
         unread = list(filterfalse(known.read.__contains__, known.senders))
-        highest = max(map(known.first_index, known.read), default=-1) if unread else -1
+        highest_read_index = max(map(known.first_index, known.read), default=-1) if unread else -1
         for value in unread:
             operation, index = known.senders[value], known.last_index(value)
-            if not 0 <= index <= highest or not _is_committed(versions, operation):
+            if not 0 <= index <= highest_read_index or not _is_committed(versions, operation):
                 continue
             if known.may_be_compacted(value):
                 continue
@@ -36,6 +36,7 @@ def lost_writes(versions: Versions, findings: Findings) -> None:
 
 
 def _is_committed(versions: Versions, operation: HistoryOperation) -> bool:
+    """Whether an operation succeeded, or has an unknown outcome and a read_committed consumer got one of its values."""
     if operation.outcome == OK:
         return True
     return operation.outcome == UNKNOWN and any(value in versions[key].proven for key, value, _ in operation.sends)
@@ -109,11 +110,14 @@ def duplicates(versions: Versions, findings: Findings, *, needs_sender: bool) ->
             process = "" if operation is None else operation.process
             time_us = 0 if operation is None else operation.ended_us
             seen = sorted(offsets)
-            first, *rest = [offset for offset in seen if known.is_stored_at(offset, value)] or [-1]
-            for offset in rest:
+            stored = [offset for offset in seen if known.is_stored_at(offset, value)]
+            if not stored:
+                continue
+            first, *copies = stored
+            for offset in copies:
                 message = f"{value} is at {key}@{first} and again at @{offset}"
                 findings.add(Finding("duplicate", message, key, first, value, process, time_us, again_at=offset))
-            if first >= 0 and not rest:
+            if not copies:
                 before = next(offset for offset in seen if offset != first)
                 message = f"{value} was at {key}@{before} and is at @{first}"
                 findings.add(Finding("moved", message, key, before, value, process, time_us, again_at=first))
@@ -149,29 +153,32 @@ def send_orders(versions: Versions, operations: list[HistoryOperation], findings
     The order of sending is the invocation order, because a producer may have many sends in flight. A value whose sender
     received no offset may still be located by a read. For a value at several offsets, the first counts.
     """
-    last: dict[tuple[str, str], int] = {}
+    last_indexes: dict[tuple[str, str], int] = {}  # by client and key: the index of its previous send
     in_order = sorted(
         (operation for operation in operations if operation.sends and operation.outcome != FAIL),
         key=attrgetter("number"),
     )
     for operation in in_order:
         process, time_us = operation.process, operation.ended_us
-        within: set[str] = set()
+        keys_of_operation: set[str] = set()
         for key, value, _ in operation.sends:
             known = versions[key]
             index = known.first_index(value)
             if index < 0:
                 continue
-            before, last[process, key] = last.get((process, key), -1), index
-            if key in within and index != before + 1:
+            previous_index = last_indexes.get((process, key), -1)
+            last_indexes[process, key] = index
+            if (
+                key in keys_of_operation and index != previous_index + 1
+            ):  # a transaction's records of one key must be consecutive
                 offset = known.sorted_offsets[index]
-                anomaly = "int-nonmonotonic-send" if index <= before else "int-send-skip"
+                anomaly = "int-nonmonotonic-send" if index <= previous_index else "int-send-skip"
                 message = f"{process} sent {value} after another record of its transaction, to {key}@{offset}"
                 findings.add(Finding(anomaly, message, key, offset, value, process, time_us))
-            elif index <= before:
-                offset, previous = known.sorted_offsets[index], known.sorted_offsets[before]
+            elif index <= previous_index:
+                offset, previous = known.sorted_offsets[index], known.sorted_offsets[previous_index]
                 message = f"{value} at {key}@{offset} overtook a record that {process} sent earlier"
                 findings.add(
                     Finding("nonmonotonic-send", message, key, offset, value, process, time_us, previous=previous)
                 )
-            within.add(key)
+            keys_of_operation.add(key)
