@@ -11,6 +11,7 @@ from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from functools import cache, cached_property
+from typing import NamedTuple
 
 from fencepost.analysis.causes import contract, facts
 from fencepost.analysis.causes.contract import Circumstances, PermittedAnomaly, permission
@@ -35,6 +36,14 @@ from fencepost.base.trace.events import BatchAppended, KeylessRecordsCompacted, 
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionDecided, TransactionEnded, TransactionStateChanged
+
+_UNREADABLE_VALUE = ""
+"""What the trace has as the first value of a compressed batch."""
+
+
+class _Stored(NamedTuple):
+    batch: LedgerBatch
+    offset: int
 
 
 class Causes:
@@ -95,11 +104,13 @@ class Causes:
         if finding.committed_only:
             return None
         fetches = self._consumers.events.fetches(finding.partition, finding.offset, [finding.process], finding.time_us)
+        if not fetches:  # the trace lacks them, so only the configuration is known
+            by_setting = self._by_client(finding)
+            return by_setting and by_setting.unproven()
         for fetch in fetches:
             if not fetch.committed_only:
                 return contract.READ_UNCOMMITTED.because(fetch.fact)
-        by_setting = None if fetches else self._by_client(finding)
-        return by_setting and by_setting.unproven()
+        return None
 
     def _batches(self, finding: Finding, offset: int) -> list[LedgerBatch]:
         return batches_of(self._evidence.ledger, self._versions, finding, offset)
@@ -122,50 +133,53 @@ class Causes:
         return self._consumers.injected(finding, "DUPLICATE_SEQUENCE_NUMBER", sender.invoked_us, sender.ended_us)
 
     def _lost_without_acks(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain a missing record that has no offset. Any later batch of its client may have held it."""
+        """Explain a missing record that was sent with acks=0. It has no offset, so any later batch may have held it."""
         sender = self._versions[finding.key].senders.get(finding.value)
         if sender is None:
             return contract.ACKS_0.unproven()
-        committed = self._committed_without_acks.get((finding.process, finding.partition), {})
-        if place := committed.get(finding.value):  # any setting of acks would have lost it
-            return self._producers.dropped(*place)
-        if (unreadable := committed.get("")) and unreadable[0].appended_us >= sender.invoked_us:
+        stream = finding.process, finding.partition
+
+        # If it was committed before an election dropped it, any setting of acks would have lost it.
+        committed = self._committed_without_acks.get(stream, {})
+        if stored := committed.get(finding.value):
+            return self._producers.dropped(stored.batch, stored.offset)
+        unreadable = committed.get(_UNREADABLE_VALUE)
+        if unreadable and unreadable.batch.appended_us >= sender.invoked_us:
             return contract.ACKS_0.unproven()
+
         when = self._losses.at(sender.invoked_us, RecordSent, node=finding.process, value=finding.value)
-        sent = facts.SentWithoutAcks(when, str(finding.value))
-        may_be_deleted = self._cleaned_us.get((finding.process, finding.partition), -1) >= sender.invoked_us
-        found = (contract.ACKS_0_OR_DELETED if may_be_deleted else contract.ACKS_0).because(sent)
-        attempts = self._attempts.get((finding.process, finding.partition), [])
+        may_be_deleted = self._cleaned_us.get(stream, -1) >= sender.invoked_us
+        reason = contract.ACKS_0_OR_DELETED if may_be_deleted else contract.ACKS_0
+        cause = reason.because(facts.SentWithoutAcks(when, str(finding.value)))
+        attempts = self._attempts.get(stream, [])
         next_index = bisect_left(attempts, sender.invoked_us, key=lambda attempt: attempt.arrived_us)
         if next_index < len(attempts) and isinstance(rejection := attempts[next_index], Rejection):
-            return found.because(self._producers.attempted("the next batch", rejection))
-        return found
+            return cause.because(self._producers.attempted("the next batch", rejection))
+        return cause
 
     @cached_property
-    def _committed_without_acks(self) -> Mapping[tuple[str, TopicPartition], dict[object, tuple[LedgerBatch, int]]]:
+    def _committed_without_acks(self) -> Mapping[tuple[str, TopicPartition], dict[object, _Stored]]:
         """By client, partition and value: the acks=0 records that an election dropped after they were committed.
 
-        The trace has a batch's first value, and the others were sent next. A compressed batch has the empty value.
+        The trace has only a batch's first value. Its other records are the ones that the client sent next.
         """
-        found: dict[tuple[str, TopicPartition], dict[object, tuple[LedgerBatch, int]]] = {}
+        by_stream: dict[tuple[str, TopicPartition], dict[object, _Stored]] = {}
         for (client, partition), attempts in self._attempts.items():
             batches = (batch for batch in attempts if isinstance(batch, LedgerBatch) and batch.event.acks == 0)
-            lost = [
-                batch
-                for batch in batches
-                if not batch.survives and batch.log.was_committed(batch.leader, batch.offsets[0])
-            ]
+            dropped = (batch for batch in batches if not batch.survives)
+            lost = [batch for batch in dropped if batch.log.was_committed(batch.leader, batch.offsets[0])]
             if not lost or str(partition) not in self._versions:
                 continue
             senders = self._versions[str(partition)].senders
-            sent = [value for value, send in senders.items() if send.process == client and send.outcome == OK]
-            positions = {value: position for position, value in enumerate(sent)}
-            places = found[client, partition] = {}
+            sent_values = [value for value, send in senders.items() if send.process == client and send.outcome == OK]
+            index_of = {value: index for index, value in enumerate(sent_values)}
+            by_value = by_stream[client, partition] = {}
             for batch in lost:
-                first = positions.get(batch.event.value)
-                values = [""] if first is None else sent[first : first + batch.event.count]
-                places |= {value: (batch, offset) for value, offset in zip(values, batch.offsets, strict=False)}
-        return found
+                first = index_of.get(batch.event.value)
+                values = [_UNREADABLE_VALUE] if first is None else sent_values[first : first + batch.event.count]
+                for value, offset in zip(values, batch.offsets, strict=False):
+                    by_value[value] = _Stored(batch, offset)
+        return by_stream
 
     @cached_property
     def _attempts(self) -> Mapping[tuple[str, TopicPartition], list[Attempt]]:
@@ -204,8 +218,8 @@ class Causes:
         is_blocked = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
         if is_visible and not is_blocked:
             return None
-        may_be_earlier = is_blocked or self._transactions.missed_commit_marker(batch)
-        return self._transaction_lost(finding, 0 if may_be_earlier else batch.appended_us)
+        may_be_due_to_earlier_loss = is_blocked or self._transactions.missed_commit_marker(batch)
+        return self._transaction_lost(finding, since_us=0 if may_be_due_to_earlier_loss else batch.appended_us)
 
     def _compacted_without_key(self, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
         """Explain a record without a key, in a topic that was changed to compaction afterwards."""
@@ -246,28 +260,35 @@ class Causes:
         return None
 
     def _transaction_lost(self, finding: Finding, since_us: int = 0) -> PermittedAnomaly | None:
-        """Explain a transaction that hangs or has the wrong outcome, or a record that is behind such a transaction."""
+        """Explain a transaction that hangs or has the wrong outcome, or a record that is behind such a transaction.
+
+        A loss of the coordinator's state counts only if it happened after `since_us`.
+        """
         record_batches = self._batches(finding, finding.offset)
         suspects = [batch for batch in record_batches if batch.event.transactional_id]
-        partition = self._timeline.model.partitions.get(finding.partition)
-        hanging = [transaction.first_offset for transaction in partition.transactions.unstable] if partition else []
-        for offset in (*hanging, self._evidence.stable_offsets.get(finding.partition, finding.offset)):
-            if offset < finding.offset:
-                suspects += self._writes.at(finding.partition, offset)
+        suspects += self._blocking_batches(finding)
         is_unverified = "transaction-verification" in self._setting.legacy
         if is_unverified and (late := next(filter(self._is_outside_transaction, suspects), None)):
-            return contract.UNVERIFIED_TRANSACTION.because(
-                self._producers.appended("a late record", late, late.offsets[0])
-            )
-        state = self._timeline.coordinating(TRANSACTION_TOPIC, (batch.event.transactional_id for batch in suspects))
+            appended = self._producers.appended("a late record", late, late.offsets[0])
+            return contract.UNVERIFIED_TRANSACTION.because(appended)
+        transactional_ids = (batch.event.transactional_id for batch in suspects)
+        state_partitions = self._timeline.coordinating(TRANSACTION_TOPIC, transactional_ids)
         return (
             first_permission(map(self._aborted_by_operator, record_batches))
             or first_permission(map(self._ended_early, record_batches))
             or first_permission(map(self._missed_marker, suspects))
             or first_permission(map(self._marker_lost, suspects))
-            or self._losses.state_lost({*state, finding.partition}, since_us)
+            or self._losses.state_lost({*state_partitions, finding.partition}, since_us)
             or (contract.UNVERIFIED_TRANSACTION.unproven() if is_unverified else None)
         )
+
+    def _blocking_batches(self, finding: Finding) -> list[LedgerBatch]:
+        """Return the first batches of the transactions that are still open ahead of a finding's record."""
+        partition = self._timeline.model.partitions.get(finding.partition)
+        open_from = [transaction.first_offset for transaction in partition.transactions.unstable] if partition else []
+        stable_offset = self._evidence.stable_offsets.get(finding.partition, finding.offset)
+        ahead = (offset for offset in (*open_from, stable_offset) if offset < finding.offset)
+        return [batch for offset in ahead for batch in self._writes.at(finding.partition, offset)]
 
     def _marker_lost(self, batch: LedgerBatch) -> PermittedAnomaly | None:
         """Explain a transaction whose records have outlived its committed marker."""
@@ -283,40 +304,36 @@ class Causes:
         if marker is None or not log.survives(marker.leader, marker.event.offset):
             return None
         offset = marker.event.offset
-        removals = {
+        removed_us = {  # by node
             traced.node: traced.time_us
             for traced in select(self._evidence.trace, MarkersCompacted)
             if (traced.event.topic, traced.event.partition) == log.key and offset in traced.event.offsets
         }
-        if not removals:
+        if not removed_us:
             return None
         for leader in log.leaders:
             had_batch_us = self._copied_us(leader, log.key, batch.event.base_offset)
-            copied_us = self._copied_us(leader, log.key, offset)
-            source = next(
-                (candidate.node for candidate in reversed(log.leaders) if candidate.began_us <= copied_us), ""
-            )
-            missed_marker = source in removals and 0 <= had_batch_us < removals[source] < copied_us
+            passed_marker_us = self._copied_us(leader, log.key, offset)
+            leaders_by_then = [earlier for earlier in log.leaders if earlier.began_us <= passed_marker_us]
+            source = leaders_by_then[-1].node if leaders_by_then else ""
+            missed_marker = source in removed_us and 0 <= had_batch_us < removed_us[source] < passed_marker_us
             if missed_marker:  # it had the records, and caught up only after its source had removed the marker
-                when = self._losses.at(removals[source], MarkersCompacted, node=source, **log.key._asdict())
+                when = self._losses.at(removed_us[source], MarkersCompacted, node=source, **log.key._asdict())
                 removed = facts.MarkerRemoved(when, log.key, offset, leader.node)
                 return contract.MARKER_EXPIRED.because(removed, self._losses.took_over(log.key, leader, offset))
         return None
 
     def _copied_us(self, leader: Leadership, key: TopicPartition, offset: int) -> int:
         """Return when a leader's log last grew past an offset before it took over, or -1."""
-        found, end = -1, 0
+        copied_us, log_end = -1, 0
         for traced in select(self._evidence.trace, BatchAppended):
             event = traced.event
-            if (
-                traced.node == leader.node
-                and (event.topic, event.partition) == key
-                and traced.time_us <= leader.began_us
-            ):
-                if min(end, event.base_offset) <= offset <= event.last_offset:  # a compacted log has gaps
-                    found = traced.time_us
-                end = event.last_offset + 1
-        return found
+            is_its_replica = traced.node == leader.node and (event.topic, event.partition) == key
+            if is_its_replica and traced.time_us <= leader.began_us:
+                if min(log_end, event.base_offset) <= offset <= event.last_offset:  # a compacted log has gaps
+                    copied_us = traced.time_us
+                log_end = event.last_offset + 1
+        return copied_us
 
     def _is_outside_transaction(self, batch: LedgerBatch) -> bool:
         """Whether a batch was created before its producer's last transaction ended, and appended afterwards."""
@@ -343,7 +360,7 @@ class Causes:
             if isinstance(event, StepFired):
                 is_requested |= event.action == "abort-transaction"
             elif (event.producer_id, event.is_commit) == (marker.event.producer_id, False):
-                is_requested = False
+                is_requested = False  # an earlier abort marker has served that request
         if not is_requested:
             return None
         fields = {"offset": marker.event.offset, **batch.log.key._asdict()}
@@ -364,6 +381,7 @@ class Causes:
             if isinstance(traced.event, TransactionDecided) and traced.node == client
             if traced.event.is_commit == marker.event.is_commit
         ]
+        # The producer had asked for this outcome, but only for a transaction before that of the batch.
         was_requested_only_before = bool(requests_us) and requests_us[-1] <= batch.appended_us
         if not (was_delayed and was_requested_only_before):
             return None
@@ -371,6 +389,7 @@ class Causes:
         return contract.LATE_END_TXN.because(facts.EndedByEarlierRequest(when, client, marker.event.is_commit))
 
     def _duplicated(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a record that is stored twice. Only a finding about a user's client comes with its batch."""
         if finding.batch is not None:
             return self._producers.duplicated_by_user(finding)
         return first_permission(

@@ -47,33 +47,45 @@ class ConsumerCauses(ABC):
     def _skipped(
         self, finding: Finding, cursor: ReadCursor, changes: Sequence[PositionChange]
     ) -> PermittedAnomaly | None:
-        """Explain a skip by the deletion, position change or commit that took a group past its record."""
-        offset = finding.offset
-        event = passing_event(cursor, changes, offset, finding.appended_us)
-        batches = [batch for batch in self._writes.at(cursor.key, offset) if batch.appended_us == finding.appended_us]
-        was_fetched = any(offset in cursor.delivered.get(batch.leader, ()) for batch in batches)
-        deleted = first_permission(self._losses.deleted(batch, offset, finding.time_us) for batch in batches)
-        is_reset = isinstance(event, PositionChange) and event.lookup is not None
-        if deleted and (not was_fetched or event is None or is_reset):
-            return self._then(deleted, cursor, event)
-        is_by_operator = (
-            event.cause == "operator-reset" if isinstance(event, PositionChange) else event and event.is_by_operator
-        )
-        kept_position = not is_reset and not is_by_operator and (not was_fetched or self._is_stale(cursor, event))
-        if kept_position and (reused := self._changed_by_loss(finding, batches)):
-            if reused.code == contract.TOPIC_DELETED.code:
-                reused = contract.TOPIC_RECREATED.because(*reused.proof)
-            code = reused.code if reused.code in REMOVALS else "truncation"
-            return self._then(replace(reused, code=code), cursor, event)
+        """Explain a skip: by what the log did to the record, or else by the jump or commit that passed it."""
+        event = passing_event(cursor, changes, finding.offset, finding.appended_us)
+        if by_log := self._skipped_by_log(finding, cursor, event):
+            return self._with_position(by_log, cursor, event)
+        if event is None:  # a built-in consumer never skips on its own, so that would be a bug
+            return None if self._reads.is_built_in(cursor) else contract.UNPROCESSED
         if isinstance(event, PositionChange) and event.cause != "committed-offset":
             return self._moved(finding, cursor, event)
-        if event is None:
-            return None if self._reads.is_built_in(cursor) else contract.UNPROCESSED
         if isinstance(event, LedgerCommit) and event.is_by_operator:
             return contract.OPERATOR_RESET.because(self.events.operator_reset(cursor, event.offset, event.time_us))
         commit_us = event.time_us if isinstance(event, LedgerCommit) else event.cause_us
         commit = self.events.last_commit(cursor, commit_us, event.offset)
         return self._committed_ahead(finding, cursor, event, commit)
+
+    def _skipped_by_log(
+        self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit | None
+    ) -> PermittedAnomaly | None:
+        """Explain a skip by the record's deletion, or by a loss that reused its offset. `event` passed the record."""
+        offset = finding.offset
+        batches = [batch for batch in self._writes.at(cursor.key, offset) if batch.appended_us == finding.appended_us]
+        was_fetched = any(offset in cursor.delivered.get(batch.leader, ()) for batch in batches)
+        if isinstance(event, PositionChange):
+            is_reset, is_by_operator = event.lookup is not None, event.cause == "operator-reset"
+        else:
+            is_reset, is_by_operator = False, event is not None and event.is_by_operator
+
+        # A deletion does not explain a record that the group had fetched, and then passed by its own choice.
+        deleted = first_permission(self._losses.deleted(batch, offset, finding.time_us) for batch in batches)
+        if deleted and (not was_fetched or event is None or is_reset):
+            return deleted
+
+        # The group kept a position from before a loss, so it passed the new records at the reused offsets.
+        kept_position = not is_reset and not is_by_operator and (not was_fetched or self._is_stale(cursor, event))
+        loss = self._changed_by_loss(finding, batches) if kept_position else None
+        if loss is None:
+            return None
+        if loss.code == contract.TOPIC_DELETED.code:
+            loss = contract.TOPIC_RECREATED.because(*loss.proof)
+        return loss if loss.code in REMOVALS else replace(loss, code="truncation")
 
     def _changed_by_loss(self, finding: Finding, batches: Sequence[LedgerBatch]) -> PermittedAnomaly | None:
         """Return the data loss before which a record's offset had held another record, or an aborted one."""
@@ -96,14 +108,18 @@ class ConsumerCauses(ABC):
         return found
 
     def _redelivered(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly:
-        """Explain a repeat after a return to the committed offset, by the order of that commit and the processing."""
+        """Explain a repeat after a return to the committed offset, by the order of that commit and the processing.
+
+        If the record was processed after the last commit, that is ordinary redelivery. Otherwise the commit was too
+        low.
+        """
         resumed = self.events.positioned(cursor, change)
         committed = self.events.last_commit(cursor, change.cause_us, change.offset)
         if committed is None:
             return contract.REDELIVERY.because(resumed)
         commit_us = committed.when.time_us
-        if undone := self.events.commit_beyond(cursor, finding.offset, commit_us):
-            return contract.COMMIT_BEHIND.because(undone, committed, resumed)
+        if higher_commit := self.events.commit_beyond(cursor, finding.offset, commit_us):
+            return contract.COMMIT_BEHIND.because(higher_commit, committed, resumed)
         processed = self.events.earlier_report(cursor, finding.offset, finding.time_us)
         if processed is not None and processed.when.time_us < commit_us:
             return contract.COMMIT_BEHIND.because(processed, committed, resumed)
@@ -155,20 +171,22 @@ class ConsumerCauses(ABC):
     def _left_the_log(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
         """Explain a position change after the consumer's position was out of range, or was truncated."""
         resumed = self.events.positioned(cursor, change)
-        found = self._invalidated(replace(finding, time_us=change.time_us), change.previous)
-        if found is None and change.cause == "out-of-range":
-            fetched_us = max(
-                (fetch.time_us for fetch in cursor.deliveries if fetch.time_us < change.time_us), default=0
-            )
+        is_reset = change.cause == "out-of-range"
+        if deletion_or_loss := self._invalidated(replace(finding, time_us=change.time_us), change.previous):
+            if is_reset and finding.consumer_group:
+                return self._reset(cursor, change).because(*deletion_or_loss.proof, resumed)
+            return replace(deletion_or_loss, code=change.cause).because(resumed)
+
+        # The log still had that position, so look for the broker that rejected it since the last fetch.
+        if is_reset:
+            earlier_fetches = (fetch for fetch in cursor.deliveries if fetch.time_us < change.time_us)
+            fetched_us = max((fetch.time_us for fetch in earlier_fetches), default=0)
             if injected := self.injected(finding, "OFFSET_OUT_OF_RANGE", fetched_us, change.time_us):
                 return injected.because(resumed)
             if rejection := self.events.rejection_by_follower(cursor, change, fetched_us):
                 return self._reset(cursor, change, _FOLLOWER_BEHIND).because(rejection, resumed)
-        if found is None:
-            return None if self._reads.is_built_in(cursor) else self._reset(cursor, change).because(resumed)
-        if change.cause == "out-of-range" and finding.consumer_group:
-            return self._reset(cursor, change).because(*found.proof, resumed)
-        return replace(found, code=change.cause).because(resumed)
+        # A user's consumer may have sought beyond the log. A built-in one never does, so that would be a bug.
+        return None if self._reads.is_built_in(cursor) else self._reset(cursor, change).because(resumed)
 
     @abstractmethod
     def _sought(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
@@ -188,7 +206,7 @@ class ConsumerCauses(ABC):
                 reason += f", and the consumer went to the {policy} offset"
         return PermittedAnomaly(change.cause, reason, contract.RESET_TO_LATEST.source)
 
-    def _then(
+    def _with_position(
         self, found: PermittedAnomaly, cursor: ReadCursor, event: PositionChange | LedgerCommit | None
     ) -> PermittedAnomaly:
         """Return a cause with the consumer's resulting position added to its proof, if the event shows one."""
@@ -200,9 +218,12 @@ class ConsumerCauses(ABC):
 
     def _is_stale(self, cursor: ReadCursor, event: PositionChange | LedgerCommit | None) -> bool:
         """Whether a committed offset follows a record that a member had fetched before the log lost it."""
-        batches = [] if event is None else self._writes.at(cursor.key, event.offset - 1)
+        if event is None:
+            return False
+        last_covered = event.offset - 1
+        batches = self._writes.at(cursor.key, last_covered)
         gone = (batch for batch in batches if not batch.survives or batch.log.removal is not None)
-        return event is not None and any(event.offset - 1 in cursor.delivered.get(batch.leader, ()) for batch in gone)
+        return any(last_covered in cursor.delivered.get(batch.leader, ()) for batch in gone)
 
     @abstractmethod
     def _committed_ahead(

@@ -25,14 +25,17 @@ from fencepost.base.trace.selection import select
 def explain_in_history(
     finding: Finding, report: HistoryReport, setting: Setting, faults: DiskFault, *, had_election: bool = True
 ) -> PermittedAnomaly | None:
-    """Return why the configuration permits a finding, or None."""
+    """Return why the configuration permits a finding, or None.
+
+    The settings that cannot have applied to this record are first replaced by strict ones, so that they permit nothing.
+    """
     client, topic = setting.client(finding.process), setting.topic_of(finding.key)
     may_have_expired = (
         finding.anomaly in contract.MISSING and topic.is_deleted and _may_have_expired(finding, report, topic)
     )
-    if not may_have_expired:
+    if not may_have_expired:  # retention cannot have removed it
         topic = replace(topic, retention_ms=None, retention_bytes=None)
-    if not had_election:
+    if not had_election:  # acks=1 and unclean elections lose records only when the leader changes
         topic = replace(topic, unclean_leader_election=False, forced_election=False)
         client = replace(client, acks="all") if client.acks == "1" else client
     return permission(finding.anomaly, Circumstances(client, topic, setting, faults, finding.subscribed))
@@ -74,15 +77,19 @@ class PolledCauses:
         if finding.anomaly == "blocked" and self._evidence.blocked[finding.partition].is_transaction_ongoing:
             return contract.OPEN_TRANSACTION
         timeline, setting = self._evidence.ledger.timeline, self._evidence.setting
+        logs = timeline.logs.get(finding.partition, [])
+
+        # The deletion of its topic explains a missing record only if that had been sent before.
         sender = self._report.versions[finding.key].senders.get(finding.value)
         is_missing = finding.anomaly in ("lost-write", "unseen", "vanished", "removed")
         since_us = sender.invoked_us if sender and is_missing else 0
-        logs = timeline.logs.get(finding.partition, [])
         was_deleted = any(log.removal is not None and log.removal.time_us >= since_us for log in logs)
         if was_deleted and (is_missing or finding.anomaly in contract.ANY_LOST):
             return contract.TOPIC_DELETED
-        concurrent = [timeline.unrepaired(log, fault.time_us) for log in logs for fault in timeline.disk_events]
-        faults = timeline.count(max(concurrent, key=len, default=[]), self._evidence.time_us)
+
+        # The time of a loss is not known, so assume the moment with the most unrepaired disk faults.
+        faults_by_moment = [timeline.unrepaired(log, fault.time_us) for log in logs for fault in timeline.disk_events]
+        faults = timeline.count(max(faults_by_moment, key=len, default=[]), self._evidence.time_us)
         # Earlier elections count too, because an isolated leader still accepts records after it was replaced.
         had_election = not logs or any(version.state.leader_epoch > 0 for log in logs for version in log.versions)
         return (

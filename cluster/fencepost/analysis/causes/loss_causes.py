@@ -80,18 +80,22 @@ class LossCauses:
         return TookOver(when, partition, offset)
 
     def dropped(self, log: PartitionLog, appender: Leadership, offset: int, acks: int = -1) -> PermittedAnomaly | None:
-        """Explain why an election dropped the record that `appender` appended at an offset."""
-        for leader in log.droppers(appender, offset):
+        """Explain why an election dropped the record that `appender` appended at an offset.
+
+        acks=0 or acks=1 explains that only for a record that was never committed. Otherwise it takes an unsafe event.
+        """
+        for dropper in log.droppers(appender, offset):
             if acks != -1 and not log.was_committed(appender, offset):
-                found: PermittedAnomaly | None = ACKS_1 if acks == 1 else ACKS_0
+                cause: PermittedAnomaly | None = ACKS_1 if acks == 1 else ACKS_0
             else:
-                previous = log.leaders[log.leaders.index(leader) - 1]
-                epochs = range(previous.epoch + 1, leader.epoch + 1)
-                found = self._unsafe(
-                    log, appender.node, appender.appended_us(offset), leader.began_us, epochs, successor=leader.node
+                predecessor = log.leaders[log.leaders.index(dropper) - 1]
+                elections = range(predecessor.epoch + 1, dropper.epoch + 1)
+                appended_us = appender.appended_us(offset)
+                cause = self._unsafe(
+                    log, appender.node, appended_us, dropper.began_us, elections, successor=dropper.node
                 )
-            if found is not None:
-                return found.because(self.took_over(log.key, leader, offset))
+            if cause is not None:
+                return cause.because(self.took_over(log.key, dropper, offset))
         return None
 
     def rewritten(self, partition: TopicPartition, offset: int, until_us: int) -> PermittedAnomaly | None:
@@ -139,18 +143,21 @@ class LossCauses:
         """Explain the violation of a broker invariant, which may be noticed before a new leader takes over."""
         logs = [] if partition is None else self._timeline.logs.get(partition, [])
         log = next((log for log in logs if log.removal is None or log.removal.time_us >= time_us), None)
-        if anomaly != COMMITTED_LOST or log is None:
+        if anomaly != COMMITTED_LOST or log is None:  # only damaged controllers and legacy behavior can permit it
             faults = self._timeline.count([], time_us)
             return permission(anomaly, Circumstances(STRICT_CLIENT, TopicSetting(), self._setting, faults))
+        if by_past_election := self.rewritten(log.key, offset, time_us):
+            return by_past_election
+
+        # Consider the elections that the metadata has, and whose winners have not begun to lead.
         last_led_epoch = max((leader.epoch for leader in log.leaders if leader.began_us < time_us), default=-1)
-        last_elected_epoch = max(
-            (version.state.leader_epoch for version in log.versions_during(time_us, time_us)), default=-1
+        current_metadata = log.versions_during(time_us, time_us)
+        last_elected_epoch = max((version.state.leader_epoch for version in current_metadata), default=-1)
+        pending_epochs = range(last_led_epoch + 1, last_elected_epoch + 1)
+        appends = [(leader.node, leader.appended_us(offset)) for leader in log.appenders(offset)] or [("", time_us)]
+        return first_permission(
+            self._unsafe(log, node, appended_us, time_us, pending_epochs) for node, appended_us in appends
         )
-        writers = [(leader.node, leader.appended_us(offset)) for leader in log.appenders(offset)] or [("", time_us)]
-        pending = (
-            self._unsafe(log, *writer, time_us, range(last_led_epoch + 1, last_elected_epoch + 1)) for writer in writers
-        )
-        return self.rewritten(log.key, offset, time_us) or first_permission(pending)
 
     def _unsafe(
         self, log: PartitionLog, node: str, since_us: int, time_us: int, epochs: range, *, successor: str = ""
@@ -162,7 +169,7 @@ class LossCauses:
         """
         faults = self._timeline.unrepaired(log, time_us)
         topic = self._weakest(log, node, min(since_us, time_us), max(since_us, time_us))
-        if topic.flush_messages == 1:
+        if topic.flush_messages == 1:  # every record is synced, so a power loss takes none
             faults = [fault for fault in faults if fault.is_damage]
         setting = replace(self._setting, eligible_leader_replicas=self._timeline.has_elr(since_us, time_us))
 
@@ -170,14 +177,19 @@ class LossCauses:
             return permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, setting, counts))
 
         # Disk faults are a cause only if the configuration permits something else with them than without them.
-        counts, by_legacy = self._timeline.count(faults, time_us), permitted(DiskFault())
+        counts = self._timeline.count(faults, time_us)
+        by_legacy = permitted(DiskFault())
+        with_replica_faults = permitted(structs.replace(counts, damaged_voters=0))
         by_disks = None
-        if (found := permitted(structs.replace(counts, damaged_voters=0))) != by_legacy:
-            by_disks = found and found.because(*self._disk_facts(faults))
-        elif (found := permitted(counts)) != by_legacy:
-            by_disks = found and found.because(*self._disk_facts([*faults, *self._timeline.damaged_voters(time_us)]))
+        if with_replica_faults != by_legacy:
+            by_disks = with_replica_faults and with_replica_faults.because(*self._disk_facts(faults))
+        elif (with_all_faults := permitted(counts)) != by_legacy:
+            all_faults = [*faults, *self._timeline.damaged_voters(time_us)]
+            by_disks = with_all_faults and with_all_faults.because(*self._disk_facts(all_faults))
+
         by_election = self._unclean_election(log, epochs, faults)
-        if any(fault.node == successor for fault in faults):
+        was_successor_hit = any(fault.node == successor for fault in faults)
+        if was_successor_hit:
             return by_disks or (by_legacy and by_legacy.because(*self._disk_facts(faults))) or by_election
         return by_election or by_legacy or by_disks
 
@@ -190,11 +202,7 @@ class LossCauses:
             configs = self._timeline.configs.during(log.key.topic, after.node, at_us, at_us)
             topic = TopicSetting(
                 unclean_leader_election=any(config.unclean_leader_election for config in configs),
-                forced_election=any(
-                    0 <= at_us - requested_us <= _ELECTION_REQUEST_US
-                    and (request.topic, request.partition) in (log.key, ("", -1))
-                    for requested_us, request in self._timeline.unclean_requests
-                ),
+                forced_election=self._was_election_requested(log.key, at_us),
             )
             when = self.at(at_us, PartitionMetadataApplied, node=after.node, **log.key._asdict())
             election = ElectedUncleanly(when, leader)
@@ -205,6 +213,15 @@ class LossCauses:
             if leader_faults and was_last_known_leader:
                 return LAST_LEADER.because(*self._disk_facts(leader_faults), election)
         return None
+
+    def _was_election_requested(self, key: TopicPartition, elected_us: int) -> bool:
+        """Whether an operator had just asked for an unclean election, in this partition or in all."""
+        all_partitions = "", -1
+        return any(
+            0 <= elected_us - requested_us <= _ELECTION_REQUEST_US
+            and (request.topic, request.partition) in (key, all_partitions)
+            for requested_us, request in self._timeline.unclean_requests
+        )
 
     def _weakest(self, log: PartitionLog, node: str, since_us: int, until_us: int) -> TopicSetting:
         """Return the least durable replication settings that a partition had in a period."""
@@ -232,6 +249,7 @@ class LossCauses:
         return False
 
     def _describe(self, log: PartitionLog, deletion: Deletion) -> PermittedAnomaly:
+        """Return the cause that a deletion stands for: its topic's deletion, a DeleteRecords request, or retention."""
         if deletion is log.removal:
             when = self.at(deletion.time_us, TopicDeleted, node=deletion.node, topic=log.key.topic)
             return TOPIC_DELETED.because(TopicRemoved(when, log.key.topic))
@@ -240,6 +258,7 @@ class LossCauses:
         return reason.because(LogDeleted(when, deletion.node, log.key, deletion.below))
 
     def _disk_facts(self, faults: Iterable[DiskEvent]) -> Iterator[DisksFaulted]:
+        """Yield one fact for each action, with all the nodes that it hit at the same time."""
         nodes: dict[tuple[str, int, str], dict[str, None]] = {}
         for fault in faults:
             nodes.setdefault((fault.action, fault.time_us, fault.directory), {})[fault.node] = None

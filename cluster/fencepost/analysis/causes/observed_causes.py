@@ -44,26 +44,29 @@ class ObservedCauses(ConsumerCauses):
             return contract.SHARED_CLIENT_ID
         change = repeating_change(cursor, finding.offset, finding.time_us)
         if change is None:
-            return self._repeated_without_move(finding, cursor)
+            return self._repeated_without_change(finding, cursor)
         if unexplained := self._processed_twice_by_successor(finding, cursor):
             return unexplained
-        is_concurrent = change.cause == "committed-offset" and not self.events.was_processed(
-            cursor, finding.offset, change.time_us
-        )
+        # If the record was not processed yet when the group resumed, two members worked on it at the same time.
+        has_resumed = change.cause == "committed-offset"
+        is_concurrent = has_resumed and not self.events.was_processed(cursor, finding.offset, change.time_us)
         former_owner = self._by_former_owner(finding, cursor) if is_concurrent else None
         return former_owner or self._returned(finding, cursor, change)
 
     def _processed_twice_by_successor(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
         """Describe a repeat that only resembles a redelivery: the first consumer had closed without processing it."""
-        processed = self.events.earlier_report(cursor, finding.offset, finding.time_us)
-        if processed is None:
+        first_report = self.events.earlier_report(cursor, finding.offset, finding.time_us)
+        if first_report is None:
             return None
         fetches = self.events.fetches_by_members(cursor, finding.offset, finding.time_us)
-        if len(fetches) < 2 or processed.when.time_us < fetches[-1].fact.when.time_us:
+        if len(fetches) < 2:
             return None
         *earlier, last = fetches
-        is_only_reader = all(self.events.has_closed(fetch, last.fact.when.time_us) for fetch in earlier)
-        return contract.FETCHED_TWICE.because(earlier[-1].fact, last.fact, processed) if is_only_reader else None
+        last_fetch_us = last.fact.when.time_us
+        are_both_reports_later = first_report.when.time_us >= last_fetch_us
+        if are_both_reports_later and all(self.events.has_closed(fetch, last_fetch_us) for fetch in earlier):
+            return contract.FETCHED_TWICE.because(earlier[-1].fact, last.fact, first_report)
+        return None
 
     def _by_former_owner(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
         """Explain a repeat by two members that both fetched a record, one of which lost the partition to the other."""
@@ -73,23 +76,28 @@ class ObservedCauses(ConsumerCauses):
         assigned = self.events.reassignment(cursor, {fetch.fact.client for fetch in fetches}, finding.time_us)
         return None if assigned is None else contract.FORMER_OWNER.because(assigned, *(fetch.fact for fetch in fetches))
 
-    def _repeated_without_move(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
+    def _repeated_without_change(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
         """Explain a repeat that no change of the group's position accounts for."""
-        fetches = self.events.fetches_by_members(cursor, finding.offset, finding.time_us)[-2:]
-        observed = [fetch.fact for fetch in fetches]
         if former_owner := self._by_former_owner(finding, cursor):
             return former_owner
-        if self._reads.is_built_in(cursor):
+        if self._reads.is_built_in(cursor):  # it never repeats a record on its own, so this is a bug
             return None
-        refetches = (fetch for fetch in cursor.redeliveries if fetch.time_us <= finding.time_us)
-        if not any(finding.offset in fetch.offsets for fetch in refetches):
-            return contract.PROCESSED_TWICE.because(*observed[-1:])
+        last_fetches = self.events.fetches_by_members(cursor, finding.offset, finding.time_us)[-2:]
+        fetch_facts = [fetch.fact for fetch in last_fetches]
+        was_fetched_again = any(
+            finding.offset in fetch.offsets and fetch.time_us <= finding.time_us for fetch in cursor.redeliveries
+        )
+        if not was_fetched_again:
+            return contract.PROCESSED_TWICE.because(*fetch_facts[-1:])
+
+        # A library fetches again only what it has not handed to the application yet. So if one instance fetches a
+        # record after it has processed it, the application sought back.
         processed = self.events.earlier_report(cursor, finding.offset, finding.time_us)
-        is_one_instance = len(fetches) == 2 and not fetches[0].is_of_other_instance(fetches[1])
-        if is_one_instance and processed is not None and processed.when.time_us <= observed[1].when.time_us:
-            # A library fetches again only what it has not handed to the application yet.
-            return contract.SEEK.because(processed, observed[1])
-        return contract.FETCHED_TWICE.because(*observed)
+        if len(last_fetches) == 2 and processed is not None:
+            first, second = last_fetches
+            if not first.is_of_other_instance(second) and processed.when.time_us <= second.fact.when.time_us:
+                return contract.SEEK.because(processed, second.fact)
+        return contract.FETCHED_TWICE.because(*fetch_facts)
 
     def jumped(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a built-in consumer that continued at `offset` after `previous`, and left records out."""
@@ -97,29 +105,33 @@ class ObservedCauses(ConsumerCauses):
         skipped = self._versions[finding.key].expected_between(finding.previous, finding.offset)
         causes = [self._withheld(finding, cursor, offset) for offset in skipped]
         if causes and all(causes):
-            return causes[0]
-        last = max(skipped, default=finding.previous)
-        changes = (change for change in self._own_moves(finding, cursor) if change.offset > last)
+            return causes[0]  # the log withheld every one of them
+        last_skipped = max(skipped, default=finding.previous)
+        changes = (change for change in self._own_changes(finding, cursor) if change.offset > last_skipped)
         return first_permission(self._moved(finding, cursor, change) for change in changes) or self._by_legacy(finding)
 
     def rewound(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a built-in consumer that went back to `offset` after `previous`."""
         cursor = self._cursor(finding)
-        changes = [change for change in self._own_moves(finding, cursor) if change.previous > change.offset]
-        found = first_permission(self._moved(finding, cursor, change) for change in changes[:1])
-        # That a group had no offset when it started explains its first position, and not a later return to it.
-        began_us = cursor.deliveries[0].time_us if cursor.deliveries else 0
-        cites_start = any(change.cause == "no-offset" and change.cause_us < began_us for change in changes[:1])
-        if found and not cites_start:
-            return found
-        return self._invalidated(finding, finding.previous + 1) or found or self._by_legacy(finding)
+        rewind = next(
+            (change for change in self._own_changes(finding, cursor) if change.previous > change.offset), None
+        )
+        by_rewind = None
+        if rewind is not None:
+            by_rewind = self._moved(finding, cursor, rewind)
+            # That a group had no offset when it started explains its first position, and not a later return to it.
+            first_fetch_us = cursor.deliveries[0].time_us if cursor.deliveries else 0
+            explains_only_start = rewind.cause == "no-offset" and rewind.cause_us < first_fetch_us
+            if by_rewind and not explains_only_start:
+                return by_rewind
+        return self._invalidated(finding, finding.previous + 1) or by_rewind or self._by_legacy(finding)
 
     def _cursor(self, finding: Finding) -> ReadCursor:
         if finding.consumer_group:
             return self._reads.cursor(finding.consumer_group, *finding.partition)
         return self._reads.cursor_of_client(finding.process, finding.partition)
 
-    def _own_moves(self, finding: Finding, cursor: ReadCursor) -> list[PositionChange]:
+    def _own_changes(self, finding: Finding, cursor: ReadCursor) -> list[PositionChange]:
         """Return the position changes that can have led a finding's consumer to its record, latest first."""
         return [
             change
@@ -131,37 +143,49 @@ class ObservedCauses(ConsumerCauses):
         ]
 
     def _sought(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
+        """Explain a jump that no broker asked for: as a seek, or for a built-in consumer by an invalid position."""
         # aiokafka treats an OffsetFetch error as a missing offset, so even a built-in consumer may look one up.
-        if not self._reads.is_built_in(cursor) or (cursor.group and change.lookup in ENDS):
-            lookups = [
-                lookup for lookup in self.events.lookups(cursor, change) if lookup.end == ENDS.get(change.lookup or 0)
-            ]
-            return contract.SEEK.because(*lookups[-1:], self.events.positioned(cursor, change))
-        return self._invalidated(replace(finding, time_us=change.time_us), change.previous)
+        may_have_sought = not self._reads.is_built_in(cursor) or (cursor.group and change.lookup in ENDS)
+        if not may_have_sought:
+            return self._invalidated(replace(finding, time_us=change.time_us), change.previous)
+        end = ENDS.get(change.lookup or 0)
+        lookups = [lookup for lookup in self.events.lookups(cursor, change) if lookup.end == end]
+        return contract.SEEK.because(*lookups[-1:], self.events.positioned(cursor, change))
 
     def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
+        """Only a built-in consumer's policy is known. A user's consumer may have sought to that end instead."""
         return self._reads.is_built_in(cursor)
 
     def _committed_ahead(
         self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit, commit: facts.Committed | None
     ) -> PermittedAnomaly | None:
-        if not self._reads.is_built_in(cursor):
-            seek = seek_after_commit(self._reads.changes(cursor), event)
-            if seek is not None and seek.previous <= finding.offset < seek.offset:
-                return self._sought(finding, cursor, seek)
-            lookup = None if commit is None else self.events.end_lookup(cursor, commit)
-            if lookup is not None and cursor.latest_delivery(finding.offset) is None:
-                return contract.END_COMMITTED.because(lookup, commit)
-            may_be_seek = may_have_sought_over(cursor, finding.offset, finding.again_at, event.offset, seek)
-            return (contract.PASSED_OVER if may_be_seek else contract.UNPROCESSED_COMMIT).because(commit)
-        members = [member for member in self._setting.clients.values() if member.group == cursor.group]
+        """Explain a record that the group's own commit has passed."""
+        if self._reads.is_built_in(cursor):
+            return self._committed_before_processing(finding, cursor, commit)
+        seek = seek_after_commit(self._reads.changes(cursor), event)
+        if seek is not None and seek.previous <= finding.offset < seek.offset:
+            return self._sought(finding, cursor, seek)
+        end_lookup = None if commit is None else self.events.end_lookup(cursor, commit)
+        was_fetched = cursor.latest_delivery(finding.offset) is not None
+        if end_lookup is not None and not was_fetched:
+            return contract.END_COMMITTED.because(end_lookup, commit)
+        may_be_seek = may_have_sought_over(cursor, finding.offset, finding.again_at, event.offset, seek)
+        return (contract.PASSED_OVER if may_be_seek else contract.UNPROCESSED_COMMIT).because(commit)
+
+    def _committed_before_processing(
+        self, finding: Finding, cursor: ReadCursor, commit: facts.Committed | None
+    ) -> PermittedAnomaly | None:
+        """Explain the skip of a built-in group by a member that is configured to commit first, and that exited."""
+        members = (member for member in self._setting.clients.values() if member.group == cursor.group)
+        if not any(member.commit == "before" for member in members):
+            return None
         # A workload abandons records only when it exits, so another member must resume before any record is processed.
-        resumptions = [
-            change for change in self._reads.changes(cursor) if finding.offset < change.offset <= finding.again_at
-        ]
-        if any(member.commit == "before" for member in members) and (finding.again_at < 0 or resumptions):
-            return self._then(contract.EARLY_COMMIT.because(commit), cursor, next(iter(resumptions), None))
-        return None
+        changes = self._reads.changes(cursor)
+        resumption = next((change for change in changes if finding.offset < change.offset <= finding.again_at), None)
+        has_processed_later_record = finding.again_at >= 0
+        if has_processed_later_record and resumption is None:
+            return None
+        return self._with_position(contract.EARLY_COMMIT.because(commit), cursor, resumption)
 
     def _withheld(self, finding: Finding, cursor: ReadCursor, offset: int) -> PermittedAnomaly | None:
         """Explain why a consumer skipped an offset.
@@ -169,8 +193,10 @@ class ObservedCauses(ConsumerCauses):
         The loss of an earlier record at that offset is no explanation if the consumer fetched the new one.
         """
         batches = self._writes.at(finding.partition, offset)
-        held = [batch for batch in batches if batch.appended_us <= finding.time_us]
-        if len(held) < len(batches) and all(self._transactions.decision(batch) is False for batch in held):
+        appended_by_then = [batch for batch in batches if batch.appended_us <= finding.time_us]
+        if len(appended_by_then) < len(batches) and all(
+            self._transactions.decision(batch) is False for batch in appended_by_then
+        ):
             # The consumer passed a marker or an aborted record, whose offset was reused later.
             return self._losses.rewritten(finding.partition, offset, batches[-1].appended_us)
         if len(batches) > 1:  # the offset was reused

@@ -26,6 +26,7 @@ from fencepost.base.trace.histories import SendEnded
 from fencepost.base.trace.selection import select
 
 _STATE_ERRORS = ("OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID", "INVALID_PRODUCER_EPOCH")
+"""Errors about a producer's state. They explain nothing by themselves, because a broker's bug causes them too."""
 
 
 class ProducerCauses:
@@ -76,26 +77,27 @@ class ProducerCauses:
     def duplicated_by_user(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a stored copy of a record of a user's client."""
         repetition = finding.repetition
-        copy = self._by_arrival.get((finding.process, finding.time_us, finding.key if finding.again_at >= 0 else ""))
+        is_in_same_log = finding.again_at >= 0  # or else the finding has neither the copy's partition nor its offset
+        copy = self._by_arrival.get((finding.process, finding.time_us, finding.key if is_in_same_log else ""))
         if repetition is None or copy is None or not isinstance(original := repetition.earlier, LedgerBatch):
             return contract.SENT_AGAIN
-        both = (
-            self.appended("it", original, finding.offset),
-            self.appended("the copy", copy, finding.again_at)
-            if finding.again_at >= 0
-            else self.attempted("the copy's batch", copy),
-        )
         if original.log is copy.log and _has_same_sequence(original, copy):
             return self._not_deduplicated(finding, original, copy)
-        if repetition.kind != "resend" and (found := self._producer_reloaded(original, copy)):
-            return found
+
+        if is_in_same_log:
+            copy_fact: facts.Fact = self.appended("the copy", copy, finding.again_at)
+        else:
+            copy_fact = self.attempted("the copy's batch", copy)
+        both_appends = self.appended("it", original, finding.offset), copy_fact
         if repetition.kind == "resend":
-            return contract.SENT_TWICE.because(*both)
-        if repetition.kind == "retry" and original.event.producer_id < 0:
+            return contract.SENT_TWICE.because(*both_appends)
+        if by_reload := self._producer_reloaded(original, copy):
+            return by_reload
+        if repetition.kind == "retry" and original.event.producer_id < 0:  # without idempotence
             return contract.RETRIES.because(facts.Resent(self.append_of(copy), copy.event.client))
         if repetition.kind == "retry" and _is_in_new_epoch(original, copy):
-            return contract.RETRY_IN_NEW_EPOCH.because(*both)
-        return contract.SENT_AGAIN.because(*both)
+            return contract.RETRY_IN_NEW_EPOCH.because(*both_appends)
+        return contract.SENT_AGAIN.because(*both_appends)
 
     @cached_property
     def _by_arrival(self) -> Mapping[tuple[str, int, str], LedgerBatch]:
@@ -110,6 +112,7 @@ class ProducerCauses:
     ) -> PermittedAnomaly | None:
         """Explain a workload's record that was seen in two batches."""
         if not original.survives or not copy.survives or original.log is not copy.log:
+            # The log has only one of them, so it is the loss of the other that needs a cause.
             return self.dropped(original, finding.offset) or self.dropped(copy, finding.again_at)
         if _has_same_sequence(original, copy):
             return self._not_deduplicated(finding, original, copy)
@@ -118,6 +121,8 @@ class ProducerCauses:
         is_retry = self._repetitions.is_retry_by_workload(original, finding.offset, copy, finding.again_at, ended_us)
         if original.event.producer_id < 0 and is_retry:
             return contract.RETRIES.because(facts.Resent(self.append_of(copy), copy.event.client))
+
+        # With idempotence, a retry is stored again only if its producer began a new epoch. Find out why it did.
         if may_be_retry(original, copy) and (overtaken := self._first_batch_overtaken(original, copy)):
             return overtaken.because(facts.Resent(self.append_of(copy), copy.event.client))
         return self._producer_reloaded(original, copy) or (self._after_failure(original, copy) if is_retry else None)
@@ -217,39 +222,54 @@ class ProducerCauses:
 
     def reordered(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a record whose predecessor in the order of sending is at the later offset `previous`."""
-        own, late = (self._writes.at(finding.partition, offset) for offset in (finding.offset, finding.previous))
-        if finding.batch is not None:
-            stored = [batch for batch in late if batch.survives and batch.log.removal is None] or late
-            if finding.send is not None:
-                return self._late_send(finding.send, finding.batch, stored[-1], finding.previous)
-            return self._sent_late(finding, finding.repetition, stored[-1]) if finding.repetition and stored else None
-        held = [(batch, finding.previous) for batch in late] + [(batch, finding.offset) for batch in own]
+        late_batches = self._writes.at(finding.partition, finding.previous)
+        if finding.batch is None:
+            return self._reordered_by_workload(finding, late_batches)
+        stored = [batch for batch in late_batches if batch.survives and batch.log.removal is None] or late_batches
+        if finding.send is not None:
+            return self._late_send(finding.send, finding.batch, stored[-1], finding.previous)
+        return self._sent_late(finding, finding.repetition, stored[-1]) if finding.repetition and stored else None
+
+    def _reordered_by_workload(self, finding: Finding, late_batches: list[LedgerBatch]) -> PermittedAnomaly | None:
+        """Explain a workload's records that are out of order: by a loss that reused their offsets, or by a retry."""
+        overtakers = self._writes.at(finding.partition, finding.offset)
+        at_either_offset = [(batch, finding.previous) for batch in late_batches]
+        at_either_offset += [(batch, finding.offset) for batch in overtakers]
         # A lost batch is the likely cause only if the client got its offset. Others had merely held the same one.
-        acknowledged = (pair for pair in held if pair[0].event.client == finding.process and not pair[0].is_pending)
+        acknowledged = [
+            (batch, offset)
+            for batch, offset in at_either_offset
+            if batch.event.client == finding.process and not batch.is_pending
+        ]
         return (
-            first_permission(self.dropped(*pair) for pair in acknowledged)
-            or first_permission(self._overtaken(finding, batch, other) for batch in own for other in late)
-            or first_permission(self.dropped(*pair) for pair in held)
+            first_permission(self.dropped(batch, offset) for batch, offset in acknowledged)
+            or first_permission(self._overtaken(finding, ahead, late) for ahead in overtakers for late in late_batches)
+            or first_permission(self.dropped(batch, offset) for batch, offset in at_either_offset)
         )
 
     def _late_send(self, send: Send, overtaker: LedgerBatch, late: LedgerBatch, offset: int) -> PermittedAnomaly | None:
-        """Explain a late record by its producer's history."""
-        senders, appended, failed = self._evidence.sent.senders(late, offset), self.appended("it", late, offset), None
+        """Explain a late record by its producer's history. `send` is the call that gives it its place in the order."""
+        appended, failure = self.appended("it", late, offset), None
         if send.has_failed:
             when = self._losses.at(send.ended_us, SendEnded, node=send.producer.name, serial=send.serial)
-            failed = facts.SendFailed(when, late.event.client, send.error)
-        if senders != [send]:
-            return (contract.SENT_AGAIN if send in senders else contract.SENT_LATE).because(failed, appended)
+            failure = facts.SendFailed(when, late.event.client, send.error)
+        senders = self._evidence.sent.senders(late, offset)
+        if send not in senders:  # the stored record comes from a later call
+            return contract.SENT_LATE.because(failure, appended)
+        if len(senders) > 1:  # it may come from either call
+            return contract.SENT_AGAIN.because(failure, appended)
+
+        # The application sent it once, so the library or the network delayed it.
         is_retry = bool(late.attempts) and late.attempts[0] is not late
-        first = self.attempted("the first attempt", late.attempts[0]) if is_retry else None
+        first_attempt = self.attempted("the first attempt", late.attempts[0]) if is_retry else None
         if _is_in_new_epoch(overtaker, late):
-            return contract.RETRY_IN_NEW_EPOCH.because(first, appended)
+            return contract.RETRY_IN_NEW_EPOCH.because(first_attempt, appended)
         if late.event.producer_id >= 0:
-            is_out_of_sequence = late.event.base_sequence < overtaker.event.base_sequence
-            return None if is_out_of_sequence else contract.ARRIVED_LATE.because(first, appended)
-        if first is None and send.batch is None:
-            return contract.ARRIVED_LATE.because(failed, appended)
-        return contract.RETRIES.because(first, appended)
+            is_out_of_sequence = late.event.base_sequence < overtaker.event.base_sequence  # a broker must reject that
+            return None if is_out_of_sequence else contract.ARRIVED_LATE.because(first_attempt, appended)
+        if not is_retry and send.batch is None:
+            return contract.ARRIVED_LATE.because(failure, appended)
+        return contract.RETRIES.because(first_attempt, appended)
 
     def _sent_late(self, finding: Finding, repetition: Repetition, late: LedgerBatch) -> PermittedAnomaly:
         """Explain a record of a user's client that was stored after later ones, because its first attempt failed."""
@@ -263,6 +283,7 @@ class ProducerCauses:
         return contract.SENT_AGAIN.because(*proof)
 
     def _overtaken(self, finding: Finding, overtaker: LedgerBatch, late: LedgerBatch) -> PermittedAnomaly | None:
+        """Explain why one batch of a workload is stored before another that it had sent earlier."""
         is_of_sender = overtaker.event.client == late.event.client == finding.process
         if not is_of_sender or overtaker is late:
             return None

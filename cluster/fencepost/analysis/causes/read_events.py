@@ -157,6 +157,7 @@ class ReadEvents:
         ]
 
     def _host(self, traced: Traced, event: RecordsFetched | OffsetListed | GroupAssigned | ConsumerAssigned) -> str:
+        """Return the host of a request's connection. A broker reuses connection numbers, so the latest one counts."""
         opened = self._connections.get((traced.node, event.connection, event.client), ())
         return next((host for time_us, host in reversed(opened) if time_us <= traced.time_us), "")
 
@@ -271,10 +272,14 @@ class ReadEvents:
 
     def commit_beyond(self, cursor: ReadCursor, offset: int, until_us: int) -> facts.Committed | None:
         """Return the commit that covered a record, if the one at a time replaced it by a lower offset."""
-        earlier = self._commits(cursor, until_us)[-2:-1]
-        return next((commit for commit in earlier if commit.offset > offset), None)
+        commits = self._commits(cursor, until_us)
+        if len(commits) < 2:
+            return None
+        replaced = commits[-2]
+        return replaced if replaced.offset > offset else None
 
     def _commits(self, cursor: ReadCursor, until_us: int) -> list[facts.Committed]:
+        """Return a group's plain and transactional commits up to a time, in order."""
         plain = [
             self._committed(traced, event, event.client)
             for traced, event in self._in(OffsetCommitted, cursor.key, until_us)
@@ -305,17 +310,19 @@ class ReadEvents:
     def stale_offset(self, cursor: ReadCursor, change: PositionChange) -> facts.StaleOffsetReturned | None:
         """Return the response behind a position change, if its coordinator was catching up or had been replaced."""
         commits = self._in(OffsetCommitted, cursor.key, change.cause_us)
-        latest_epoch = max((event.epoch for _, event in commits if event.group == cursor.group), default=0)
+        # Each new coordinator of a group has a higher epoch.
+        commit_epoch = max((event.epoch for _, event in commits if event.group == cursor.group), default=0)
+        returned_offset = change.offset if change.lookup is None else -1  # without an offset, it made a lookup
         responses = [
             (traced, event)
             for traced, event in self._in(OffsetFetched, cursor.key, change.time_us)
             if (event.group, event.client) == (cursor.group, change.client) and traced.time_us >= change.cause_us
-            if event.offset == (change.offset if change.lookup is None else -1)
+            if event.offset == returned_offset
         ]
         if not responses:
             return None
         traced, event = responses[-1]
-        if event.epoch >= latest_epoch:
+        if event.epoch >= commit_epoch:
             return None
         return facts.StaleOffsetReturned(self._refer(traced, group=event.group, **cursor.key._asdict()), event.offset)
 

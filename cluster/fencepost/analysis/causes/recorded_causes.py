@@ -32,49 +32,46 @@ class RecordedCauses(ConsumerCauses):
         assert finding.appender is not None
         record = finding.appender, finding.offset
         if finding.anomaly == "group-repeat":
-            pairs = (pair for pair in pairwise(cursor.work[record]) if pair[1].report.time_us == finding.time_us)
-            return self._repeated(finding, cursor, *next(pairs))
-        holders = [
-            polled.consumer for polled in cursor.polls.get(finding.offset, ()) if polled.appender is finding.appender
-        ]
-
-        def is_held(seek: PositionChange) -> bool:
-            """A seek does not take away a record that the application already has."""
-            return any(
-                finding.offset not in cursor.abandoned or not holder.has_ended(seek.time_us) for holder in holders
+            first, second = next(
+                (first, second)
+                for first, second in pairwise(cursor.work[record])
+                if second.report.time_us == finding.time_us
             )
+            return self._repeated(finding, cursor, first, second)
 
-        changes = [
-            change
-            for change in _without_replaced_seeks(cursor)
-            if not (change.cause == "seek" and change.offset > finding.offset and is_held(change))
-        ]
-        found = self._skipped(finding, cursor, changes)
-        if record in cursor.undone and found is not None and found.code == "committed-offset":
+        changes = [change for change in _without_replaced_seeks(cursor) if not _leaves_record(change, finding, cursor)]
+        cause = self._skipped(finding, cursor, changes)
+        if record in cursor.undone and cause is not None and cause.code == "committed-offset":
             work, transaction = cursor.undone[record]
             aborted = facts.BeganAborted(self._refer(transaction.began), transaction.producer.client_id)
-            return contract.ABORTED_WORK.because(aborted, self._processed(cursor, work), *found.proof)
-        return found
+            return contract.ABORTED_WORK.because(aborted, self._processed(cursor, work), *cause.proof)
+        return cause
 
     def _repeated(self, finding: Finding, cursor: RecordedCursor, first: Work, second: Work) -> PermittedAnomaly | None:
+        """Explain two reports of one record by the position change between the polls that they are for."""
         change = repeating_change(first, second)
         if change is None:
             return contract.PROCESSED_TWICE.because(self._polled(cursor, first))
+        # The work that followed the change may have been reported first.
         old, new = (first, second) if second.delivery.change is change else (second, first)
         polls = self._polled(cursor, old), self._polled(cursor, new)
-        if old.delivery.consumer.has_ended(first.report.time_us) and new.delivery.poll.number < first.report.number:
-            return contract.FETCHED_TWICE.because(*polls)  # the successor may have made both reports
-        if _other_causes(cursor, first, second) - {change.cause}:
+
+        # The cause is unknown if the reports may be for other polls than these.
+        may_both_be_by_successor = (
+            old.delivery.consumer.has_ended(first.report.time_us) and new.delivery.poll.number < first.report.number
+        )
+        if may_both_be_by_successor or _other_causes(cursor, first, second) - {change.cause}:
             return contract.FETCHED_TWICE.because(*polls)
         if change.cause not in ("committed-offset", "no-offset"):
             return self._returned(finding, cursor, change)
-        rejection = self._failed_commit(cursor, old, new.delivery)
-        if old.delivery.consumer is not new.delivery.consumer and old.report.time_us > change.time_us:
-            assigned = self.events.reassignment(cursor, cursor.clients, finding.time_us)
-            if assigned is not None:
-                return replace(contract.FORMER_OWNER, code=change.cause).because(assigned, *polls, rejection)
-        if rejection is not None:
-            proof = self._processed(cursor, old), rejection, self.events.positioned(cursor, change)
+
+        # The group resumed at its committed offset. Say why that offset did not cover the old work.
+        commit_error = self._failed_commit(cursor, old, new.delivery)
+        is_by_former_owner = old.delivery.consumer is not new.delivery.consumer and old.report.time_us > change.time_us
+        if is_by_former_owner and (assigned := self.events.reassignment(cursor, cursor.clients, finding.time_us)):
+            return replace(contract.FORMER_OWNER, code=change.cause).because(assigned, *polls, commit_error)
+        if commit_error is not None:
+            proof = self._processed(cursor, old), commit_error, self.events.positioned(cursor, change)
             return replace(contract.COMMIT_FAILED, code=change.cause).because(*proof)
         return self._returned(finding, cursor, change)
 
@@ -82,19 +79,22 @@ class RecordedCauses(ConsumerCauses):
         """Return the error of a member's first commit after some work. Only brokers see an automatic commit."""
         consumer, client = work.delivery.consumer, work.delivery.client
         # Once a consumer has received the record again, its commits are for the repeat.
-        end = again.poll.number if again.consumer is consumer else END_OF_LOG
+        end_step = again.poll.number if again.consumer is consumer else END_OF_LOG
         calls = (step for step in self._steps.by_instance[consumer.name] if isinstance(step.event, CommitEnded))
-        if call := next((step for step in calls if work.report.number < step.number < end), None):
+        if call := next((step for step in calls if work.report.number < step.number < end_step), None):
             return facts.CommitFailed(self._refer(call), client, call.event.error) if call.event.error else None
+
+        # It called no commit, so look for a broker's error before the group's next successful one.
         commits_us = (commit.time_us for commit in cursor.commits.since_mark if commit.time_us > work.report.time_us)
         period = range(work.report.time_us, next(commits_us, self._evidence.time_us))
         for step in self._steps.errors["OffsetCommit"]:
             is_own = consumer.may_own(step.connection) and not consumer.has_ended(step.time_us)
-            if is_own and step.event.group == cursor.group and step.time_us in period and step.number < end:
+            if is_own and step.event.group == cursor.group and step.time_us in period and step.number < end_step:
                 return facts.ErrorSent(self._refer(step), client, step.event.api, step.event.error)
         return None
 
     def _sought(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly:
+        """Explain a jump that no broker asked for: by a call of seek, or by a lookup of the offset that failed."""
         positioned = self.events.positioned(cursor, change)
         if change.cause == "seek":
             when = self._losses.at(change.cause_us, SeekCalled, **cursor.key._asdict())
@@ -113,6 +113,7 @@ class RecordedCauses(ConsumerCauses):
     def _committed_ahead(
         self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit, commit: facts.Committed | None
     ) -> PermittedAnomaly:
+        """Explain a record that the group's own commit has passed, by whether a member polled it or sought past it."""
         assert isinstance(cursor, RecordedCursor)
         if finding.offset in cursor.polls:
             return contract.UNPROCESSED_COMMIT.because(commit)
@@ -142,6 +143,15 @@ class RecordedCauses(ConsumerCauses):
         return facts.Processed(when, cursor.key, offset)
 
 
+def _leaves_record(change: PositionChange, finding: Finding, cursor: RecordedCursor) -> bool:
+    """Whether a change is a seek past a record that the application already has. Such a seek does not take it away."""
+    if change.cause != "seek" or change.offset <= finding.offset:
+        return False
+    polls = cursor.polls.get(finding.offset, ())
+    holders = (polled.consumer for polled in polls if polled.appender is finding.appender)
+    return any(finding.offset not in cursor.abandoned or not holder.has_ended(change.time_us) for holder in holders)
+
+
 def _other_causes(cursor: RecordedCursor, first: Work, second: Work) -> set[str]:
     """Return the causes that a repeat has if one of its reports was for another poll of the record."""
     pairs = [
@@ -166,12 +176,15 @@ def _other_polls(cursor: RecordedCursor, work: Work) -> Iterator[Work]:
 
 def _without_replaced_seeks(cursor: ReadCursor) -> list[PositionChange]:
     """Return the position changes without each seek that the next one replaced before any poll or commit."""
-    followed = {run.change for run in cursor.deliveries}
+    followed_by_poll = {delivery.change for delivery in cursor.deliveries}
+    commits = cursor.commits.since_mark
 
     def is_replaced(change: PositionChange, following: PositionChange) -> bool:
-        if not change.cause == following.cause == "seek" or change.client != following.client or change in followed:
+        are_seeks_of_one_client = change.cause == following.cause == "seek" and change.client == following.client
+        if not are_seeks_of_one_client or change in followed_by_poll:
             return False
-        first = bisect_left(cursor.commits.since_mark, change.time_us, key=lambda commit: commit.time_us)
-        return all(commit.time_us > following.time_us for commit in cursor.commits.since_mark[first : first + 1])
+        next_commit = bisect_left(commits, change.time_us, key=lambda commit: commit.time_us)
+        return next_commit == len(commits) or commits[next_commit].time_us > following.time_us
 
-    return [*(pair[0] for pair in pairwise(cursor.changes) if not is_replaced(*pair)), *cursor.changes[-1:]]
+    kept = [change for change, following in pairwise(cursor.changes) if not is_replaced(change, following)]
+    return kept + cursor.changes[-1:]

@@ -71,6 +71,7 @@ class ShareCauses:
     # --- records that were not processed -----------------------------------------------------------
 
     def _archived(self, finding: Finding) -> PermittedAnomaly:
+        """Explain a record that no member accepted, by the delivery that reached the limit."""
         acquisitions = self._acquisitions(finding)
         at_limit = [(traced, lock) for traced, lock in acquisitions if lock.delivery_count >= lock.delivery_limit]
         if not at_limit:
@@ -78,10 +79,12 @@ class ShareCauses:
         return contract.DELIVERY_LIMIT.because(self._delivered(finding, *at_limit[-1]))
 
     def _removed(self, finding: Finding) -> PermittedAnomaly:
+        """Explain an unfinished record by its deletion."""
         found = finding.batch and self._losses.deleted(finding.batch, finding.offset, self._evidence.time_us)
         return found or contract.UNPROCESSED
 
     def _unprocessed(self, finding: Finding) -> PermittedAnomaly:
+        """Explain a record that was never processed, by the acknowledgement that accepted it anyway."""
         accepted = self._acknowledgements(finding, "accept")
         if not accepted:
             return contract.UNPROCESSED
@@ -93,21 +96,22 @@ class ShareCauses:
         starts = [
             traced for traced in events if isinstance(traced.event, SharePartitionLoaded | ShareStartOffsetStored)
         ]
-        last_below = max(
-            (index for index, start in enumerate(starts) if _start_offset(start) <= finding.offset), default=-1
-        )
-        since_us = starts[last_below].time_us if last_below >= 0 else 0
-        passing = next(iter(starts[last_below + 1 :]), None)
-        if passing is None:
+        # Find the start offset that passed the record for good: the one after the last that was not beyond it.
+        not_beyond = [index for index, start in enumerate(starts) if _start_offset(start) <= finding.offset]
+        passing_index = not_beyond[-1] + 1 if not_beyond else 0
+        if passing_index == len(starts):
             return contract.UNPROCESSED
+        earlier_starts, passing = starts[:passing_index], starts[passing_index]
+        since_us = earlier_starts[-1].time_us if earlier_starts else 0
+
         moved = facts.StartOffsetMoved(self._refer(finding, passing), finding.partition, _start_offset(passing))
         if reused := self._reused_offset(finding, passing):
             return reused.because(moved)
         if isinstance(passing.event, SharePartitionLoaded):
             if reset := self._reset(finding, since_us, passing.time_us):
                 return reset.because(moved)
-            if passing.event.is_reset:
-                loss = self._state_lost(since_us) if self._was_stored(starts[: last_below + 1]) else None
+            if passing.event.is_reset:  # the coordinator had no start offset: it never had one, or has lost it
+                loss = self._state_lost(since_us) if self._was_stored(earlier_starts) else None
                 return contract.NO_START_OFFSET.because(*(loss.proof if loss else ()), moved)
         return contract.UNPROCESSED.because(moved) if self._had_failover(finding) else None
 
@@ -116,8 +120,9 @@ class ShareCauses:
         if finding.batch is None:
             return None
         appended_us = finding.batch.appended_us
-        earlier = self._events_of(finding).records.get(finding.offset, [])[:1]
-        if all(traced.time_us >= appended_us for traced in (passing, *earlier)):
+        events_at_offset = self._events_of(finding).records.get(finding.offset, [])
+        had_earlier_record = bool(events_at_offset) and events_at_offset[0].time_us < appended_us
+        if passing.time_us >= appended_us and not had_earlier_record:
             return None
         found = self._losses.rewritten(finding.partition, finding.offset, appended_us)
         return found and replace(found, code="truncation")
@@ -152,10 +157,11 @@ class ShareCauses:
             [index for index, period in enumerate(periods) if report.time_us in period] for report in done[:2]
         )
         causes = []
-        for index in sorted({min(first, second) for first in for_first for second in for_second if first != second}):
-            earlier, again = deliveries[index : index + 2]
-            found = self._unlocked(finding, *earlier, again[0])
-            causes.append(found and found.because(self._delivered(finding, *again)))
+        earlier_of_each_pair = {min(first, second) for first in for_first for second in for_second if first != second}
+        for index in sorted(earlier_of_each_pair):
+            (earlier, earlier_lock), (again, next_lock) = deliveries[index : index + 2]
+            cause = self._unlocked(finding, earlier, earlier_lock, again)
+            causes.append(cause and cause.because(self._delivered(finding, again, next_lock)))
         is_certain = len({cause and cause.code for cause in causes}) == 1
         return (causes[-1] if is_certain else None) or contract.FETCHED_TWICE.because(*observed)
 
@@ -180,21 +186,27 @@ class ShareCauses:
         ]
 
     def _unlocked(
-        self, finding: Finding, traced: Traced, lock: ShareRecordsAcquired, again: Traced
+        self, finding: Finding, delivery: Traced, lock: ShareRecordsAcquired, again: Traced
     ) -> PermittedAnomaly | None:
-        """Return what made a delivered record available again."""
-        until_us, renewals = again.time_us, self._acknowledgements_of(finding, traced, again, "renew")
-        expiry_us = max(grant.time_us for grant in (traced, *renewals)) + lock.lock_ms * 1000
-        decisions = self._acknowledgements_of(finding, traced, again, "accept", "release")
-        others = [event for event in self._of_partition(finding) if traced.time_us < event.time_us <= until_us]
-        loads = [event for event in others if isinstance(event.event, SharePartitionLoaded)]
-        closes = [event for event in others if event.node == traced.node and _closes_session(event, lock.member)]
-        end = min((*decisions, *loads, *closes), key=lambda event: event.time_us, default=None)
+        """Return what made a record available between one `delivery` and the next.
+
+        The first of these ends a lock: its member's decision, its expiry, the end of the session, or a new leader.
+        """
+        renewals = self._acknowledgements_of(finding, delivery, again, "renew")
+        expiry_us = max(grant.time_us for grant in (delivery, *renewals)) + lock.lock_ms * 1000
+        decisions = self._acknowledgements_of(finding, delivery, again, "accept", "release")
+        between = [
+            traced for traced in self._of_partition(finding) if delivery.time_us < traced.time_us <= again.time_us
+        ]
+        loads = [traced for traced in between if isinstance(traced.event, SharePartitionLoaded)]
+        closes = [traced for traced in between if traced.node == delivery.node and _closes_session(traced, lock.member)]
+        end = min((*decisions, *loads, *closes), key=lambda traced: traced.time_us, default=None)
         if end in decisions and end in self._acknowledgements(finding, "accept"):
             return self._acceptance_undone(finding, end, loads)
-        # The broker's timer is in whole milliseconds.
-        if expiry_us - 1000 <= (until_us if end is None else end.time_us):
-            locked = facts.Locked(self._refer(finding, traced), finding.partition, finding.offset, lock.lock_ms)
+
+        has_expired_first = expiry_us - 1000 <= (end or again).time_us  # the broker's timer is in whole milliseconds
+        if has_expired_first:
+            locked = facts.Locked(self._refer(finding, delivery), finding.partition, finding.offset, lock.lock_ms)
             return contract.LOCK_EXPIRED.because(locked)
         if end is None:
             return None
@@ -202,23 +214,26 @@ class ShareCauses:
             return contract.RELEASED.because(self._acknowledged(finding, end, "released"))
         if end in closes:
             return contract.SESSION_CLOSED.because(facts.SessionClosed(self._refer(finding, end)))
-        reset = self._reset(finding, traced.time_us, end.time_us)
+        reset = self._reset(finding, delivery.time_us, end.time_us)
         return reset or contract.LOCKS_LOST.because(self._loaded(finding, end))
 
     def _acceptance_undone(self, finding: Finding, accepted: Traced, loads: list[Traced]) -> PermittedAnomaly | None:
-        """Explain the delivery of a record that a member had accepted."""
+        """Explain the delivery of a record that a member had accepted. Only a load of older state can cause that."""
         if not loads:
             return None
-        if reset := self._reset(finding, accepted.time_us, loads[-1].time_us):
+        load = loads[-1]
+        if reset := self._reset(finding, accepted.time_us, load.time_us):
             return reset
-        proof = self._acknowledged(finding, accepted, "accepted"), self._loaded(finding, loads[-1])
+        acceptance = self._acknowledged(finding, accepted, "accepted")
         confirmations = self._acknowledgements(finding, "accept", is_confirmed=True)
-        if not any(accepted.time_us <= confirmation.time_us <= loads[-1].time_us for confirmation in confirmations):
-            return contract.ACKNOWLEDGEMENT_FAILED.because(*proof)
+        was_stored = any(accepted.time_us <= confirmation.time_us <= load.time_us for confirmation in confirmations)
+        if not was_stored:
+            return contract.ACKNOWLEDGEMENT_FAILED.because(acceptance, self._loaded(finding, load))
         loss = self._state_lost(accepted.time_us)
-        return loss and contract.SHARE_STATE_LOST.because(proof[0], *loss.proof)
+        return loss and contract.SHARE_STATE_LOST.because(acceptance, *loss.proof)
 
     def _reset(self, finding: Finding, since_us: int, until_us: int) -> PermittedAnomaly | None:
+        """Return an operator's last reset of the group's state in a period, as a cause."""
         for traced in reversed(self._of_partition(finding)):
             if isinstance(traced.event, ShareStateReset) and since_us <= traced.time_us <= until_us:
                 return contract.OPERATOR_RESET.because(
@@ -227,6 +242,7 @@ class ShareCauses:
         return None
 
     def _state_lost(self, since_us: int) -> PermittedAnomaly | None:
+        """Explain why a share coordinator lost committed state since a time, if one did."""
         logs = self._evidence.ledger.timeline.logs
         return self._losses.state_lost({key for key in logs if key.topic == _SHARE_STATE}, since_us)
 
@@ -234,6 +250,7 @@ class ShareCauses:
 
     @cached_property
     def _events(self) -> Mapping[tuple[str, str, int], _Events]:
+        """The events of share groups, by group, topic and partition."""
         found: defaultdict[tuple[str, str, int], _Events] = defaultdict(_Events)
         for traced in select(self._evidence.trace, *_PARTITION_EVENTS, *_RECORD_EVENTS):
             event = traced.event
@@ -269,6 +286,7 @@ class ShareCauses:
         ]
 
     def _acknowledgements(self, finding: Finding, *kinds: str, is_confirmed: bool = False) -> list[Traced]:
+        """Return a record's acknowledgements of some kinds: as the leader received them, or as it confirmed them."""
         return [
             traced
             for traced in self._of_record(finding)

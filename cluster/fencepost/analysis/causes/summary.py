@@ -92,35 +92,44 @@ class AnomalySummary:
 
 def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> tuple[AnomalySummary, ...]:
     """Return one summary per anomaly and reason, those that are not permitted first."""
-    groups: dict[tuple[str, str], tuple[int, Finding, PermittedAnomaly | None]] = {}
-    records: defaultdict[tuple[str, str], set[tuple[object, ...]]] = defaultdict(set)
+    by_reason: defaultdict[tuple[str, str], list[Finding]] = defaultdict(list)
+    first_causes: dict[tuple[str, str], PermittedAnomaly | None] = {}
     for finding, cause in explained:
         key = finding.anomaly, "" if cause is None else cause.reason
-        count, first, first_cause = groups.get(key, (0, finding, cause))
-        groups[key] = (count + finding.count, first, first_cause)
-        if finding.anomaly in _REPETITIONS:
-            group = finding.consumer_group if finding.anomaly == "group-repeat" else ""
-            appender = finding.key, group, finding.appender or finding.batch or finding.value
-            records[key].update((*appender, offset) for offset in range(finding.offset, finding.offset + finding.count))
-    summaries = []
-    for key, (count, finding, cause) in groups.items():
-        why = cause or PermittedAnomaly("unknown", NOT_PERMITTED, "")
-        summaries.append(
-            AnomalySummary(
-                finding.anomaly,
-                count,
-                cause is not None,
-                why.reason,
-                why.source,
-                finding.message,
-                finding,
-                why.event,
-                why.code,
-                why.proof,
-                len(records[key]) or None,
-            )
-        )
+        by_reason[key].append(finding)
+        first_causes.setdefault(key, cause)
+    summaries = [_summary(findings, first_causes[key]) for key, findings in by_reason.items()]
     return tuple(sorted(summaries, key=lambda summary: summary.permitted))
+
+
+def _summary(findings: list[Finding], cause: PermittedAnomaly | None) -> AnomalySummary:
+    """Return the summary of findings with one reason. `cause` is that of the first, which serves as the example."""
+    first = findings[0]
+    why = cause or PermittedAnomaly("unknown", NOT_PERMITTED, "")
+    return AnomalySummary(
+        anomaly=first.anomaly,
+        count=sum(finding.count for finding in findings),
+        permitted=cause is not None,
+        reason=why.reason,
+        source=why.source,
+        first=first.message,
+        first_finding=first,
+        event=why.event,
+        cause=why.code,
+        proof=why.proof,
+        records=(_count_records(findings) or None) if first.anomaly in _REPETITIONS else None,
+    )
+
+
+def _count_records(findings: Iterable[Finding]) -> int:
+    """Count the different records in some findings. A record that two groups repeated counts once for each."""
+    records: set[tuple[object, ...]] = set()
+    for finding in findings:
+        group = finding.consumer_group if finding.anomaly == "group-repeat" else ""
+        origin = finding.appender or finding.batch or finding.value  # an offset may have held several records
+        offsets = range(finding.offset, finding.offset + finding.count)
+        records.update((finding.key, group, origin, offset) for offset in offsets)
+    return len(records)
 
 
 def summarize_history(
