@@ -81,6 +81,7 @@ def steps_of(trace: Sequence[Traced]) -> list[Step]:
 
 
 def _has_duration(execution: StepExecution) -> bool:
+    """Whether a step stays active after it has fired: a lasting fault, or a change of configs that was undone."""
     is_temporary_change = execution.event.action == "reconfigure" and execution.ended_us is not None
     return is_temporary_change or kind_of(execution.event.action).is_lasting
 

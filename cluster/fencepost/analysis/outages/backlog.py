@@ -7,7 +7,7 @@ committed too. It may then still wait behind another transaction.
 from __future__ import annotations
 
 from array import array
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import defaultdict, deque
 from copy import deepcopy
 from itertools import chain
@@ -32,7 +32,11 @@ class ReadyRecords:
     """Batches in offset order. The time of each is the earliest at which it or a later one was ready."""
 
     def __init__(self) -> None:
-        self.ends, self.times_us, self._totals = array("q"), array("q"), array("q", [0])
+        self.ends = array("q")
+        """The offset after each batch."""
+        self.times_us = array("q")
+        self._totals = array("q", [0])
+        """The number of records before each batch, and then the number in all."""
 
     def add(self, end: int, count: int, now_us: int) -> None:
         """Add a batch that ends before the offset `end`."""
@@ -40,7 +44,10 @@ class ReadyRecords:
             self.ends.append(end)
             self.times_us.append(now_us)
             self._totals.append(self._totals[-1] + count)
-        elif self.ends[index := bisect_right(self.ends, end - 1)] != end:
+            return
+        # A transaction has committed behind later batches, which have waited since before it.
+        index = bisect_left(self.ends, end)
+        if self.ends[index] != end:
             self.ends.insert(index, end)
             self.times_us.insert(index, self.times_us[index])
             self._totals[index + 1 :] = array("q", [total + count for total in self._totals[index:]])
@@ -61,11 +68,13 @@ class ReadyRecords:
 
     def waiting(self, position: int, time_us: int) -> int:
         """Return how many records from a position on were ready at a time."""
-        first, last = bisect_right(self.ends, position), bisect_right(self.times_us, time_us)
-        if last <= first:
+        first_unread, ready_batches = bisect_right(self.ends, position), bisect_right(self.times_us, time_us)
+        if ready_batches <= first_unread:
             return 0
-        in_first = min(self._totals[first + 1] - self._totals[first], self.ends[first] - position)
-        return self._totals[last] - self._totals[first + 1] + in_first
+        first_batch_size = self._totals[first_unread + 1] - self._totals[first_unread]
+        in_first_batch = min(first_batch_size, self.ends[first_unread] - position)  # the position may be inside it
+        in_later_batches = self._totals[ready_batches] - self._totals[first_unread + 1]
+        return in_first_batch + in_later_batches
 
 
 class PartitionBacklog:
@@ -76,7 +85,9 @@ class PartitionBacklog:
         self.appended: deque[tuple[int, ProduceAppended | TransactionEnded]] = deque()
         """What is above the high watermark, by end offset."""
         self.undecided: dict[int, list[ProduceAppended]] = {}
+        """By producer ID, oldest first: the batches below the high watermark whose transaction is open."""
         self.blocker: ProduceAppended | None = None
+        """The first batch of the oldest open transaction, while ready records wait behind it."""
         self.blocked = Track()
         self.sent = SendTimes()
         self.passed_end = 0
@@ -93,7 +104,7 @@ class PartitionBacklog:
             for first, end in sorted((batch.base_offset, batch.base_offset + batch.count) for batch in batches):
                 if first > position:
                     ranges.append((position, first))
-                position = max(position, end)
+                position = max(position, end)  # continue after this batch of an open transaction
         return [*ranges, (position, self.sent.end)]
 
     def oldest_sent_us(self, position: int, *, committed_only: bool) -> int:
@@ -111,17 +122,15 @@ class PartitionBacklog:
 
     def commit(self, high_watermark: int, now_us: int) -> None:
         """Make the records below the high watermark ready."""
-        outcomes: dict[int, str] = {}
-        while self.appended and self.appended[0][0] <= high_watermark:
-            end, event = self.appended.popleft()
+        outcomes: dict[int, str] = {}  # of the transactions that end now, by producer ID
+        while self.appended:
+            end, event = self.appended[0]
+            if end > high_watermark:
+                break
+            self.appended.popleft()
             if isinstance(event, TransactionEnded):
                 outcomes.setdefault(event.producer_id, "committed" if event.is_commit else "aborted")
-                batches = self.undecided.pop(event.producer_id, [])
-                for batch in batches:
-                    if event.is_commit:
-                        self.committed.add(batch.base_offset + batch.count, batch.count, now_us)
-                    else:
-                        self.sent.put(batch.base_offset, batch.count, NO_RECORD)
+                self._end_transaction(event, now_us)
                 continue
             if event.transactional_id:
                 if self.committed is self.all:
@@ -133,7 +142,16 @@ class PartitionBacklog:
         if self.undecided or self.blocker:
             self._update_blocker(now_us, outcomes)
 
+    def _end_transaction(self, marker: TransactionEnded, now_us: int) -> None:
+        """Make a committed transaction's records ready for read_committed consumers. None waits for aborted ones."""
+        for batch in self.undecided.pop(marker.producer_id, []):
+            if marker.is_commit:
+                self.committed.add(batch.base_offset + batch.count, batch.count, now_us)
+            else:
+                self.sent.put(batch.base_offset, batch.count, NO_RECORD)
+
     def _update_blocker(self, now_us: int, outcomes: dict[int, str]) -> None:
+        """End the blocked period of a transaction that is over. Begin one if ready records wait behind the oldest."""
         oldest = next((batches[0] for batches in self.undecided.values()), None)
         if self.blocker is not None and self.blocker is not oldest:
             outcome = outcomes.get(self.blocker.producer_id, "missing from the new leader's log")
@@ -179,15 +197,16 @@ class Backlog:
     def locate(self, send: Send) -> bool:
         """Give a record the time of its call. Return whether a reader may have finished it with a later time."""
         partition = self.partitions[send.partition]
+        may_be_finished = send.offset < partition.passed_end
         if not self.is_traced:
             partition.sent.put(send.offset, 1, send.called_us)
-            return send.offset < partition.passed_end
+            return may_be_finished
         first_copy = self._first_copies.pop(send, None)
         if first_copy is not None and partition.sent.at(first_copy) == send.called_us:
             return False  # if the offsets differ, this is a duplicate, for which no reader has waited since the call
         if send.called_us < partition.elected_us and not self._is_in_current_log(send):
             return False
-        return partition.sent.backdate(send.offset, send.called_us) and send.offset < partition.passed_end
+        return partition.sent.backdate(send.offset, send.called_us) and may_be_finished
 
     def on_ended(self, send: Send) -> None:
         """Without a trace of the brokers, a record is ready once it is acknowledged."""
@@ -197,12 +216,14 @@ class Backlog:
             self.partitions[send.partition].sent.put(send.offset, 1, NO_RECORD)
 
     def _is_in_current_log(self, send: Send) -> bool:
-        """A former leader may acknowledge an offset at which the current one has another client's record."""
+        """Whether the log still has a send at its offset. A former leader may acknowledge one that was reused."""
+        if send.batch is not None:
+            return send.batch.survives
         batches = self._writes.at(send.partition, send.offset)
-        is_same_client = not batches or batches[-1].event.client == send.producer.client_id
-        return is_same_client if send.batch is None else send.batch.survives
+        return not batches or batches[-1].event.client == send.producer.client_id
 
     def _is_leader(self, node: str, key: TopicPartition) -> bool:
+        """Whether a node's replica is in the partition's latest acting epoch, unlike that of a former leader."""
         partition = self._state.partitions.get(key)
         if partition is None or node not in partition.replicas:
             return False
@@ -216,6 +237,7 @@ class Backlog:
         self._append(traced, event.offset + 1, event)
 
     def _append(self, traced: Traced, end: int, event: ProduceAppended | TransactionEnded) -> None:
+        """Queue a batch or a marker of the current leader until the high watermark passes it."""
         key = partition_key(event.topic, event.partition)
         if self._is_leader(traced.node, key):
             partition = self.partitions[key]
@@ -228,7 +250,10 @@ class Backlog:
                 partition.commit(end, traced.time_us)
 
     def _recognize(self, partition: PartitionBacklog, batch: ProduceAppended) -> None:
-        """A send whose response is lost may never get an offset. A batch's first record is also its oldest."""
+        """Give a batch's first record, which is its oldest, the time of the call that a history has for it.
+
+        This cannot wait for the send's outcome, because one whose response is lost may never get an offset.
+        """
         if (send := self._histories.first_send_of(batch)) is not None:
             first_copy = self._first_copies.get(send)
             if first_copy is None or partition.sent.at(first_copy) != send.called_us:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.faults import sides_of
@@ -31,6 +32,14 @@ _CLUSTER_WIDE = (
 _OF_NODES = (events.BrokerStateChanged, events.ControllerActivated, events.ControllerResigned)
 
 
+class _CommitWait(NamedTuple):
+    """Since when a leader has waited for its high watermark to advance, and its ISR at that time."""
+
+    since_us: int
+    leader: str
+    isr: tuple[int, ...]
+
+
 class Track:
     """The periods in which one subject had one problem."""
 
@@ -41,19 +50,23 @@ class Track:
         self._reasons: tuple[tuple[int, Reason], ...] = ()
 
     def update(self, time_us: int, reason: Reason | None, recovery: str = "", isr: tuple[str, ...] = ()) -> None:
-        """Record why the subject has the problem now, or that it does not."""
+        """Record why the subject has the problem now, or that it does not. A mere handover leaves no period."""
         if reason is not None:
-            if not self._reasons or self._reasons[-1][1] != reason:
+            _, latest_reason = self._reasons[-1] if self._reasons else (0, None)
+            if reason != latest_reason:
                 self._reasons += ((time_us, reason),)
         elif self._reasons:
-            reasons, self._reasons = self._reasons, ()
-            if time_us - reasons[0][0] >= HANDOVER_US:
-                self._closed += (Period(reasons[0][0], time_us, reasons=reasons, recovery=recovery, isr=isr),)
+            began_us, _ = self._reasons[0]
+            if time_us - began_us >= HANDOVER_US:
+                self._closed += (Period(began_us, time_us, reasons=self._reasons, recovery=recovery, isr=isr),)
+            self._reasons = ()
 
     def periods(self, now_us: int) -> list[Period]:
         """Return the periods so far, including one in progress."""
-        current = [Period(self._reasons[0][0], now_us, is_open=True, reasons=self._reasons)] if self._reasons else []
-        return [*self._closed, *current]
+        if not self._reasons:
+            return list(self._closed)
+        began_us, _ = self._reasons[0]
+        return [*self._closed, Period(began_us, now_us, is_open=True, reasons=self._reasons)]
 
 
 class ClusterOutages:
@@ -70,11 +83,12 @@ class ClusterOutages:
         """The part of that in which no step simply keeps it down."""
         self.leaders: defaultdict[TopicPartition, list[tuple[int, str, int, int]]] = defaultdict(list)
         """Each change of a partition's leader or of the size of its ISR: time, leader, ISR size and replica count."""
-        self._uncommitted: dict[TopicPartition, tuple[int, str, tuple[int, ...]]] = {}
-        """Since when a leader has waited for its high watermark to advance, its name, and its ISR at that time."""
+        self._uncommitted: dict[TopicPartition, _CommitWait] = {}
         self._commit_waits: defaultdict[TopicPartition, list[Period]] = defaultdict(list)
         self._away: dict[str, str] = {}
+        """The nodes that no other can reach, and whether each is down, paused or isolated."""
         self._splits: list[list[list[str]]] = []
+        """The sides of each active network partition."""
         self._starting: set[str] = set()
         self._exited: set[str] = set()
         self.handlers: Handlers = {
@@ -92,6 +106,7 @@ class ClusterOutages:
         """Return when a partition could not be written with acks=all."""
         known = self._unwritable[key].periods(now_us)
         waits = [*self._commit_waits.get(key, ()), *self._commit_wait(key, now_us, is_open=True)]
+        # A wait for the high watermark adds nothing if a known state covers nearly all of it.
         unexplained = [
             wait for wait in waits if all(wait.overlap_us(outage) < wait.length_us - OUTAGE_US / 2 for outage in known)
         ]
@@ -113,7 +128,10 @@ class ClusterOutages:
 
     def _on_cluster(self, traced: Traced, event: object) -> None:
         if isinstance(event, events.NodeFaulted):
-            (self._exited.add if event.reason else self._exited.discard)(event.target)
+            if event.reason:  # it exited by itself, and not through a step
+                self._exited.add(event.target)
+            else:
+                self._exited.discard(event.target)
         self.refresh()
 
     def _on_node(self, traced: Traced, event: object) -> None:
@@ -125,6 +143,7 @@ class ClusterOutages:
     def _on_partition(
         self, traced: Traced, event: events.PartitionMetadataApplied | events.PartitionRoleChanged
     ) -> None:
+        """Evaluate a partition after a change of its role, or after the first node has applied new metadata."""
         key = partition_key(event.topic, event.partition)
         if event.topic in self._state.deleted_at:  # the new topic may have fewer partitions
             self._update_partitions([key, *(other for other in self.unreadable if other.topic == event.topic)])
@@ -132,13 +151,15 @@ class ClusterOutages:
             self._update_partitions([key])
 
     def _on_appended(self, traced: Traced, event: events.BatchAppended) -> None:
+        """Begin a wait for the high watermark, unless one is running or a former leader appended the batch."""
         key = partition_key(event.topic, event.partition)
         if key not in self._uncommitted and key in self._state.partitions:
             metadata = self._state.partitions[key].metadata
             if metadata is not None and metadata.leader_epoch == event.leader_epoch:
-                self._uncommitted[key] = traced.time_us, traced.node, metadata.isr
+                self._uncommitted[key] = _CommitWait(traced.time_us, traced.node, metadata.isr)
 
     def _on_committed(self, traced: Traced, event: events.HighWatermarkAdvanced) -> None:
+        """End a leader's wait for its high watermark, and begin the next if it has more records to commit."""
         partition = self._state.partitions.get(partition_key(event.topic, event.partition))
         if partition is None or partition.metadata is None or (key := partition.key) not in self._uncommitted:
             return
@@ -148,11 +169,12 @@ class ClusterOutages:
         if traced.time_us - since_us >= OUTAGE_US:
             self._commit_waits[key] += self._commit_wait(key, traced.time_us)
         if event.high_watermark < partition.replicas[leader].log.end:
-            self._uncommitted[key] = traced.time_us, leader, partition.metadata.isr
+            self._uncommitted[key] = _CommitWait(traced.time_us, leader, partition.metadata.isr)
         else:
             del self._uncommitted[key]
 
     def _commit_wait(self, key: TopicPartition, now_us: int, *, is_open: bool = False) -> list[Period]:
+        """Return a leader's current wait for its high watermark as a period, or nothing if it is too short."""
         since_us, leader, isr = self._uncommitted.get(key, (now_us, "", ()))
         if now_us - since_us < OUTAGE_US:
             return []
@@ -165,11 +187,12 @@ class ClusterOutages:
         return [Period(since_us, now_us, is_open, reasons=((since_us, reason),), recovery=recovery)]
 
     def _update_partitions(self, keys: Iterable[TopicPartition]) -> None:
+        """Record whether each of some partitions can be read and written now, and if not, why."""
         state, now_us = self._state, self._state.now_us
         for key in keys:
             replica = state.acting_leader(key)
             leader = "" if replica is None or replica.node in self._away else replica.node
-            if key in self._uncommitted and self._uncommitted[key][1] != leader:
+            if key in self._uncommitted and self._uncommitted[key].leader != leader:
                 self._commit_waits[key] += self._commit_wait(key, now_us + 1)  # it overlaps the time without a leader
                 del self._uncommitted[key]
             if not leader:
@@ -186,6 +209,7 @@ class ClusterOutages:
             self._unwritable[key].update(now_us, self._why_unwritable(key, leader, isr), recovery, isr)
 
     def _why_leaderless(self, key: TopicPartition) -> Reason | None:
+        """Return why a partition has no reachable leader, or None if it has not been created yet."""
         state = self._state
         metadata = state.metadata(key)
         if metadata is None:
@@ -203,6 +227,7 @@ class ClusterOutages:
         return Reason(f"the leader of {key}, {leader}, is {condition}", (leader,), needs_controller=True)
 
     def _why_unwritable(self, key: TopicPartition, leader: str, isr: tuple[str, ...]) -> Reason | None:
+        """Return why a partition with a leader cannot commit: its ISR is too small, or has a missing member."""
         replicas = self._state.replicas(key)
         needed = self._state.min_isr(leader, key.topic, len(replicas))
         if len(isr) < needed:
@@ -215,13 +240,17 @@ class ClusterOutages:
         return None
 
     def _unreachable(self, source: str, names: Iterable[str]) -> tuple[str, ...]:
+        """Return those of some nodes that are away, or on another side of a network partition than `source`."""
         if not self._away and not self._splits:
             return ()
         return tuple(
-            name for name in names if name in self._away or any(_separates(s, source, name) for s in self._splits)
+            name
+            for name in names
+            if name in self._away or any(_separates(sides, source, name) for sides in self._splits)
         )
 
     def _update_nodes(self) -> None:
+        """Record whether the quorum has an active controller now, and whether each broker serves clients."""
         state, now_us = self._state, self._state.now_us
         if state.controller_epoch() is not None:
             self.controllers.update(now_us, self._why_inactive(), f"{state.controller} is the active controller")
@@ -232,12 +261,15 @@ class ClusterOutages:
             if node is None or not (node.has_started or node.ready or node.is_restarting):
                 continue
             is_fenced = node.ready and name in fenced
-            is_failing = (is_fenced or not node.ready) if node.is_running else name in looping or name in self._exited
+            cannot_serve = is_fenced or not node.ready
+            cannot_stay_up = name in looping or name in self._exited
+            is_failing = cannot_serve if node.is_running else cannot_stay_up
             reason = Reason(f"{name} is fenced" if is_fenced else "", (name,), state.voters(), needs_controller=True)
             self.failing_brokers[name].update(now_us, reason if is_failing else None)
             self.brokers[name].update(now_us, reason if is_failing or name in self._away else None, f"{name} is back")
 
     def _why_inactive(self) -> Reason | None:
+        """Return why the quorum has no working controller, or None if it has one."""
         active, voters = self._state.controller, self._state.voters()
         missing = tuple(name for name in voters if name in self._away or name in self._state.observers())
         left, needed = len(voters) - len(missing), len(voters) // 2 + 1
@@ -253,5 +285,7 @@ class ClusterOutages:
 
 
 def _separates(sides: list[list[str]], node: str, other: str) -> bool:
-    first, second = ({index for index, side in enumerate(sides) if name in side} for name in (node, other))
-    return bool(first and second) and first.isdisjoint(second)
+    """Whether a network partition cuts two nodes off from each other: both are in it, and they share no side."""
+    node_sides = {index for index, side in enumerate(sides) if node in side}
+    other_sides = {index for index, side in enumerate(sides) if other in side}
+    return bool(node_sides and other_sides) and node_sides.isdisjoint(other_sides)

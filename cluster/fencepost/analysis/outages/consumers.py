@@ -69,7 +69,7 @@ class ConsumerOutages:
             self.handlers = {**self.handlers, groups.OffsetCommitted.kind: self._on_polled_offset}
 
     def readers(self) -> Iterator[Reader]:
-        """Yield the best reader of each subject."""
+        """Yield one reader for each group or consumer: that of the latest stage of delivery that saw any progress."""
         for stages in self._subjects:
             usable = (
                 reader
@@ -97,6 +97,7 @@ class ConsumerOutages:
                     self._assign(group.name, client.name, parse_partitions(partitions), is_new=False)
 
     def _new_readers(self, name: str, began_us: int, *, is_group: bool) -> _Readers:
+        """Add a group or a consumer, and return its reader for each stage of delivery."""
         self._subjects.append(
             {stage: Reader(name, stage, self._backlog, began_us, is_group=is_group) for stage in _STAGES}
         )
@@ -108,6 +109,7 @@ class ConsumerOutages:
         return self._groups[name]
 
     def _of_consumer(self, client: Client) -> _Readers:
+        """Return the readers of a consumer's group, or else its own. It inherits those of an ended instance."""
         if client.group:
             return self._of_group(client.group)
         if client not in self._standalone:
@@ -128,15 +130,18 @@ class ConsumerOutages:
                 yield other
 
     def _following(self, key: TopicPartition, group: str | None = None) -> list[Reader]:
+        """Return the readers that have a position in a partition: all of them, or those of one group."""
         subjects = self._subjects if group is None else [self._groups.get(group, {})]
         return [reader for stages in subjects for reader in stages.values() if key in reader.positions]
 
     def _on_located(self, send: Send) -> None:
+        """Correct the waits for a record whose offset became known after a reader may have finished it."""
         if self._backlog.locate(send):
             for reader in self._following(send.partition):
                 reader.correct(send)
 
     def _on_delivered(self, delivery: Delivery) -> None:
+        """Pass a delivery to the reader of its stage. For a workload, a fetch is no progress."""
         consumer = delivery.consumer
         if consumer.source == "workload":
             reader = self._workloads.get(consumer.name)
@@ -157,38 +162,48 @@ class ConsumerOutages:
             self._on_fetched(delivery)
 
     def _on_role(self, traced: Traced, event: events.PartitionRoleChanged) -> None:
-        key, end = partition_key(event.topic, event.partition), event.log_end_offset
+        """Apply an election: drop the records that the new leader lacks, and follow a partition that is new."""
+        key, log_end, now_us = partition_key(event.topic, event.partition), event.log_end_offset, traced.time_us
         partition = self._state.partitions.get(key)
         if event.role != "leader" or partition is None or event.leader_epoch < partition.acting_epoch:
             return
         for reader in self._following(key):
-            reader.truncate(key, end, traced.time_us)
-        if key in self._backlog.partitions:
-            self._backlog.partitions[key].elected_us = traced.time_us
-            self._backlog.partitions[key].truncate(end)
-            self._backlog.partitions[key].commit(event.high_watermark, traced.time_us)
+            reader.truncate(key, log_end, now_us)
+        if (backlog := self._backlog.partitions.get(key)) is not None:
+            backlog.elected_us = now_us
+            backlog.truncate(log_end)
+            backlog.commit(event.high_watermark, now_us)
+        self._follow_new_partition(key, now_us, is_empty=not log_end)
+
+    def _follow_new_partition(self, key: TopicPartition, now_us: int, *, is_empty: bool) -> None:
+        """Let a partition's records wait for the readers of its topic, which may not have noticed that it was added."""
         for name, declared in self._declared.items():
             if declared.reads == key.topic and (declared.group or key.partition == declared.partition):
-                self._workloads[name].expect(key, 0, traced.time_us)
-        for group in self._subscribers.get(key.topic, ()) if not end else ():
+                self._workloads[name].expect(key, 0, now_us)
+        if not is_empty:
+            return
+        for group in self._subscribers.get(key.topic, ()):
             for reader in self._of_group(group).values():
-                if key not in reader.positions:  # an added partition, which the group may not have noticed
+                if key not in reader.positions:
                     self._unpositioned.add((group, key))
-                    reader.expect(key, 0, traced.time_us)
+                    reader.expect(key, 0, now_us)
 
     def _on_reset(self, traced: Traced, event: OffsetsReset) -> None:
+        """Move a group to the offset that an operator has set. Going back neither ends a stall nor backdates one."""
         key = partition_key(event.topic, event.partition)
         for reader in self._following(key, event.group):
-            if event.offset < reader.positions[key].offset:
-                since_us = reader.waiting_since_us(key, traced.time_us)
-                reader.positions[key].offset, reader.positions[key].finished = event.offset, set()
-                reader.positions[key].active_us = since_us or traced.time_us
+            position = reader.positions[key]
+            if event.offset < position.offset:
+                stalled_since_us = reader.waiting_since_us(key, traced.time_us)
+                position.offset, position.finished = event.offset, set()
+                position.active_us = stalled_since_us or traced.time_us
             else:
                 reader.skip_to(key, event.offset, traced.time_us)
 
     # --- built-in workloads -------------------------------------------------------------------------
 
     def _on_started(self, traced: Traced, event: waits.WorkloadStarted) -> None:
+        """Add a built-in consumer to its reader, with its settings and the partitions that it is going to read."""
         name, now_us = traced.node, traced.time_us
         if not event.reads:
             return
@@ -207,6 +222,7 @@ class ConsumerOutages:
                 self._expect_start(reader, key, is_earliest=setting.offset_reset == "earliest")
 
     def _expect_start(self, reader: Reader, key: TopicPartition, *, is_earliest: bool) -> None:
+        """Follow a partition from where a workload will start: its committed offset, or else one end of the log."""
         now_us, committed = self._state.now_us, self._committed(reader.name) if reader.kind == "group" else {}
         if key in reader.positions:
             return
@@ -219,6 +235,7 @@ class ConsumerOutages:
         return self._state.groups[group].committed if group in self._state.groups else {}
 
     def _on_ended(self, traced: Traced, event: waits.WorkloadEnded) -> None:
+        """Record a workload's exit. Only at the end of the run do records stop waiting for it."""
         if traced.node in self._running:
             self._running.remove(traced.node)
             reader = self._workloads[traced.node]
@@ -235,6 +252,7 @@ class ConsumerOutages:
                 reader.assign(key, traced.node, traced.time_us)
 
     def _on_copied(self, traced: Traced, event: groups.TxnOffsetResolved) -> None:
+        """Count the offsets that a `transact` workload commits as its progress. Its group has its name."""
         if event.is_commit and event.group in self._workloads:
             key = partition_key(event.topic, event.partition)
             self._workloads[event.group].finish(key, (event.offset - 1,), event.group, traced.time_us)
@@ -304,6 +322,7 @@ class ConsumerOutages:
                         reader.undecided_starts.add(key)
 
     def _start_at(self, group: str, key: TopicPartition, offset: int) -> None:
+        """Set a user's group's first offset in a partition, as a lookup or a fetch shows it, unless it has moved."""
         if (group, key) in self._unpositioned:
             for reader in self._following(key, group):
                 reader.undecided_starts.discard(key)
@@ -312,6 +331,7 @@ class ConsumerOutages:
                     reader.positions[key].delays.start_at(offset)
 
     def _on_fetched(self, fetch: Delivery) -> None:
+        """Count a fetch as progress of each group in which its client ID has the partition. Several are ambiguous."""
         key, now_us = fetch.partition, fetch.time_us
         candidates = self._groups_of.get((fetch.consumer.client_id, key), {})
         for group in candidates:
@@ -331,12 +351,12 @@ class ConsumerOutages:
         reader.finish(fetch.partition, fetch.offsets, "", fetch.time_us)
 
     def _on_polled(self, poll: Delivery) -> None:
+        """Count a poll as progress, and let its records wait for their processing."""
         consumer, stages = poll.consumer, self._of_consumer(poll.consumer)
         for reader in stages["polled"], stages["processed"]:
             reader.names |= consumer.names
-            reader.reads_committed |= (
-                not consumer.group
-            )  # its isolation level is unknown, so it may skip aborted records
+            if not consumer.group:  # its isolation level is unknown, so it may skip aborted records
+                reader.reads_committed = True
             reader.expect(poll.partition, poll.offsets[0], reader.began_us)
         stages["polled"].finish(poll.partition, poll.offsets, consumer.host, poll.time_us)
 
@@ -383,19 +403,23 @@ class ConsumerOutages:
         return 0 if wants_older_records else consumer.opened_us
 
     def _on_seek(self, traced: Traced, event: histories.SeekCalled) -> None:
-        """Records that the application skips no longer wait for it."""
+        """End the waits of the records that an application skips with a seek."""
         key, consumer = partition_key(event.topic, event.partition), self._clients.histories.instances.get(traced.node)
-        for reader in self._of_consumer(consumer).values() if consumer else ():
+        if consumer is None:
+            return
+        for reader in self._of_consumer(consumer).values():
             offset = reader.records(key).end_at(traced.time_us) if event.offset == histories.LATEST else event.offset
-            if key in reader.positions and offset >= reader.positions[key].offset:
-                reader.undecided_starts.discard(key)
-            if key in reader.positions and offset > reader.positions[key].offset:
+            position = reader.positions.get(key)
+            if position is None or offset < position.offset:
+                continue
+            reader.undecided_starts.discard(key)
+            if offset > position.offset:
                 reader.skip_to(key, offset, traced.time_us)
 
 
 def _lacks_reports(reader: Reader) -> bool:
     """Whether it counts processing, and records that it has processed may seem to wait forever."""
-    return reader.witness == "processed" and reader.has_unattributed_reports
+    return reader.stage == "processed" and reader.has_unattributed_reports
 
 
 def _may_have_received(stages: _Readers, report: Delivery) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.explanation import Explanation
@@ -17,6 +18,11 @@ _SAMPLES = 100
 """Lag is sampled this often in a run, and at the end of each outage."""
 
 
+class _LagSample(NamedTuple):
+    records: int
+    time_us: int
+
+
 def client_services(
     explanation: Explanation, outages: Sequence[Outage], delays: Sequence[Delay]
 ) -> Iterator[ClientService]:
@@ -28,6 +34,8 @@ def client_services(
         if producer.counts_records and producer.peak_us >= 0 and producer.name not in tracker.one_time_producers
     ]
     services += [_lag(explanation, reader) for reader in tracker.reads.readers() if reader.positions]
+
+    # A client is unaffected only if its records were prompt, it had no outage, and no broker rejected it.
     without_delay = {(delay.kind, delay.name) for delay in delays if _was_prompt(delay)}
     prompt = without_delay - {(outage.kind, outage.name) for outage in outages}
     rejected = explanation.rejected_clients()
@@ -41,11 +49,13 @@ def client_services(
 
 
 def _was_prompt(delay: Delay) -> bool:
+    """Whether a client's own times were measured, and no record of it was late, failed or is still pending."""
     is_measured = delay.longest_s is not None and delay.source != "brokers"
     return is_measured and not (delay.unusual_s or delay.failed or delay.pending)
 
 
 def _latency(explanation: Explanation, producer: ProducerWaits) -> ClientService:
+    """Return a producer's peak latency. It is degraded if that is well above the peak before the first fault."""
     before_us, slowest = producer.peak_before_us, producer.slowest
     before = None if before_us < 0 else before_us / 1000
     service = ClientService("producer", producer.name, "latency", "ms", before, producer.peak_us / 1000)
@@ -56,23 +66,32 @@ def _latency(explanation: Explanation, producer: ProducerWaits) -> ClientService
 
 
 def _lag(explanation: Explanation, reader: Reader) -> ClientService:
-    """The backlog of a first join is left out."""
+    """Return a reader's peak lag. It is degraded if that has multiplied, and its records had to wait."""
     fault_us = explanation.tracker.first_fault_us
     end_us = explanation.tracker.observed_until_us(reader, explanation.now_us)
-    began_us = max(
-        (position.times_us[0] for position in reader.positions.values() if position.times_us), default=end_us
-    )
-    began_us = min(began_us + OUTAGE_US, reader.began_us + STARTUP_US, end_us)
+    samples = _lag_samples(reader, end_us)
+    before_fault = (sample.records for sample in samples if fault_us is not None and sample.time_us < fault_us)
+    peak_before = max(before_fault, default=None)
+    peak = max((sample for sample in samples if sample.time_us >= (fault_us or 0)), default=_LagSample(0, end_us))
+    service = ClientService(reader.kind, reader.name, "lag", "records", peak_before, peak.records)
+
+    age_us = OUTAGE_US + reader.delay_us
+    had_old_records = any(reader.lag(key, peak.time_us, age_us) for key in reader.positions)
+    may_be_startup = fault_us is None and peak.time_us <= reader.began_us + STARTUP_US
+    has_multiplied = peak.records >= DEGRADED_FACTOR * (peak_before or samples[0].records)
+    if not had_old_records or may_be_startup or not has_multiplied:
+        return service
+    events = explanation.events_at_peak(Period(peak.time_us - age_us, peak.time_us), sorted(reader.names))
+    return replace(service, is_degraded=True, events=events)
+
+
+def _lag_samples(reader: Reader, end_us: int) -> list[_LagSample]:
+    """Return a reader's total lag at regular times and at the end of each stall, without that of its first join."""
+    first_moves_us = (position.times_us[0] for position in reader.positions.values() if position.times_us)
+    all_moving_us = max(first_moves_us, default=end_us)
+    began_us = min(all_moving_us + OUTAGE_US, reader.began_us + STARTUP_US, end_us)
     times_us = {began_us + (end_us - began_us) * index // _SAMPLES for index in range(_SAMPLES + 1)}
     times_us.update(stall.ended_us for stall in reader.stalls if stall.ended_us >= began_us)
-    lags = [(sum(reader.lag(key, time_us) for key in reader.positions), time_us) for time_us in sorted(times_us)]
-    before = max((lag for lag, time_us in lags if fault_us is not None and time_us < fault_us), default=None)
-    peak, peak_us = max(((lag, time_us) for lag, time_us in lags if time_us >= (fault_us or 0)), default=(0, end_us))
-    age_us = OUTAGE_US + reader.delay_us
-    has_waited = any(reader.lag(key, peak_us, age_us) for key in reader.positions)
-    is_settled = fault_us is not None or peak_us > reader.began_us + STARTUP_US
-    service = ClientService(reader.kind, reader.name, "lag", "records", before, peak)
-    if not (has_waited and is_settled and peak >= DEGRADED_FACTOR * (before or lags[0][0])):
-        return service
-    events = explanation.events_at_peak(Period(peak_us - age_us, peak_us), sorted(reader.names))
-    return replace(service, is_degraded=True, events=events)
+    return [
+        _LagSample(sum(reader.lag(key, time_us) for key in reader.positions), time_us) for time_us in sorted(times_us)
+    ]

@@ -36,6 +36,7 @@ class Lane:
         waited_s: list[float | None] = []
         failed: list[int] = []
         for column in range(columns):
+            # The cells from `first` up to `end` have their middles in this column.
             first, end = (ceil(edge * step_s / self.step_s - 0.5) for edge in (column, column + 1))
             if column == columns - 1:
                 end = max(end, ceil(length_s / self.step_s))

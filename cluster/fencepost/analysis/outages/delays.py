@@ -40,20 +40,19 @@ class _Measurement:
                 self._failures[send.producer.subject].append(send)
 
     def of_producer(self, instances: Sequence[ProducerWaits]) -> Delay:
-        """Brokers cannot tell a failed send from an attempt that is retried, so their counts of records are used."""
+        """Return the delay of a producer's sends."""
         name, source = instances[0].name, instances[0].client.source
         waiting = [producer.waiting(self._now_us) for producer in instances]
         waits = self._merged((producer.delays for producer in instances), waiting)
         failures = self._failures[name]
         failed, records = len(failures), sum(producer.records for producer in instances)
-        if source == "brokers":
+        if source == "brokers":  # they cannot tell a failed send from an attempt that is retried, so count records
             seen = self._tracker.state.observed[name]
             arrived = self._tracker.clients.requests.arrived[name]
             failed, records = max(0, seen.failed - seen.aborted + seen.unknown - arrived), seen.sent
         is_unacknowledged = any(producer.is_unacknowledged for producer in instances)
-        has_delay = waits.longest_us >= 0 and not (
-            is_unacknowledged and not any(producer.has_offsets for producer in instances)
-        )
+        never_waited_for_broker = is_unacknowledged and not any(producer.has_offsets for producer in instances)
+        has_delay = waits.longest_us >= 0 and not never_waited_for_broker
         is_unusual = has_delay and waits.longest_us >= max(producer.usual_us for producer in instances)
         # A send also lacks an offset if its library reports only errors, and instances may differ in their acks.
         has_only_acks_0 = is_unacknowledged and name not in self._tracker.clients.requests.awaiting_acks
@@ -75,12 +74,14 @@ class _Measurement:
         )
 
     def of_reader(self, instances: Sequence[Reader]) -> Delay:
+        """Return the delay of a group's or a consumer's records, including those that still wait."""
         tracker = self._tracker
         waiting = [tracker.waiting_for(reader, self._now_us) for reader in instances]
         waits = self._merged((reader.delays for reader in instances), waiting)
         pending = sum(records.count for records in waiting)
         finished = sum(position.delays.finished for reader in instances for position in reader.positions.values())
-        if waits.longest_us >= max(tracker.usual_us(reader) + tracker.startup_us(reader) for reader in instances):
+        explained_us = max(tracker.usual_us(reader) + tracker.startup_us(reader) for reader in instances)
+        if waits.longest_us >= explained_us:
             unusual_us = waits.longest_us
         else:  # the first join may have taken longer than a later outage
             stalls = (stall for reader in instances for stall in tracker.stalls(reader, self._now_us))
@@ -99,17 +100,15 @@ class _Measurement:
         )
 
     def _source(self, instances: Sequence[Reader]) -> Source:
+        """Return the weakest source behind a reader's delays: `brokers` if they timed either end of any wait."""
         tracker = self._tracker
         for reader in instances:
-            if (
-                reader.witness == "fetched"
-                or tracker.unrecorded_producers(reader)
-                or tracker.unlocated_producers(reader)
-            ):
+            if reader.stage == "fetched" or tracker.unrecorded_producers(reader) or tracker.unlocated_producers(reader):
                 return "brokers"
         return "workload" if instances[0].is_built_in else "history"
 
     def _merged(self, finished: Iterable[WaitTimes], waiting: Sequence[Waiting]) -> WaitTimes:
+        """Return the finished waits of some instances together with those in progress."""
         waits = WaitTimes.merged(self._origin_us, finished)
         for records in waiting:
             if records.longest_us > 0:
@@ -117,13 +116,15 @@ class _Measurement:
         return waits
 
     def _errors(self, failures: Sequence[Send]) -> tuple[SendErrors, ...]:
-        times_us: defaultdict[str, list[int]] = defaultdict(list)
+        """Return the count and the first and last time of each error, the most frequent first."""
+        times_s: defaultdict[str, list[float]] = defaultdict(list)
         for send in failures:
-            times_us[send.error].append(send.ended_us - self._origin_us)
-        errors = (SendErrors(error, len(at), _seconds(at[0]), _seconds(at[-1])) for error, at in times_us.items())
+            times_s[send.error].append(_seconds(send.ended_us - self._origin_us))
+        errors = (SendErrors(error, len(times), times[0], times[-1]) for error, times in times_s.items())
         return tuple(sorted(errors, key=lambda errors: -errors.count))
 
     def _lane(self, waits: WaitTimes, failures: Sequence[Send]) -> Lane:
+        """Return the age of the oldest waiting record, and the number of failed sends, in each cell of time."""
         step_us, ages_us = step_for(self._length_us), waits.ages_us(self._length_us)
         failed = [0] * len(ages_us)
         for send in failures:

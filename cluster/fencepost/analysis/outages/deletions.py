@@ -21,5 +21,8 @@ def until_deletion(periods: Iterable[Period]) -> list[Period]:
 
 
 def _ends_in_deletion(period: Period) -> bool:
-    """Every other reason for a partition's state names the nodes that are missing."""
-    return period.is_open and bool(period.reasons) and not period.reasons[-1][1].nodes
+    """Whether a period is still open because its topic is deleted. That is the only reason that names no node."""
+    if not period.is_open or not period.reasons:
+        return False
+    _, last_reason = period.reasons[-1]
+    return not last_reason.nodes

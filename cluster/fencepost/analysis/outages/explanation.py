@@ -139,6 +139,7 @@ class Explanation:
     # --- the cluster --------------------------------------------------------------------------------
 
     def _of_cluster(self) -> Iterator[Outage]:
+        """Yield the outages of partitions, the controllers and brokers. A broker that a step keeps down has none."""
         cluster, now_us = self.tracker.cluster, self.now_us
         periods: list[tuple[SubjectKind, TopicPartition | str, Problem, Period]] = []
         for key in cluster.unreadable:
@@ -187,6 +188,7 @@ class Explanation:
         return [*missing, "controllers"] if needs_controller and self._lacked_controller(period) else missing
 
     def _lacked_controller(self, period: Period) -> bool:
+        """Whether the quorum had no active controller for at least a second of a period."""
         inactive = self.tracker.cluster.controllers.periods(self.now_us)
         return any(other.overlap_us(period) >= OUTAGE_US for other in inactive)
 
@@ -197,30 +199,38 @@ class Explanation:
 
     def _absent_brokers(self, period: Period, keys: Iterable[TopicPartition]) -> set[str]:
         """Return the brokers without which all of some partitions resumed their service during a period."""
-        resumed = [other.isr for key in keys for other in self._unwritable(key) if other.overlap_us(period) > 0]
-        is_known = bool(resumed) and all(resumed) and not self._lacked_controller(period)  # a broker may be a voter
-        return set(self.tracker.state.brokers).difference(*resumed) if is_known else set()
+        overlapping = (outage for key in keys for outage in self._unwritable(key) if outage.overlap_us(period) > 0)
+        isrs_at_resumption = [outage.isr for outage in overlapping]
+        if not isrs_at_resumption or not all(isrs_at_resumption):
+            return set()
+        if self._lacked_controller(period):  # a broker outside those ISRs may have been needed as a voter
+            return set()
+        return set(self.tracker.state.brokers).difference(*isrs_at_resumption)
 
     # --- clients ------------------------------------------------------------------------------------
 
     def _of_producer(self, producer: ProducerWaits, waits: Sequence[Period]) -> Outage:
+        """Return the outage for a producer's simultaneous waits, with the numbers of sends that waited and failed."""
         coordinator = self._coordinator(TRANSACTION_TOPIC, producer.transactional_id)
         outage = self._of_client("producer", producer.name, waits, sorted(producer.names), coordinator)
         records, failed = producer.sends_during(waits)
         return replace(outage, problem="unwritable", records=records, failed=failed)
 
     def _of_reader(self, reader: Reader, waits: Sequence[Period]) -> Outage:
-        period, keys, members = waits[0], self._partitions(waits), sorted(reader.names)
-        since_us = period.began_us - OUTAGE_US
-        related = [event for name in members for event in self._index.of_process(name, since_us, period.ended_us)]
+        """Return the outage for a reader's simultaneous stalls, with its members' events and its highest lag."""
+        longest, keys, members = waits[0], self._partitions(waits), sorted(reader.names)
+        since_us = longest.began_us - OUTAGE_US
+        related = [event for name in members for event in self._index.of_process(name, since_us, longest.ended_us)]
         if reader.kind == "group":
             related += self._membership(reader, waits)
         coordinator = self._coordinator(OFFSETS_TOPIC, reader.name if reader.kind == "group" else "")
-        first_and_last_end_us = min(wait.ended_us for wait in waits), period.ended_us
+        outage = self._of_client(reader.kind, reader.name, waits, members, coordinator, related=related)
+
+        # The lag peaks when the first partition resumes, or else when the longest stall ends.
+        possible_peaks_us = min(wait.ended_us for wait in waits), longest.ended_us
+        peak_lag = max(sum(reader.lag(key, time_us) for key in keys) for time_us in possible_peaks_us)
         return replace(
-            self._of_client(reader.kind, reader.name, waits, members, coordinator, related=related),
-            problem="stopped" if self._were_stopped(reader, period) else "stalled",
-            records=max(sum(reader.lag(key, end_us) for key in keys) for end_us in first_and_last_end_us),
+            outage, problem="stopped" if self._were_stopped(reader, longest) else "stalled", records=peak_lag
         )
 
     def _of_client(
@@ -233,6 +243,10 @@ class Explanation:
         *,
         related: Sequence[RelatedEvent] = (),
     ) -> Outage:
+        """Return a client's outage with its errors, and with the partitions and nodes that were out at the same time.
+
+        `names` are all names of the client. Its `coordinator` counts only if one of its errors is about that.
+        """
         period, keys = waits[0].until_resumed(), self._partitions(waits)
         since_us = period.began_us - OUTAGE_US  # its errors may begin before a record is due
         errors = [error for client in names for error in self._index.of_client(client, since_us, period.ended_us)]
@@ -240,9 +254,9 @@ class Explanation:
             keys += coordinator
         waited_for: list[str] = []
         for key in keys:
-            for _, other in self.problems_of(key):
-                if other.overlap_us(period) >= HANDOVER_US:
-                    waited_for += (str(key), *self._missing_nodes(other))
+            for _, partition_outage in self.problems_of(key):
+                if partition_outage.overlap_us(period) >= HANDOVER_US:
+                    waited_for += (str(key), *self._missing_nodes(partition_outage))
         return replace(
             self._outage(kind, name, waits, keys, [*related, *errors, *self._overloads.waits(names, period)]),
             harm=f"had an outage of {_length_text(waits[0])} in {_partitions_text(waits)}",
@@ -314,6 +328,7 @@ class Explanation:
         )
 
     def _events(self, related: Iterable[RelatedEvent]) -> tuple[OutageEvent, ...]:
+        """Return related events as a result lists them: in order, without repeats, and linked to their obstacles."""
         obstacle_indexes = {key: index for index, key in enumerate(self.obstacles)}
         return tuple(
             OutageEvent(
@@ -330,12 +345,14 @@ class Explanation:
 
 
 def _until(delay_us: int, change: str) -> str:
+    """Describe the end of an outage, `delay_us` after a change."""
     if delay_us < OUTAGE_US:
         return f"until {change}"
     return f"until {duration_text(delay_us / US_PER_SECOND)} after {change}"
 
 
 def _partitions_text(waits: Sequence[Period]) -> str:
+    """Name the partitions of some waits: up to two by name, and otherwise by their number or only their topics."""
     keys = sorted({wait.partition for wait in waits if wait.partition is not None})
     topics = listed(sorted({key.topic for key in keys if key.topic}) or ["its topics"])
     if not keys or any(key.partition < 0 for key in keys):
@@ -348,5 +365,11 @@ def _length_text(period: Period) -> str:
 
 
 def _rank(outage: Outage) -> tuple[int, float]:
-    of_cluster = 3 if outage.kind == "broker" else 2 if outage.is_internal else 1
-    return 0 if outage.kind in CLIENT_KINDS else of_cluster, -outage.duration_s
+    """Return a sort key: clients, then topics and controllers, internal topics, and brokers. The longest is first."""
+    if outage.kind in CLIENT_KINDS:
+        category = 0
+    elif outage.kind == "broker":
+        category = 3
+    else:
+        category = 2 if outage.is_internal else 1
+    return category, -outage.duration_s

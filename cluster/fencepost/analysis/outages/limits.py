@@ -71,10 +71,12 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int) -> 
 
 
 def _subjects(tracker: OutageTracker, kind: str, name: str) -> tuple[list[ProducerWaits], list[Reader]]:
+    """Return the producers and the readers that a client's or a group's name means."""
     return tracker.sends.named(name) if kind == "client" else [], tracker.reads.named(kind, name)
 
 
 def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
+    """Return the longest outage of a client or a group, with the first reason why it may have been longer."""
     producers, readers = _subjects(tracker, kind, name)
     periods = [period for producer in producers for period in producer.periods(now_us)]
     periods += [period for reader in readers for period in tracker.stalls(reader, now_us)]
@@ -92,9 +94,10 @@ def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int)
 
 
 def _longest_of(periods: Sequence[Period], uncertainty: str) -> Longest:
+    """Return the longest outage among some periods. One that has not ended may still become the longest."""
     length_us = max((period.length_us for period in periods if period.length_us >= OUTAGE_US), default=0)
-    if any(period.is_open for period in periods):
-        return Longest(length_us, uncertainty or "an outage had not ended", is_open=not uncertainty)
+    if not uncertainty and any(period.is_open for period in periods):
+        return Longest(length_us, "an outage had not ended", is_open=True)
     return Longest(length_us, uncertainty)
 
 
@@ -158,7 +161,8 @@ def _with_late_reports(longest: Longest, name: str, producers: Sequence[Producer
 def _outage_caveat(
     tracker: OutageTracker, name: str, producers: Sequence[ProducerWaits], readers: Sequence[Reader]
 ) -> str:
-    if any(reader.witness != "processed" for reader in readers):
+    """Return what a client's measured outages leave out, or an empty string. That does not change the verdict."""
+    if any(reader.stage != "processed" for reader in readers):
         return f"{name} reports no processing, so receiving a record counts as progress"
     if not readers and any(producer.topic and producer.name in tracker.faulted_clients for producer in producers):
         return f"{name} sent nothing while a step kept it from running, so that time does not count"
@@ -166,9 +170,10 @@ def _outage_caveat(
 
 
 def _delay_caveat(tracker: OutageTracker, name: str, readers: Sequence[Reader]) -> str:
+    """Return what a client's measured delays leave out, or an empty string. That does not change the verdict."""
     if unrecorded := [producer for reader in readers for producer in tracker.unrecorded_producers(reader)]:
         return f"{shown(unrecorded[0].name)} has no history, so its records count from their arrival at a broker"
-    if any(reader.witness != "processed" for reader in readers):
+    if any(reader.stage != "processed" for reader in readers):
         return f"{name} reports no processing, so a record's wait ends when it is received"
     return ""
 

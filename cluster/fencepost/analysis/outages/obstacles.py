@@ -69,13 +69,14 @@ def _without_coordinator(trace: Sequence[Traced], since_us: int) -> list[str]:
 
 
 def _summarize(events: Iterable[Traced], since_us: int, start_us: int) -> list[tuple[str, str]]:
+    """Return the text of each obstacle, with a sentence that adds how often and from when it happened."""
     times_us: dict[str, list[int]] = {}
     for traced in events:
         if traced.time_us >= since_us and (text := obstacle_of(traced)):
             times_us.setdefault(text, []).append(traced.time_us)
     sentences = []
     for text, times in times_us.items():
-        how_often = f"{len(times):,} times from" if times[1:] else "at"
+        how_often = f"{len(times):,} times from" if len(times) > 1 else "at"
         sentences.append((text, f"{text} ({how_often} {(times[0] - start_us) / US_PER_SECOND:.1f}s)"))
     return sentences
 

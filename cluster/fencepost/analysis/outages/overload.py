@@ -58,6 +58,7 @@ class Overloads:
 
 
 def _samples(trace: Sequence[Traced]) -> Iterator[tuple[str, _Sample]]:
+    """Yield each peer's waits, with the load that their broker measured last. A pause of the broker does not count."""
     loads: dict[str, LoadMeasured] = {}
     for traced in select(trace, LoadMeasured, CapacityAwaited):
         match event := traced.event:
@@ -70,6 +71,7 @@ def _samples(trace: Sequence[Traced]) -> Iterator[tuple[str, _Sample]]:
 
 
 def _text(subject: str, samples: Sequence[_Sample], waited_us: int) -> str:
+    """Describe a client's total wait for one resource of a broker, with that resource's peak load."""
     loads, resource = [sample.load for sample in samples], samples[0].resource
     start = f"{subject} waits {duration_text(waited_us / US_PER_SECOND)} for {samples[0].broker}'s"
     busy = max(busy_percent(load, resource) for load in loads)

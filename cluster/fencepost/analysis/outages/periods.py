@@ -91,16 +91,16 @@ def simultaneous(periods: Iterable[Period]) -> list[list[Period]]:
 
     A union would turn short waits that follow each other into one long outage, which no record went through.
     """
-    groups: list[list[Period]] = []
-    starts: list[int] = []
+    groups: list[list[Period]] = []  # in the order in which their longest periods began
+    starts_us: list[int] = []
     for period in sorted(periods, key=lambda period: -period.length_us):
-        index = bisect_right(starts, period.began_us)
-        neighbors = groups[max(0, index - 1) : index + 1]
-        if group := next(
-            (neighbor for neighbor in neighbors if 2 * neighbor[0].overlap_us(period) >= period.length_us), None
-        ):
-            group.append(period)
+        index = bisect_right(starts_us, period.began_us)
+        for neighbor in groups[max(0, index - 1) : index + 1]:
+            covers_half = 2 * neighbor[0].overlap_us(period) >= period.length_us
+            if covers_half:
+                neighbor.append(period)
+                break
         else:
             groups.insert(index, [period])
-            starts.insert(index, period.began_us)
+            starts_us.insert(index, period.began_us)
     return groups

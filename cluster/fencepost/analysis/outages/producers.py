@@ -69,6 +69,7 @@ class ProducerWaits:
         """With acks=0, a send succeeds even if it never reaches a broker."""
         self.has_failed_last = False
         self.shortest_us = OUTAGE_US
+        """The shortest wait that is an outage."""
         self.topic = ""
         """That of a workload."""
         self.partitions: defaultdict[TopicPartition, PartitionWrites] = defaultdict(PartitionWrites)
@@ -86,6 +87,7 @@ class ProducerWaits:
         """By topic: the records that had no outcome when the run or their process ended."""
         self._unreported_us = 0
         self._failing: dict[TopicPartition, Period] = {}
+        """For each partition whose latest sends have failed: the period from the first of those to the last."""
 
     @property
     def counts_records(self) -> bool:
@@ -128,32 +130,41 @@ class ProducerWaits:
 
     def ended(self, send: Send) -> None:
         """Measure a send that has its outcome."""
-        now_us = send.ended_us - send.late_us
         if send.producer.client_id:  # a history may not have stated it
             self.names.add(send.producer.client_id)
         if send.partition is NO_TOPIC:
             self._end_other_call(send)
             return
+        now_us = send.ended_us - send.late_us
         self._ended_records += send.count
         if send.late_us and send.batch is None:
             self._unreported_us = max(self._unreported_us, send.late_us)
-        if send.outcome == "acknowledged" or send.is_aborted_on_purpose:
-            if send.offset >= 0 or send.error:
-                self.delays.add(send.called_us, now_us)
-                self.has_offsets = True
-            else:
-                self.is_unacknowledged = True
-            self._acknowledged(send.partition, now_us if send.waiting_us is None else send.waiting_us, now_us)
+        if send.outcome != "acknowledged" and not send.is_aborted_on_purpose:
+            self._ended_without_acknowledgement(send, now_us)
             return
+        has_waited_for_broker = send.offset >= 0 or send.error  # with acks=0, a send has neither
+        if has_waited_for_broker:
+            self.delays.add(send.called_us, now_us)
+            self.has_offsets = True
+        else:
+            self.is_unacknowledged = True
+        self._acknowledged(send.partition, now_us if send.waiting_us is None else send.waiting_us, now_us)
+
+    def _ended_without_acknowledgement(self, send: Send, now_us: int) -> None:
+        """Measure a send that failed, or that the end of the run cut off.
+
+        Both have waited, but only one is an error.
+        """
         self.delays.add(send.called_us, now_us)
         if send.is_cut_off:
             self._add_unanswered(send, now_us)
-        if send.waiting_us is not None:
-            is_for_metadata = send.stage == "blocked"
-            key = partition_key(send.partition.topic, ANY_PARTITION) if is_for_metadata else send.partition
-            self._failed(key, send.waiting_us, now_us)
-            if not send.is_cut_off:
-                insort(self.partitions[key].failures, Failure(send.waiting_us, now_us, send.is_rejected), key=_ended_us)
+        if send.waiting_us is None:
+            return
+        is_for_metadata = send.stage == "blocked"
+        key = partition_key(send.partition.topic, ANY_PARTITION) if is_for_metadata else send.partition
+        self._failed(key, send.waiting_us, now_us)
+        if not send.is_cut_off:
+            insort(self.partitions[key].failures, Failure(send.waiting_us, now_us, send.is_rejected), key=_ended_us)
 
     def withdrawn(self, send: Send) -> None:
         """Forget a failure that turned out to be back pressure. The wait for its partition continues."""
@@ -176,17 +187,10 @@ class ProducerWaits:
         """End the current waits, because the process no longer runs. Closing a producer fails its pending sends."""
         self._unreported_us = self.unreported_us(interruption.time_us)
         now_us = self.client.known_until_us(interruption.time_us)
-        for send in interruption.sends if interruption.cause != "paused" else ():
-            if send.partition is not NO_TOPIC:
-                self.delays.add(send.called_us, max(now_us, send.called_us))
-                self._ended_records += send.count
-                self._add_unanswered(send, max(now_us, send.called_us))
-        if interruption.cause == "closed":
-            for send in interruption.sends:
-                if send.count and send.waiting_us is not None:
-                    failure = Failure(send.waiting_us, max(now_us, send.waiting_us), is_rejected=False)
-                    self._failed(send.partition, failure.called_us, failure.ended_us)
-                    insort(self.partitions[send.partition].failures, failure, key=_ended_us)
+        if interruption.cause != "paused":  # a paused client gets its outcomes later
+            self._abandon(interruption.sends, now_us)
+        if interruption.cause == "closed":  # the application runs on, so its outage lasts until a successor succeeds
+            self._fail(interruption.sends, now_us)
             return
         has_recovered = interruption.cause == "finished" and bool(interruption.sends)
         for wait in self.current(now_us):
@@ -194,6 +198,23 @@ class ProducerWaits:
                 outage = replace(wait, is_open=is_at_end and not has_recovered, is_interrupted=not is_at_end)
                 self.partitions[wait.partition].outages.append(outage)
         self._failing.clear()
+
+    def _abandon(self, sends: Sequence[Send], now_us: int) -> None:
+        """Count the delays of pending sends until now, and keep them as records that never got an outcome."""
+        for send in sends:
+            if send.partition is not NO_TOPIC:
+                ended_us = max(now_us, send.called_us)
+                self.delays.add(send.called_us, ended_us)
+                self._ended_records += send.count
+                self._add_unanswered(send, ended_us)
+
+    def _fail(self, sends: Sequence[Send], now_us: int) -> None:
+        """Count the pending sends that were waiting for a broker as failures."""
+        for send in sends:
+            if send.count and send.waiting_us is not None:
+                failure = Failure(send.waiting_us, max(now_us, send.waiting_us), is_rejected=False)
+                self._failed(send.partition, failure.called_us, failure.ended_us)
+                insort(self.partitions[send.partition].failures, failure, key=_ended_us)
 
     def waiting(self, now_us: int, topics: Container[str] | None = None) -> Waiting:
         """Return the records without an outcome, or only those for some topics."""
@@ -219,7 +240,7 @@ class ProducerWaits:
     def current(self, now_us: int) -> list[Period]:
         """Return the waits in progress, however short."""
         now_us = self.client.known_until_us(now_us)
-        oldest_us: dict[TopicPartition, int] = {}
+        oldest_us: dict[TopicPartition, int] = {}  # since when the oldest pending send to each partition has waited
         for send in self.client.pending.values():
             if send.waiting_us is not None and send.waiting_us < oldest_us.get(send.partition, now_us + 1):
                 oldest_us[send.partition] = send.waiting_us
@@ -227,9 +248,9 @@ class ProducerWaits:
         for key, called_us in oldest_us.items():
             failing = waits.get(key)
             if failing is None:
-                waits[key] = Period(max(called_us, self.partitions[key].acked_us), now_us, True, key)
+                waits[key] = Period(max(called_us, self.partitions[key].acked_us), now_us, is_open=True, partition=key)
             elif self._continues(failing, called_us, now_us):
-                waits[key] = Period(failing.began_us, now_us, True, key)
+                waits[key] = Period(failing.began_us, now_us, is_open=True, partition=key)
         return list(waits.values())
 
     def periods(self, now_us: int) -> list[Period]:
@@ -240,17 +261,20 @@ class ProducerWaits:
         ]
 
     def without_rejections(self, now_us: int) -> Iterator[Period]:
-        """Yield the parts of its outages that are not due to a record's content or to an ACL."""
+        """Yield the parts of its outages that are not due to a record's content or to an ACL.
+
+        Each rejected send cuts out the time from the previous failure to its own.
+        """
         for outage in self.periods(now_us):
             assert outage.partition is not None
-            began_us = failed_us = outage.began_us
+            part_began_us = previous_failure_us = outage.began_us
             parts = []
             for failure in self.partitions[outage.partition].failures_in(outage):
                 if failure.is_rejected:
-                    parts.append(replace(outage, began_us=began_us, ended_us=failed_us, is_open=False))
-                    began_us = failure.ended_us
-                failed_us = failure.ended_us
-            parts.append(replace(outage, began_us=began_us))
+                    parts.append(replace(outage, began_us=part_began_us, ended_us=previous_failure_us, is_open=False))
+                    part_began_us = failure.ended_us
+                previous_failure_us = failure.ended_us
+            parts.append(replace(outage, began_us=part_began_us))
             yield from (part for part in parts if part.length_us >= self.shortest_us)
 
     def was_served_during(self, outage: Period) -> bool:
@@ -269,8 +293,10 @@ class ProducerWaits:
 
     def sends_during(self, outages: Sequence[Period]) -> tuple[int, int]:
         """Return how many sends waited in some outages, and how many of those failed."""
+        if not self.counts_records or self.transactional_id:  # it is not known how long each record waited
+            return 0, 0
         waited = failed = 0
-        for outage in outages if self.counts_records and not self.transactional_id else ():
+        for outage in outages:
             assert outage.partition is not None
             writes = self.partitions[outage.partition]
             failed += len(writes.failures_in(outage))
@@ -278,6 +304,7 @@ class ProducerWaits:
         return waited + failed, failed
 
     def _pending_calls_us(self, outage: Period) -> list[int]:
+        """Return since when each send has waited that began during an outage, and is still pending in its partition."""
         sends = (send for send in self.client.pending.values() if send.partition == outage.partition)
         calls_us = (send.waiting_us for send in sends if send.waiting_us is not None)
         return [called_us for called_us in calls_us if outage.began_us <= called_us < outage.ended_us]
@@ -292,16 +319,18 @@ class ProducerWaits:
         return called_us <= failing.ended_us or now_us - called_us >= self.shortest_us
 
     def _acknowledged(self, key: TopicPartition, called_us: int, now_us: int) -> None:
+        """Record a success. It is an outage if it was slow, and it ends the runs of failures that it disproves."""
         writes = self.partitions[key]
         began_us = max(called_us, writes.acked_us)
         if self._failing:
+            # It also shows that the topic's metadata is known, and that the producer has started.
             for failed_key in (key, partition_key(key.topic, ANY_PARTITION), NO_TOPIC):
                 if (failing := self._failing.pop(failed_key, None)) is not None:
                     if self._continues(failing, called_us, now_us):
                         began_us = min(began_us, failing.began_us)
-                    self._add(failed_key, failing.began_us, failing.ended_us, resumed_us=now_us)
+                    self._add_outage(failed_key, failing.began_us, failing.ended_us, resumed_us=now_us)
         if now_us - began_us >= self.shortest_us:
-            self._add(key, began_us, now_us)
+            self._add_outage(key, began_us, now_us)
         writes.acked_us, self.has_failed_last = now_us, False
         insort(writes.acked_calls_us, called_us)
         insort(self.acked_us, now_us)
@@ -309,6 +338,7 @@ class ProducerWaits:
             self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
 
     def _failed(self, key: TopicPartition, called_us: int, now_us: int) -> None:
+        """Begin or extend a partition's run of failures. It stays open until a send succeeds."""
         acked_us = self.partitions[key].acked_us
         began_us = self._failing[key].began_us if key in self._failing else max(called_us, acked_us)
         self._failing[key] = Period(began_us, now_us, is_open=True, partition=key)
@@ -317,14 +347,15 @@ class ProducerWaits:
             self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
 
     def _end_other_call(self, call: Send) -> None:
+        """Measure a call that has no record, such as the start of the producer."""
         called_us = call.ended_us if call.waiting_us is None else call.waiting_us
         if call.has_failed:
             self._failed(NO_TOPIC, called_us, call.ended_us)
         else:  # the application has got a usable producer
             failing = self._failing.pop(NO_TOPIC, None)
-            self._add(NO_TOPIC, called_us if failing is None else failing.began_us, call.ended_us)
+            self._add_outage(NO_TOPIC, called_us if failing is None else failing.began_us, call.ended_us)
 
-    def _add(self, key: TopicPartition, began_us: int, ended_us: int, *, resumed_us: int = 0) -> None:
+    def _add_outage(self, key: TopicPartition, began_us: int, ended_us: int, *, resumed_us: int = 0) -> None:
         if ended_us - began_us >= self.shortest_us:
             self.partitions[key].outages.append(Period(began_us, ended_us, partition=key, resumed_us=resumed_us))
 
@@ -357,6 +388,10 @@ class ProducerOutages:
         return [producer for producer in self.producers.values() if name in producer.names]
 
     def _waits(self, client: Client) -> ProducerWaits:
+        """Return a producer's waits.
+
+        A new instance continues those of one on its machine that has ended or given up.
+        """
         if client not in self._by_client:
             peers = self._by_machine[client.subject, client.host] if client.source == "history" else []
             waits = next((peer for peer in peers if peer.is_replaceable), None)

@@ -83,7 +83,7 @@ class ReadDelays:
     def lose(self, first: int, end: int, now_us: int) -> None:
         """End the waits of the readable records in a range of offsets, which a new leader lacks."""
         if self.has_start:
-            for passed in self._unfinished.within(first):
+            for passed in self._unfinished.within(first):  # those that it has passed, and then those ahead of it
                 self._add(self._backlog.sent.oldest_us(passed.start, passed.stop), now_us)
             self._add(self._backlog.sent.oldest_us(max(first, self._next), end), now_us)
 
@@ -104,7 +104,8 @@ class ReadDelays:
         if offset < self._start or index == len(self._ends):
             return None
         self._add(called_us, self._times_us[index])
-        return self._times_us[index - 1] if index else self._began_us, self._times_us[index]
+        previous_move_us = self._times_us[index - 1] if index else self._began_us
+        return previous_move_us, self._times_us[index]
 
     def pending(self, *, committed_only: bool, intact_from: int) -> tuple[int, int]:
         """Return how many records still wait, and since when the oldest has.
@@ -123,6 +124,7 @@ class ReadDelays:
         return sum(sent.count(*offsets) for offsets in ranges), max(oldest_us, self._began_us)
 
     def _finish_early(self) -> None:
+        """Finish, at their original times, the records that were reported before the trace had their appends."""
         if self._examined_end == self._backlog.sent.end:
             return
         self._examined_end = self._backlog.sent.end
@@ -139,10 +141,12 @@ class ReadDelays:
         self._add(sent_us, now_us)
 
     def _add(self, sent_us: int, now_us: int) -> None:
+        """Add a wait that ends now. It begins with the send, but not before the reader began."""
         if sent_us != NO_RECORD:
             self._waits.add(min(max(sent_us, self._began_us), now_us), now_us)
 
     def _advance(self, offset: int, now_us: int) -> None:
+        """Move the reader's furthest position, and remember when, so that `correct` can date its records."""
         self._next = offset
         self._ends.append(offset)
         self._times_us.append(now_us)

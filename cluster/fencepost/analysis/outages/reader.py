@@ -11,7 +11,7 @@ from array import array
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Sequence
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from msgspec import Struct, field
 
@@ -32,6 +32,13 @@ class Progress(Struct):
     ready_us: array[int] = field(default_factory=lambda: array("q"))
 
 
+class _Busy(NamedTuple):
+    """A partition's owner worked on other partitions at `work_us`, after this one had waited since `since_us`."""
+
+    since_us: int
+    work_us: int
+
+
 class Position(Struct):
     """A reader's state in one partition. It has not been stalled before `active_us`."""
 
@@ -45,8 +52,7 @@ class Position(Struct):
     fetched_us: int = 0
     """When a broker first sent the record at `offset`, if that was after `moved_us`."""
     examined_us: int = 0
-    busy: tuple[int, int] | None = None
-    """When the wait began that its owner's latest work on other partitions interrupted, and when that work began."""
+    busy: _Busy | None = None
     finished: set[int] = field(default_factory=set)
     """Kept only for readers that may finish records out of order."""
     times_us: array[int] = field(default_factory=lambda: array("q"))
@@ -58,7 +64,7 @@ class Reader:
     """A group, or a consumer without one."""
 
     def __init__(self, name: str, stage: DeliveryStage, backlog: Backlog, now_us: int, *, is_group: bool) -> None:
-        self.name, self.witness = name, stage
+        self.name, self.stage = name, stage
         """The stage of delivery that counts as its progress."""
         self.kind: Literal["group", "consumer"] = "group" if is_group else "consumer"
         self.began_us = now_us
@@ -102,7 +108,7 @@ class Reader:
 
     def assign(self, key: TopicPartition, member: str, now_us: int) -> None:
         """Record a partition's new owner."""
-        self.waiting_since_us(key, now_us)
+        self.waiting_since_us(key, now_us)  # apply the former owner's work on other partitions first
         self.assigned_us.setdefault(member, now_us)
         position = self.positions[key]
         position.owner, position.owners = member, tuple(dict.fromkeys((*position.owners, member)))
@@ -129,7 +135,8 @@ class Reader:
             if not position.delays.has_start:
                 position.delays.start_at(offsets[0])
             position.delays.finish_through(offset, now_us)
-        if offset in position.finished if self.is_unordered else offset < position.offset:
+        is_repeat = offset in position.finished if self.is_unordered else offset < position.offset
+        if is_repeat:  # that is no progress
             self.repeated_us.append(now_us)
             return
         if self.is_unordered:
@@ -174,27 +181,42 @@ class Reader:
         position.busy = None
 
     def waiting_since_us(self, key: TopicPartition, now_us: int) -> int | None:
-        """Return since when records of a partition have waited without progress, if any wait."""
+        """Return since when records of a partition have waited without progress, if any wait.
+
+        This also records the stalls that have ended because the partition's owner worked on other partitions.
+        """
         position = self.positions[key]
         ready_us = self.records(key).since_us(position.offset)
         since_us = position.active_us
-        if ready_us is None or ready_us > since_us:
+        if ready_us is None or ready_us > since_us:  # it had caught up, so the wait begins with the next send
             sent_us = self._backlog.partitions[key].oldest_sent_us(position.offset, committed_only=self.reads_committed)
             since_us = max(since_us, sent_us if ready_us is None else min(sent_us, ready_us))
         if ready_us is None:
             return None if since_us == NO_RECORD else since_us
-        queued_us = max(ready_us, position.moved_us, position.fetched_us) + 2 * self.delay_us
-        if (progress := self.progress.get(position.owner)) is not None:
-            first = bisect_right(progress.times_us, max(since_us, ready_us, position.examined_us))
-            for time_us, other_us in zip(progress.times_us[first:], progress.ready_us[first:], strict=True):
-                if other_us > queued_us:
-                    continue
-                if position.busy is None or time_us - since_us >= self.shortest_us:
-                    position.busy = self._stall_start_us(position, since_us), time_us
-                    self._add_stall(key, *position.busy, ready_us=ready_us)
-                since_us = position.active_us = time_us
+        since_us = self._after_other_work(key, since_us, ready_us)
         position.examined_us = now_us
         return self._stall_start_us(position, since_us) if now_us - since_us >= self.shortest_us else since_us
+
+    def _after_other_work(self, key: TopicPartition, since_us: int, ready_us: int) -> int:
+        """Return when a partition's owner last finished a record that was ahead in its queue, or else `since_us`.
+
+        Such work counts as activity in this partition too. A long pause before it is a stall.
+        """
+        position = self.positions[key]
+        progress = self.progress.get(position.owner)
+        if progress is None:
+            return since_us
+        queued_us = max(ready_us, position.moved_us, position.fetched_us) + 2 * self.delay_us
+        first = bisect_right(progress.times_us, max(since_us, ready_us, position.examined_us))
+        for work_us, other_ready_us in zip(progress.times_us[first:], progress.ready_us[first:], strict=True):
+            is_ahead_in_queue = other_ready_us <= queued_us
+            if not is_ahead_in_queue:
+                continue
+            if position.busy is None or work_us - since_us >= self.shortest_us:
+                position.busy = _Busy(self._stall_start_us(position, since_us), work_us)
+                self._add_stall(key, position.busy.since_us, work_us, ready_us=ready_us)
+            since_us = position.active_us = work_us
+        return since_us
 
     def ready_us(self, key: TopicPartition, now_us: int) -> int:
         """Return when the next record of a partition became ready, or the present if it is not."""
@@ -202,8 +224,12 @@ class Reader:
 
     @staticmethod
     def _stall_start_us(position: Position, idle_us: int) -> int:
-        """A moment of work on other partitions does not divide a stall."""
-        return position.busy[0] if position.busy and idle_us - position.busy[1] < OUTAGE_US else idle_us
+        """Return when a stall began whose owner has been idle since a time.
+
+        A moment of other work does not divide it.
+        """
+        busy = position.busy
+        return busy.since_us if busy is not None and idle_us - busy.work_us < OUTAGE_US else idle_us
 
     @property
     def shortest_us(self) -> int:
@@ -216,11 +242,13 @@ class Reader:
 
     def unread(self) -> list[TopicPartition]:
         """Return the assigned partitions that have records for it, and in which its position was never seen."""
-        return sorted(self.undecided_starts) + [
-            key
-            for key, since_us in self.wanted_us.items()
-            if key not in self.positions and any(ready_us > since_us for ready_us in self.records(key).times_us[-1:])
-        ]
+        unread = sorted(self.undecided_starts)
+        for key, wanted_us in self.wanted_us.items():
+            if key not in self.positions:
+                ready_times_us = self.records(key).times_us
+                if ready_times_us and ready_times_us[-1] > wanted_us:
+                    unread.append(key)
+        return unread
 
     def lag(self, key: TopicPartition, time_us: int, age_us: int = 0) -> int:
         """Return how many records of a partition had waited for at least `age_us`, just before a time."""

@@ -82,6 +82,7 @@ class EventIndex:
         return _between(self._groups[name], since_us, until_us)
 
     def _index_processes(self, trace: Sequence[Traced]) -> None:
+        """Index the faults, restarts and disk failures of each process, and the times at which it became healthy."""
         of_restarts = restarts.BrokerPhaseBegan, restarts.RegistrationRejected, restarts.GracePeriodExpired
         of_disks = events.DiskFailed, LogDirectoryChanged
         for traced in select(trace, events.NodeFaulted, ClientFaulted, events.NodeReady, *of_restarts, *of_disks):
@@ -95,7 +96,7 @@ class EventIndex:
                     continue
                 case events.NodeFaulted() | ClientFaulted() if event.state in ("started", "resumed"):
                     kind = "recovery"
-                    if event.state == "resumed" or name not in self._state.brokers:
+                    if event.state == "resumed" or name not in self._state.brokers:  # a broker must get ready first
                         self._healthy_us[name].append(traced.time_us)
                 case events.NodeFaulted(reason="") | ClientFaulted():
                     kind = "fault"
@@ -114,6 +115,7 @@ class EventIndex:
         return next((step.fired_us for step in stops if started_us <= step.fired_us <= exited_us), exited_us)
 
     def _index_errors(self, trace: Sequence[Traced]) -> None:
+        """Index every error that a client reported or was sent, by client. This only lists them, and counts no send."""
         reported = waits.WorkloadBlocked, waits.WorkloadFailed, histories.CallFailed, histories.CommitEnded
         outcomes = events.RecordFailed, events.RecordUnknown, histories.SendEnded
         failures = clients.RequestFailed, clients.LoginFailed, waits.ConnectionFailed
@@ -155,6 +157,7 @@ class EventIndex:
         return error._replace(text=text)
 
     def _index_rebalances(self, trace: Sequence[Traced]) -> None:
+        """Index when each group began to rebalance, and when it lost its last member."""
         latest: dict[str, groups.GroupStateChanged] = {}
         for traced in select(trace, groups.GroupStateChanged):
             event, before = traced.event, latest.get(traced.event.group)
@@ -168,10 +171,11 @@ class EventIndex:
             self._groups[event.group].append(RelatedEvent(traced.time_us, "cluster", f"{shown(event.group)} {text}"))
 
     def _index_expiries(self, trace: Sequence[Traced]) -> None:
-        members: dict[str, tuple[str, ...]] = {}
-        latest_membership: dict[str, tuple[str, str]] = {}
-        timeouts_ms: dict[str, int] = {}
-        killed: dict[tuple[str, str], tuple[str, int]] = {}
+        """Index when each group dropped a member whose process had been killed, and how long it had waited for that."""
+        members: dict[str, tuple[str, ...]] = {}  # by group
+        latest_membership: dict[str, tuple[str, str]] = {}  # by client: its group and member ID
+        timeouts_ms: dict[str, int] = {}  # by client
+        killed: dict[tuple[str, str], tuple[str, int]] = {}  # by group and member ID: the client, and when
         assignments = groups.GroupAssigned, groups.ConsumerAssigned, shares.ShareMemberAssigned
         for traced in select(trace, groups.GroupStateChanged, groups.JoinRequested, ClientFaulted, *assignments):
             match event := traced.event:
@@ -222,11 +226,11 @@ def collapsed(related: Iterable[RelatedEvent]) -> list[RelatedEvent]:
     """Sort events, and replace repeats with a count on the first."""
     by_text: dict[str, dict[tuple[int, int], RelatedEvent]] = {}
     for event in sorted(_merged(related), key=lambda event: (event.time_us, event.kind != "fault")):
+        # One event may be listed under several names. Only a client can get two equal ones at the same time.
         identity = event.time_us, id(event.source) if event.kind == "client" else 0
         by_text.setdefault(event.text, {})[identity] = event
-    return [
-        next(iter(repeats.values()))._replace(
-            text=text if len(repeats) == 1 else f"{text} ({len(repeats):,} times)", times=len(repeats)
-        )
-        for text, repeats in by_text.items()
-    ]
+    counted = []
+    for text, repeats in by_text.items():
+        first, times = next(iter(repeats.values())), len(repeats)
+        counted.append(first._replace(text=text if times == 1 else f"{text} ({times:,} times)", times=times))
+    return counted

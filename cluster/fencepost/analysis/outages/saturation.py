@@ -60,7 +60,10 @@ def load_at_healing(trace: Sequence[Traced], outages: Sequence[Outage], start_us
 
 
 def _saturated(trace: Sequence[Traced]) -> Iterator[Traced[CapacityAwaited]]:
-    """One request can fill a short interval, so those of less than half a second do not count."""
+    """Yield the intervals in which a client waited for a resource that was fully used.
+
+    One request can fill a short interval, so those of less than half a second do not count.
+    """
     loads: dict[str, LoadMeasured] = {}
     for traced in select(trace, LoadMeasured, CapacityAwaited):
         match event := traced.event:

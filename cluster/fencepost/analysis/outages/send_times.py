@@ -59,7 +59,8 @@ class SendTimes:
     def backdate(self, offset: int, called_us: int) -> bool:
         """Give a known record the time of its call. Return whether that is earlier."""
         index = offset - self._first
-        if 0 <= index < len(self._times_us) and called_us < self._times_us[index] != NO_RECORD:
+        known_us = self._times_us[index] if 0 <= index < len(self._times_us) else NO_RECORD
+        if known_us != NO_RECORD and called_us < known_us:
             self._times_us[index] = called_us
             return True
         return False

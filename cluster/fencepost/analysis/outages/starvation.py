@@ -36,11 +36,16 @@ def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: 
 def _gaps(
     calls_us: Sequence[int], moves_us: Sequence[Sequence[int]], since_us: int, until_us: int
 ) -> Iterator[tuple[int, int]]:
-    """Yield the time from each first call after a move of the reader until its next move."""
+    """Yield the periods from a send's call to the reader's next move. Further calls within a period begin none.
+
+    `moves_us` has, for each partition, the sorted times at which the reader advanced in it.
+    """
     index = 0
     while index < len(calls_us):
-        began_us = max(calls_us[index], since_us)
-        later_us = (times_us[at] for times_us in moves_us if (at := bisect_right(times_us, began_us)) < len(times_us))
-        ended_us = min([until_us, *later_us])
+        began_us, ended_us = max(calls_us[index], since_us), until_us
+        for times_us in moves_us:
+            next_move = bisect_right(times_us, began_us)
+            if next_move < len(times_us):
+                ended_us = min(ended_us, times_us[next_move])
         yield began_us, ended_us
         index = max(index + 1, bisect_right(calls_us, ended_us - 1))

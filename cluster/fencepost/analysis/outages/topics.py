@@ -41,17 +41,24 @@ def downtimes(explanation: Explanation, end_us: int) -> Iterator[tuple[str, Down
 
 
 def _downtime(explanation: Explanation, outages: Sequence[_OfPartition], end_us: int) -> Downtime:
-    periods, lingering, until_healed = [], [], False
+    """Return the time until `end_us` that some outages cover, and the part that came after their steps had ended."""
+    periods, after_steps, until_healed = [], [], False
     for period, key in outages:
         if min(period.ended_us, end_us) - period.began_us < HANDOVER_US:
             continue
         periods.append(period)
-        until_healed |= period.ended_us >= end_us or explanation.ending(period, [key])[0] != "itself"
-        ends_us = (None if step.is_instantaneous else step.ended_us for step in explanation.active_steps(period))
-        healed_us = max((ended_us or end_us for ended_us in ends_us), default=end_us)
-        lingering.append(Period(max(healed_us, period.began_us), period.ended_us))
-    return Downtime(_covered_us(periods, end_us), until_healed, _covered_us(lingering, end_us))
+        if period.ended_us >= end_us:
+            until_healed = True
+        else:
+            ending, _ = explanation.ending(period, [key])
+            until_healed |= ending != "itself"
+        # An instantaneous step, or one that is still active, counts as lasting to the end.
+        step_ends_us = (None if step.is_instantaneous else step.ended_us for step in explanation.active_steps(period))
+        healed_us = max((ended_us or end_us for ended_us in step_ends_us), default=end_us)
+        after_steps.append(Period(max(healed_us, period.began_us), period.ended_us))
+    return Downtime(_covered_us(periods, end_us), until_healed, _covered_us(after_steps, end_us))
 
 
 def _covered_us(periods: Iterable[Period], end_us: int) -> int:
+    """Return how much time before `end_us` lies in at least one of some periods."""
     return sum(max(0, min(period.ended_us, end_us) - period.began_us) for period in union(periods))

@@ -48,6 +48,7 @@ class OutageTracker:
         model.subscribe({WorkloadEnded.kind: self._on_workload_ended})
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        """Begin to measure when the fault phase begins, and record when each phase began."""
         if event.phase == "faults" and "faults" not in self.phases:
             self.cluster.refresh()
             self.backlog.add_existing()
@@ -63,6 +64,7 @@ class OutageTracker:
         self.sends.is_ending = self.reads.is_ending = "heal" in self.phases
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
+        """Note the clients that a step creates or stops. The first fault also ends the baseline of latencies."""
         if event.action == "produce":
             self.one_time_producers.add(base_step(event.step))
         elif event.action != "start" and kind_of(event.action).group == "process":
@@ -74,6 +76,7 @@ class OutageTracker:
                 producer.peak_before_us, producer.peak_us = producer.peak_us, -1
 
     def _on_workload(self, traced: Traced, event: WorkloadStarted) -> None:
+        """Record the delays that a workload's own settings cause in its topic, because those are no outage."""
         longest_us = max(event.transaction_us, self._transaction_us.get(event.writes, 0))
         self._transaction_us[event.writes] = min(longest_us, TRANSACTION_US_MAX)
         self._linger_us[event.writes] = max(event.send_delay_us, self._linger_us.get(event.writes, 0))
@@ -84,7 +87,10 @@ class OutageTracker:
     # --- outages ------------------------------------------------------------------------------------
 
     def is_of_experiment(self, period: Period) -> bool:
-        """The final healing may restart brokers. An outage of the cluster that it causes, and ends, is left out."""
+        """Whether an outage of the cluster counts.
+
+        One that the final healing causes by a restart, and ends, does not.
+        """
         return period.is_open or period.began_us < self.phases.get("heal", period.ended_us)
 
     def all_waits(self, now_us: int) -> dict[tuple[str, str], list[Period]]:
@@ -121,13 +127,15 @@ class OutageTracker:
                     yield producer, outage
 
     def stalls(self, reader: Reader, now_us: int) -> list[Period]:
-        """Return a reader's outages in each partition."""
+        """Return a reader's outages in each partition: its stalls, without the parts that are expected."""
         outages = []
         for whole in self._all_stalls(reader, now_us):
             stall = whole
+            # Records stop waiting when their owner exits at the end of the run.
             owner_exit_us = reader.finished_us.get(stall.clients[0], now_us) if stall.clients else now_us
             if owner_exit_us < stall.ended_us:
                 stall = replace(stall, ended_us=owner_exit_us, is_open=False)
+            # A new reader's wait for its start counts only from the first fault on.
             if self.is_starting(reader, stall):
                 stall = replace(stall, began_us=max(stall.began_us, self.first_fault_us or stall.ended_us))
             if stall.length_us >= reader.shortest_us + self._configured_delay_us(reader, stall):
@@ -135,6 +143,7 @@ class OutageTracker:
         return outages
 
     def _all_stalls(self, reader: Reader, now_us: int) -> list[Period]:
+        """Return a reader's past and current stalls, and its waits for failed sends, joined in each partition."""
         current = self._current_stalls(reader, now_us)  # this may add to `reader.stalls`
         starved = starved_periods(reader, self.sends.producers.values(), self.observed_until_us(reader, now_us), now_us)
         by_partition: defaultdict[TopicPartition | None, list[Period]] = defaultdict(list)
@@ -143,6 +152,7 @@ class OutageTracker:
         return [stall for stalls in by_partition.values() for stall in union(stalls)]
 
     def _current_stalls(self, reader: Reader, now_us: int) -> list[Period]:
+        """Return a stall for each partition in which records still wait for a reader."""
         end_us, is_open = self.observed_until_us(reader, now_us), reader.ended_us is None or reader.has_problem
         stalls = []
         for key, position in reader.positions.items():
@@ -158,8 +168,9 @@ class OutageTracker:
         assert stall.partition is not None
         linger_us = self._linger_us.get(stall.partition.topic, 0)
         transaction_us = self._transaction_us.get(stall.partition.topic, 0) if reader.reads_committed else 0
-        if not self.backlog.is_traced and transaction_us:
+        if not self.backlog.is_traced and transaction_us:  # nothing shows how long a transaction was open
             return linger_us + transaction_us
+        # The settings excuse only the time in which the record was not ready yet, or was behind a transaction.
         unready_us = max(0, stall.ready_us - stall.began_us)
         blocked = self.backlog.partitions[stall.partition].blocked.periods(stall.ended_us) if transaction_us else []
         blocked_us = sum(max(0, period.overlap_us(stall)) for period in blocked)
@@ -170,12 +181,16 @@ class OutageTracker:
 
         A member that joins a working group interrupts it, which is an outage like any other.
         """
-        working_us = min((progress.times_us[0] for progress in reader.progress.values()), default=period.ended_us)
-        return any(
-            period.began_us < max(working_us, reader.assigned_us.get(name, 0))
-            for name, started_us in reader.members.items()
-            if started_us <= working_us + OUTAGE_US and period.ended_us <= started_us + STARTUP_US
+        first_progress_us = min(
+            (progress.times_us[0] for progress in reader.progress.values()), default=period.ended_us
         )
+        for name, started_us in reader.members.items():
+            is_first_member = started_us <= first_progress_us + OUTAGE_US
+            is_within_startup = period.ended_us <= started_us + STARTUP_US
+            began_before_it_worked = period.began_us < max(first_progress_us, reader.assigned_us.get(name, 0))
+            if is_first_member and is_within_startup and began_before_it_worked:
+                return True
+        return False
 
     def observed_until_us(self, reader: Reader, now_us: int) -> int:
         """Return until when a reader was expected to work. A user's consumer need not outlast the fault phase."""
@@ -213,12 +228,18 @@ class OutageTracker:
         return reader.shortest_us + max(configured_us, default=0)
 
     def startup_us(self, reader: Reader) -> int:
-        """Return how long a new group waited for its first assignments before the first fault."""
+        """Return how long a new group waited for its first assignments before the first fault, at most STARTUP_US."""
+        if reader.kind != "group":
+            return 0
         first_members = [name for name, seen_us in reader.members.items() if seen_us <= reader.began_us + OUTAGE_US]
         assigned_us = [reader.assigned_us[name] for name in first_members if name in reader.assigned_us]
-        working_us = min((progress.times_us[0] for progress in reader.progress.values()), default=reader.began_us)
-        ready_us = min(max(assigned_us, default=working_us), self.first_fault_us or reader.began_us + STARTUP_US)
-        return min(max(0, ready_us - reader.began_us), STARTUP_US) if reader.kind == "group" else 0
+        first_progress_us = min(
+            (progress.times_us[0] for progress in reader.progress.values()), default=reader.began_us
+        )
+        started_us = max(assigned_us, default=first_progress_us)
+        if self.first_fault_us:
+            started_us = min(started_us, self.first_fault_us)
+        return min(max(0, started_us - reader.began_us), STARTUP_US)
 
     def unlocated_producers(self, reader: Reader) -> list[ProducerWaits]:
         """Return the recorded producers of a reader's topics that learn no offsets, as with acks=0.

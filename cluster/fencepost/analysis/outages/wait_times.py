@@ -27,9 +27,10 @@ class Waiting(Struct, frozen=True):
     """Whether one has waited longer than usual. On a busy cluster, some young record is always on its way."""
 
     def plus(self, count: int, since_us: int, until_us: int, usual_us: int) -> Waiting:
-        """Return these records together with some more."""
-        longest = max((self.longest_us, self.until_us), (until_us - since_us, until_us))
-        return Waiting(self.count + count, *longest, self.is_overdue or until_us - since_us >= usual_us)
+        """Return these records together with `count` more, whose oldest has waited from one time until another."""
+        waited_us = until_us - since_us
+        longest_us, longest_until_us = max((self.longest_us, self.until_us), (waited_us, until_us))
+        return Waiting(self.count + count, longest_us, longest_until_us, self.is_overdue or waited_us >= usual_us)
 
 
 def step_for(length_us: int) -> int:
@@ -65,6 +66,7 @@ class WaitTimes:
             self.longest_us, self.longest_end_us = ended_us - began_us, ended_us
 
     def _add(self, began_us: int, ended_us: int, length_us: int) -> None:
+        """Add a wait to the cell in which it ended. If that is beyond the last cell, widen all cells first."""
         index = (ended_us - self._origin_us) // self._step_us
         cell = self._cells.get(index)
         if cell is not None:
@@ -104,10 +106,11 @@ class WaitTimes:
         later_began_us: int | None = None  # the earliest start of the waits that end in later cells
         for index in reversed(range(length_us // self._step_us + 1)):
             cell, cell_end_us = self._cells.get(index), self._origin_us + (index + 1) * self._step_us
-            found = [] if cell is None else [cell.longest_us]
+            # The oldest record is one whose wait ended in this cell, or one that still waited at the cell's end.
+            candidates_us = [] if cell is None else [cell.longest_us]
             if later_began_us is not None and later_began_us < cell_end_us:
-                found.append(cell_end_us - later_began_us)
-            ages_us.append(max(found, default=None))
+                candidates_us.append(cell_end_us - later_began_us)
+            ages_us.append(max(candidates_us, default=None))
             if cell is not None and (later_began_us is None or cell.first_began_us < later_began_us):
                 later_began_us = cell.first_began_us
         return ages_us[::-1]
