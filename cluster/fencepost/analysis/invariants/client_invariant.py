@@ -29,6 +29,7 @@ class ClientInvariant(Invariant):
 
 
 def _violation(finding: Finding, mark_us: int) -> Violation:
+    """Convert a finding to a violation. `mark_us` is when the current test began."""
     end_offset = finding.offset + finding.count
     return Violation(
         time_us=finding.time_us,

@@ -132,34 +132,26 @@ def _unmatched_failure(evidence: Evidence) -> str:
 
 
 def _producers_without(evidence: Evidence, what: str, counts: Callable[[LedgerBatch], bool]) -> Iterator[str]:
-    """Describe the producers that have no batch for which `counts` is true.
+    """Describe the producers that have no batch for which `counts` is true. `what` is the word for such a batch.
 
     Instances may share a client ID, so a topic is covered only by a record in it or on the same connection. A
     connection that was open beside all those with a record belongs to another instance.
     """
-    ledger = evidence.ledger
-    attempts: defaultdict[tuple[str, str, str], set[ObservedConnection]] = defaultdict(set)
-    covered: set[tuple[str, str, str]] = set()
-    proven: set[ObservedConnection] = set()
-    for batch in evidence.observed:
-        key = batch.event.client, batch.connection.host, batch.event.topic
-        attempts[key].add(batch.connection)
-        if counts(batch):
-            covered.add(key)
-            proven.add(batch.connection)
-    for rejection in ledger.writes.rejections:
-        if rejection.arrived_us >= evidence.since_us and ledger.writes.is_observed(
-            rejection.event.client, rejection.event.topic
-        ):
-            attempts[rejection.event.client, rejection.connection.host, rejection.event.topic].add(rejection.connection)
+    attempts = _write_attempts(evidence)
+    batches = [batch for batch in evidence.observed if counts(batch)]
+    writers_with_record = {(batch.event.client, batch.connection.host, batch.event.topic) for batch in batches}
+    connections_with_record = {batch.connection for batch in batches}
+    names = evidence.ledger.connections.names
     for (client, host, topic), connections in attempts.items():
-        in_scope = any(
-            evidence.scope.includes(topic, ledger.connections.names(connection)) for connection in connections
-        )
-        if in_scope and (client, host, topic) not in covered and proven.isdisjoint(connections):
+        if not any(evidence.scope.includes(topic, names(connection)) for connection in connections):
+            continue
+        with_record = connections & connections_with_record
+        if (client, host, topic) not in writers_with_record and not with_record:
             yield f"no record that {shown(client)} sent to {shown(topic)} was {what}"
-        elif in_scope and _has_other_instance(connections - proven, connections & proven):
+        elif _has_other_instance(connections - with_record, with_record):
             yield f"no record that one instance of {shown(client)} sent to {shown(topic)} was {what}"
+
+    # A client that never got as far as a batch has no topic, so it concerns only a check of all topics.
     if not evidence.scope.topic:
         writers = {client for client, _, _ in attempts}
         waiting = _waiting_for_a_topic(evidence)
@@ -171,7 +163,21 @@ def _producers_without(evidence: Evidence, what: str, counts: Callable[[LedgerBa
         yield from _locked_out(evidence, writers, is_fatal)
 
 
+def _write_attempts(evidence: Evidence) -> dict[tuple[str, str, str], set[ObservedConnection]]:
+    """Return the connections over which users' clients tried to write, by client ID, host and topic."""
+    writes = evidence.ledger.writes
+    attempts: defaultdict[tuple[str, str, str], set[ObservedConnection]] = defaultdict(set)
+    for batch in evidence.observed:
+        attempts[batch.event.client, batch.connection.host, batch.event.topic].add(batch.connection)
+    for rejection in writes.rejections:
+        client, topic = rejection.event.client, rejection.event.topic
+        if rejection.arrived_us >= evidence.since_us and writes.is_observed(client, topic):
+            attempts[client, rejection.connection.host, topic].add(rejection.connection)
+    return attempts
+
+
 def _has_other_instance(candidates: set[ObservedConnection], known: set[ObservedConnection]) -> bool:
+    """Whether one of the `candidates` cannot belong to the same client as any of the `known` connections."""
     return bool(known) and any(all(candidate.is_other_instance(other) for other in known) for candidate in candidates)
 
 

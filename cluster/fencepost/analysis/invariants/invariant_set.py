@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.causes.anomaly_causes import Causes
@@ -32,6 +32,20 @@ from fencepost.base.trace.events import Traced
 from fencepost.base.trace.selection import Trace
 
 
+def _account_for_topics(
+    evidence: Evidence, versions: Mapping[str, KeyVersions], logs: LogAccounting
+) -> list[TopicRecords]:
+    """Return each topic's records by outcome, and add the findings about lost, duplicated and reordered ones."""
+    counts: Counts = defaultdict(Counter)
+    count_workloads(evidence, versions, counts)
+    logs.count(counts)
+    find_duplicates(evidence)
+    find_reordering(evidence)
+    for finding in evidence.findings.kept.get("duplicate", ()):
+        counts[finding.partition.topic]["duplicates"] += finding.count
+    return [TopicRecords(topic, **outcomes) for topic, outcomes in sorted(counts.items()) if outcomes.total()]
+
+
 class InvariantSet:
     """Holds the invariants by name. `model` passes them each event after it has applied that event to `state`."""
 
@@ -55,11 +69,11 @@ class InvariantSet:
 
     def add(self, invariant: Invariant) -> None:
         """Add an invariant, and replay the past events to it."""
-        then = ClusterState(setting=self.setting)
-        invariant.begin(self.setting, then)
+        past_state = ClusterState(setting=self.setting)
+        invariant.begin(self.setting, past_state)
         handlers = invariant.handlers
         if handlers:
-            replay = TraceModel(then, keeps_details=False, follows_reads=False)
+            replay = TraceModel(past_state, keeps_details=False, follows_reads=False)
             replay.subscribe(handlers)
             for traced in self.trace:
                 replay.apply(traced)
@@ -78,11 +92,10 @@ class InvariantSet:
 
     def at_end(self, evidence: Evidence, start_us: int = 0) -> None:
         """Account for every record, explain the anomalies, and finish every invariant. Times count from `start_us`."""
-        observed, findings = self.ledger.writes.observed(evidence.since_us), Findings()
-        evidence = replace(
-            evidence, trace=self.trace, setting=self.setting, findings=findings, ledger=self.ledger, observed=observed
-        )
-        evidence = with_client_activity(replace(evidence, records=stored_records(evidence)))
+        evidence = self._with_trace(evidence)
+        findings = evidence.findings
+
+        # Check the values that workloads sent and received. Where brokers are not traced, that is all the evidence.
         read_us = evidence.time_us if evidence.read_back else None
         is_traced = self.timeline.configs.is_traced or bool(self.ledger.writes.batches)
         operations = self._operations.finish()
@@ -90,30 +103,38 @@ class InvariantSet:
         self.operations = operations if history is None else history.history
         versions = self._versions(read_us) if history is None else history.versions
         losses = LossCauses(self.timeline, self.setting, start_us)
-        logs, traced = LogAccounting(evidence, versions, losses), Causes(evidence, versions, losses)
+        logs, traced_causes = LogAccounting(evidence, versions, losses), Causes(evidence, versions, losses)
         if history is None:
-            explain, reported = traced.explain, compare_reports(evidence, self.operations, versions, logs)
+            explain = traced_causes.explain
+            of_workloads = compare_reports(evidence, self.operations, versions, logs)
         else:
             explain = PolledCauses(evidence, history).explain
-            reported = history_findings(evidence, history, explain)
-        for finding in reported:
+            of_workloads = history_findings(evidence, history, explain)
+        for finding in of_workloads:
             findings.add(finding)
-        counts: Counts = defaultdict(Counter)
-        count_workloads(evidence, versions, counts)
-        logs.count(counts)
-        find_duplicates(evidence)
-        find_reordering(evidence)
-        for finding in findings.kept.get("duplicate", ()):
-            counts[finding.partition.topic]["duplicates"] += finding.count
+
+        # Give each record its outcome in its topic and for each group. This adds the other findings.
+        topics = _account_for_topics(evidence, versions, logs)
         consumption = account_for_groups(evidence) if history is None else account_for_workloads(evidence, history)
-        consumption += account_for_share_groups(evidence, traced.explain)
-        topics = [TopicRecords(topic, **outcomes) for topic, outcomes in sorted(counts.items()) if outcomes.total()]
+        consumption += account_for_share_groups(evidence, traced_causes.explain)
 
         self.summaries = summarize((finding, explain(finding)) for finding in findings.all())
         self.evidence = replace(evidence, topics=topics, groups=totals(consumption), consumption=consumption)
         for invariant in self.by_name.values():
             if invariant.can_finish(evidence):
                 invariant.at_end(self.evidence)
+
+    def _with_trace(self, evidence: Evidence) -> Evidence:
+        """Return the final state together with the trace, the ledger, and what each client did."""
+        evidence = replace(
+            evidence,
+            trace=self.trace,
+            setting=self.setting,
+            findings=Findings(),
+            ledger=self.ledger,
+            observed=self.ledger.writes.observed(evidence.since_us),
+        )
+        return with_client_activity(replace(evidence, records=stored_records(evidence)))
 
     def _versions(self, read_us: int | None) -> dict[str, KeyVersions]:
         """Index the values that workloads sent and received."""

@@ -67,6 +67,7 @@ def each(
 
 
 def _in_scope(evidence: Evidence) -> Iterable[LedgerBatch]:
+    """Return the batches of users' clients that the check's topic and client cover."""
     names = evidence.ledger.connections.names
     if not evidence.scope.fields:
         return evidence.observed
@@ -120,10 +121,13 @@ def _consumed(evidence: Evidence) -> Iterator[tuple[int, int]]:
 
 def spread(total: int, times_us: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
     """Distribute some records over the times and sizes of fetches. The last fetch takes those that remain."""
-    for time_us, count in times_us[:-1]:
-        yield time_us, min(count, total)
-        total -= min(count, total)
-    yield times_us[-1][0], total
+    *earlier, (last_us, _) = times_us
+    remaining = total
+    for time_us, size in earlier:
+        taken = min(size, remaining)
+        yield time_us, taken
+        remaining -= taken
+    yield last_us, remaining
 
 
 def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
@@ -148,11 +152,13 @@ def _fetched_by_consumers(evidence: Evidence) -> Observations:
 
 
 def _committed_reads(evidence: Evidence) -> Observations:
+    """Return the records that were fetched with read_committed. They prove nothing in a run without transactions."""
     has_transactions = any(select(evidence.trace, TransactionEnded, TransactionResolved))
     return _fetched(evidence, only_committed=True) if has_transactions or TRANSACTIONAL.count(evidence) else ()
 
 
 def _transactional(evidence: Evidence) -> Iterator[tuple[int, int]]:
+    """Yield the records that workloads and users' clients sent in transactions."""
     for traced in _reports(evidence, RecordSent):
         if evidence.setting.client(traced.node).transactional:
             yield traced.time_us, 1
@@ -160,6 +166,7 @@ def _transactional(evidence: Evidence) -> Iterator[tuple[int, int]]:
 
 
 def _replicated(evidence: Evidence) -> Iterator[tuple[int, int]]:
+    """Yield the number of replicas of each partition whose logs have any batch."""
     for replicas in evidence.replicas.values():
         yield 0, sum(len(replica.batches) > 0 for replica in replicas.values())
 

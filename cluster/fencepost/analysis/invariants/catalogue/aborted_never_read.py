@@ -45,7 +45,8 @@ def _reported_reads(evidence: Evidence) -> Observations:
                 yield traced.time_us, 1
     for part in _user_groups(evidence):
         if _reports_processing(part):
-            yield part.times_us[-1][0], part.done + part.records.aborted
+            last_delivery_us, _ = part.times_us[-1]
+            yield last_delivery_us, part.done + part.records.aborted
 
 
 def _user_groups(evidence: Evidence) -> list[Consumption]:

@@ -52,6 +52,7 @@ class AcksAllMeansCommitted(Invariant):
     def _check(
         self, traced: Traced, event: ProduceCompleted | RecordAcknowledged, client: str, offset: int, value: str
     ) -> None:
+        """Report an acknowledged offset that no leader's high watermark has passed yet."""
         end = self._highest[event.topic, event.partition]
         if offset >= end:
             where = TopicPartition(event.topic, event.partition)

@@ -61,10 +61,11 @@ class CommitsFencedByGeneration(Invariant):
             self._requested.pop(traced.node, None)
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted) -> None:
+        """Report an accepted commit whose generation was not the group's when any request for it arrived."""
         commit_key = (event.group, event.topic, event.partition, event.offset)
-        known = self._requested.get(traced.node, {}).pop(commit_key, None)
-        if known is not None and event.generation not in known:
+        generations_at_arrival = self._requested.get(traced.node, {}).pop(commit_key, None)
+        if generations_at_arrival is not None and event.generation not in generations_at_arrival:
             where = TopicPartition(event.topic, event.partition)
-            present = ", ".join(str(generation) for generation in known)
+            present = ", ".join(str(generation) for generation in generations_at_arrival)
             message = f"{event.group} accepts offset {event.offset} from generation {event.generation} in {present}"
             self.violated(Violation(traced.time_us, message, where, event.offset))

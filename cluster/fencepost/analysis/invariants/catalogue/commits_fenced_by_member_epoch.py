@@ -39,6 +39,7 @@ def _commit_of(event: OffsetCommitAsked | OffsetCommitted) -> _Commit:
 
 
 def _commits_of_members(evidence: Evidence) -> Iterator[tuple[int, int]]:
+    """Yield the commit requests of KIP-848 members, which are the evidence for this invariant."""
     members = set()
     for traced in select(evidence.trace, MemberEpochChanged, OffsetCommitAsked):
         if isinstance(event := traced.event, MemberEpochChanged):
@@ -54,7 +55,9 @@ class _CoordinatorEpochs(Struct):
     assignments: dict[tuple[str, str], list[ConsumerAssigned]] = field(default_factory=dict)
     """What each member of each group was sent, in order. Kept only for a coordinator that accepts earlier epochs."""
     valid: Counter[_Commit] = field(default_factory=Counter)
+    """The requests that may succeed, and have no response yet."""
     fenced: dict[_Commit, None] = field(default_factory=dict)
+    """The requests that must be rejected."""
 
 
 def _may_have_owned(known: _CoordinatorEpochs, commit: OffsetCommitAsked, epoch: int) -> bool:
@@ -116,28 +119,34 @@ class CommitsFencedByMemberEpoch(Invariant):
             if event.leader:  # its members continue in a classic group
                 known.epochs.pop(event.group, None)
         elif isinstance(event, OffsetCommitAsked):
-            epoch = known.epochs.get(event.group, {}).get(event.member, event.generation)
-            may_be_earlier = self._accepts_earlier_epochs(traced.node)
-            is_tolerated = may_be_earlier and epoch is not None and _may_have_owned(known, event, epoch)
-            if event.generation >= 0 and event.generation != epoch and not is_tolerated:
-                known.fenced[_commit_of(event)] = None
-            else:
-                known.valid[_commit_of(event)] += 1
+            self._on_requested(traced, event, known)
         elif isinstance(event, OffsetCommitted):
             self._on_committed(traced, event, known)
         else:  # its log may lack some of its in-memory state
             del self._coordinators[traced.node]
+
+    def _on_requested(self, traced: Traced, event: OffsetCommitAsked, known: _CoordinatorEpochs) -> None:
+        """Classify a commit request by its member's epoch at this moment. The request has that in `generation`."""
+        current_epoch = known.epochs.get(event.group, {}).get(event.member, event.generation)
+        is_stale = event.generation >= 0 and event.generation != current_epoch
+        may_be_earlier = self._accepts_earlier_epochs(traced.node)
+        is_tolerated = may_be_earlier and current_epoch is not None and _may_have_owned(known, event, current_epoch)
+        if is_stale and not is_tolerated:
+            known.fenced[_commit_of(event)] = None
+        else:
+            known.valid[_commit_of(event)] += 1
 
     def _accepts_earlier_epochs(self, node: str) -> bool:
         configs = self.model.node(node).static_configs or {}
         return is_at_least(configs.get(VERSION_CONFIG) or DEFAULT_VERSION, "4.3")
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted, known: _CoordinatorEpochs) -> None:
+        """Match a successful commit with a valid request. Report it if only a fenced one can explain it."""
         commit = _commit_of(event)
-        pending = known.valid.pop(commit, 0)
-        if pending > 1:
-            known.valid[commit] = pending - 1
-        elif not pending and commit in known.fenced:
+        valid_requests = known.valid.pop(commit, 0)
+        if valid_requests > 1:
+            known.valid[commit] = valid_requests - 1
+        elif not valid_requests and commit in known.fenced:
             message = f"{event.group} accepts offset {event.offset} from {event.client} in old epoch {event.generation}"
             partition = TopicPartition(event.topic, event.partition)
             self.violated(Violation(traced.time_us, message, partition, event.offset))

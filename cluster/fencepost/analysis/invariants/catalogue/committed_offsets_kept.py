@@ -84,9 +84,9 @@ class CommittedOffsetsKept(Invariant):
         """Track commit requests and acknowledgements, and check each offset fetch."""
         if isinstance(event, GroupStateChanged):
             if event.state == _DELETED:
-                self._kept = {key: kept for key, kept in self._kept.items() if key[0] != event.group}
+                self._kept = {(group, key): kept for (group, key), kept in self._kept.items() if group != event.group}
         elif isinstance(event, OffsetRemoved):
-            self._of(event).requested.append(-1)
+            self._of(event).requested.append(-1)  # a fetch may now return no offset
         elif isinstance(event, OffsetCommitAsked):
             self._of(event).requested.append(event.offset)
         elif isinstance(event, TxnOffsetResolved | TransactionEnded | TransactionStateChanged):
@@ -97,6 +97,10 @@ class CommittedOffsetsKept(Invariant):
             self._on_fetched(traced, event, self._of(event))
 
     def _on_transaction(self, event: TxnOffsetResolved | TransactionEnded | TransactionStateChanged) -> None:
+        """Treat an offset in a transaction as requested at its commit, and as acknowledged once that is complete.
+
+        Its coordinator's epoch is that of the leader that wrote the marker in the offsets topic.
+        """
         producer = event.producer_id
         if isinstance(event, TxnOffsetResolved):
             if event.is_commit:
@@ -129,6 +133,7 @@ class CommittedOffsetsKept(Invariant):
         return self._kept.setdefault((event.group, TopicPartition(event.topic, event.partition)), _Kept())
 
     def _on_fetched(self, traced: Traced, event: OffsetFetched, kept: _Kept) -> None:
+        """Report an offset from a current coordinator that is neither the acknowledged one nor a later request."""
         if kept.acknowledged is None or event.epoch < kept.epoch or event.offset == kept.acknowledged:
             return
         if event.offset in kept.requested:

@@ -89,6 +89,7 @@ class CompactionKeepsTheLatest(Invariant):
         }
 
     def _on_placed(self, traced: Traced, event: ConsumerPlaced) -> None:
+        """Forget a consumer's positions when it gets an assignment, because it may resume anywhere."""
         for reader, final, partition in list(self._readings):
             if reader == traced.node:
                 del self._readings[(reader, final, partition)]
@@ -118,6 +119,7 @@ class CompactionKeepsTheLatest(Invariant):
     # --- consumers ---------------------------------------------------------------------------------
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        """Check that a consumer's offsets increase, and note the records that it has passed over."""
         self._records.on_consumed(traced, event)
         partition = TopicPartition(event.topic, event.partition)
         reading = self._readings.get((traced.node, event.final, partition))
@@ -134,6 +136,7 @@ class CompactionKeepsTheLatest(Invariant):
             self._on_keyed(traced, event, reading)
 
     def _on_keyed(self, traced: Traced, event: RecordConsumed, reading: _Reading) -> None:
+        """Check that a record was sent as it is received, and that an idempotent producer's values stay in order."""
         partition = TopicPartition(event.topic, event.partition)
         record = self._records.record(event.value)
         received = partition, event.key, event.tombstone
@@ -145,8 +148,8 @@ class CompactionKeepsTheLatest(Invariant):
                 self._violated(traced.time_us, message, partition, event.offset, event.value)
             return
         reading.latest[record.key] = (event.offset, record.value)
-        number, value = reading.numbers.get((record.producer, record.key), (-1, ""))
-        if record.number < number and self.setting.client(record.producer).idempotence:
+        previous_number, value = reading.numbers.get((record.producer, record.key), (-1, ""))
+        if record.number < previous_number and self.setting.client(record.producer).idempotence:
             message = f"{record.key} went back from {value} to {record.value} at {_at(partition, event.offset)}"
             self._violated(traced.time_us, message, partition, event.offset, event.value)
         else:
@@ -186,6 +189,7 @@ class CompactionKeepsTheLatest(Invariant):
     # --- replicas ----------------------------------------------------------------------------------
 
     def _on_compacted(self, traced: Traced, event: LogCompacted) -> None:
+        """Check that a compaction stays below the replica's high watermark and its active segment."""
         partition = TopicPartition(event.topic, event.partition)
         high_watermark = self.model.replica_of(*partition, traced.node).high_watermark
         if event.end_offset > high_watermark:
@@ -208,7 +212,8 @@ class CompactionKeepsTheLatest(Invariant):
         for record in self._records.last_records(partition):
             if record.last_offset < end and not self._records.may_be_removed(record, evidence.time_us):
                 for node, found in latest.items():
-                    if found.get(record.key, (-1, None))[0] < record.last_offset:
+                    stored_offset, _ = found.get(record.key, (-1, None))
+                    if stored_offset < record.last_offset:
                         message = f"{node} has {_found(found, record.key)} of {record.key}, without {record.value}"
                         message = f"{_at(partition, record.last_offset)}: {message}"
                         self._violated(evidence.time_us, message, partition, record.last_offset, record.value)
@@ -241,11 +246,13 @@ def _latest(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, 
 
 
 def _value(latest: Latest, key: str) -> tuple[int, str] | None:
+    """Return the offset and value of a key's last record. A tombstone counts as no record."""
     offset, value = latest.get(key, (-1, None))
     return None if value is None else (offset, value)
 
 
 def _found(latest: Latest, key: str) -> str:
+    """Describe a key's last record for a message."""
     if key not in latest:
         return "nothing"
     offset, value = latest[key]

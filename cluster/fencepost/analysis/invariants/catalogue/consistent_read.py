@@ -46,22 +46,22 @@ class ConsistentRead(Invariant):
             self._consumed[event.topic, event.partition] = event.last_offset + 1
 
     def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
-        """Check a new leader."""
+        """Report a new leader that lacks a consumed record, or has another at its offset. A stale one is exempt."""
         if event.role != "leader" or self.model.is_ignored(traced.node, event.topic):
             return
         key = (event.topic, event.partition)
         partition = self.model.partition(*key)
         if partition.metadata is not None and partition.metadata.leader_epoch > event.leader_epoch:
             return
-        end = min(self._consumed[key], partition.committed.end)
+        consumed_end = min(self._consumed[key], partition.committed.end)
         log = partition.replicas[traced.node].log
-        changed = log.first_difference(partition.committed, end)
-        if changed is None and log.end < end:
-            changed = log.end
-        if changed is not None:
-            self._consumed[key] = changed
+        missing = log.first_difference(partition.committed, consumed_end)
+        if missing is None and log.end < consumed_end:
+            missing = log.end
+        if missing is not None:
+            self._consumed[key] = missing
             where = TopicPartition(*key)
             message = (
-                f"{traced.node} leads {where} in epoch {event.leader_epoch} without @{changed}, which was consumed"
+                f"{traced.node} leads {where} in epoch {event.leader_epoch} without @{missing}, which was consumed"
             )
-            self.violated(Violation(traced.time_us, message, where, changed))
+            self.violated(Violation(traced.time_us, message, where, missing))

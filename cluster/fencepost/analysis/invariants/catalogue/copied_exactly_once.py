@@ -85,20 +85,23 @@ class CopiedExactlyOnce(Invariant):
             outputs[topic][output] = None
         for name, output in self._copies:
             if name in self._acknowledged:
-                outputs[self._acknowledged[name][1].topic][output] = None
+                _, original = self._acknowledged[name]
+                outputs[original.topic][output] = None
         for time_us, event in self._acknowledged.values():
             for output in outputs[event.topic]:
                 self._check(time_us, event, output)
 
     def _check(self, time_us: int, original: RecordAcknowledged, output: str) -> None:
+        """Report an acknowledged record that has no copy in an output topic, and each copy too many."""
         name = original.value
-        found = self._copies.get((name, output), [])
-        if not found:
+        copies = self._copies.get((name, output), [])
+        if not copies:
             partition = TopicPartition(original.topic, original.partition)
             message = f"{name}, which is {partition}@{original.offset}, was not copied to {output}"
             self.violated(Violation(time_us, message, partition, original.offset, name))
         expected_count = max(1, self._stored[name])  # an original that was stored twice is copied twice
-        for again_us, copy in found[expected_count:]:
+        for again_us, copy in copies[expected_count:]:
             partition = TopicPartition(copy.topic, copy.partition)
-            message = f"{name} was copied twice: as {found[0][1].value} and as {copy.value}"
+            _, first_copy = copies[0]
+            message = f"{name} was copied twice: as {first_copy.value} and as {copy.value}"
             self.violated(Violation(again_us, message, partition, copy.offset, copy.value))

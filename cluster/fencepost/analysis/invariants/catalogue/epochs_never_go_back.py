@@ -53,13 +53,14 @@ class EpochsNeverGoBack(Invariant):
         elif isinstance(event, TopicDeleted):
             for known in (self._views, self._roles):
                 own = known.get(traced.node, {})
-                for key in [key for key in own if key[0] == event.topic]:
+                for key in [(topic, partition) for topic, partition in own if topic == event.topic]:
                     del own[key]
-        else:
+        else:  # a restarted node replays the metadata log
             self._views.pop(traced.node, None)
             self._roles.pop(traced.node, None)
 
     def _on_view(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+        """Report a partition's metadata whose offset or either epoch is lower than what the node had applied."""
         views = self._views.setdefault(traced.node, {})
         key = (event.topic, event.partition)
         now = (event.metadata_offset, event.leader_epoch, event.partition_epoch)

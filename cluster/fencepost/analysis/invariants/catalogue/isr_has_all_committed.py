@@ -45,7 +45,7 @@ class IsrHasAllCommitted(Invariant):
             self._check(traced, partition)
 
     def _check(self, traced: Traced, partition: ObservedPartition) -> None:
-        """Check every running member's log."""
+        """Report each running member that lacks a committed record, once for each first missing offset."""
         key, newest = partition.key, partition.metadata
         if newest is None:
             return
@@ -57,7 +57,7 @@ class IsrHasAllCommitted(Invariant):
         for number in newest.electable if self.with_elr else newest.isr:
             member = partition.members.get(number)
             if member is None or (member.log.end >= end and member.log.epoch_at(end - 1) == epoch):
-                continue
+                continue  # it is down, or has the last committed record and therefore all before it
             missing = member.log.first_difference(committed, end)
             if missing is None:
                 missing = member.log.end

@@ -38,19 +38,20 @@ class LogMatching(Invariant):
             return
         if event.role == "leader":
             if partition.diverged_at is not None:
-                self._wrong(traced, event, partition.diverged_at, "commits another record at")
+                self._report(traced, event, partition.diverged_at, "commits another record at")
             return
         committed, log = partition.committed, partition.replicas[traced.node].log
         last = event.high_watermark - 1
         if event.high_watermark > committed.end:
-            self._wrong(traced, event, committed.end, "has a high watermark past what any leader committed,")
-        elif (own := log.epoch_at(last)) != (epoch := committed.epoch_at(last)):
+            self._report(traced, event, committed.end, "has a high watermark past what any leader committed,")
+        elif (follower_epoch := log.epoch_at(last)) != (epoch := committed.epoch_at(last)):
             # A leader drops the epochs of records that it deleted. The follower deletes its own on this response.
             is_deleted = any(replica.log_start_offset > last for replica in partition.replicas.values())
-            if UNKNOWN_EPOCH not in (own, epoch) and not is_deleted:
-                self._wrong(traced, event, last, "has a different committed record at")
+            if UNKNOWN_EPOCH not in (follower_epoch, epoch) and not is_deleted:
+                self._report(traced, event, last, "has a different committed record at")
 
-    def _wrong(self, traced: Traced, event: HighWatermarkAdvanced, offset: int, what: str) -> None:
+    def _report(self, traced: Traced, event: HighWatermarkAdvanced, offset: int, what: str) -> None:
+        """Record a violation. A follower is reported once per epoch, because each later advance would repeat it."""
         reported = (traced.node, event.topic, event.partition, event.leader_epoch)
         if event.role == "leader" or reported not in self._reported:
             self._reported[reported] = None

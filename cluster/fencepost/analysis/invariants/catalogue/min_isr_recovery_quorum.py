@@ -24,7 +24,7 @@ class MinIsrRecoveryQuorum(Invariant):
     def __init__(self) -> None:
         super().__init__()
         self._config_offsets: set[int] = set()
-        self._cleared: set[tuple[str, int, int]] = set()  # topic, partition and leader epoch
+        self._exempt: set[tuple[str, int, int]] = set()  # topic, partition and leader epoch
 
     @property
     def handlers(self) -> Handlers:
@@ -34,18 +34,19 @@ class MinIsrRecoveryQuorum(Invariant):
     def _on_event(
         self, traced: Traced, event: BrokerConfigApplied | PartitionMetadataApplied | TopicConfigApplied
     ) -> None:
+        """Report metadata without an ISR, an ELR or a last known leader, unless one of the two exceptions applies."""
         if isinstance(event, BrokerConfigApplied | TopicConfigApplied):
             self._config_offsets.add(event.metadata_offset)
             return
         assert isinstance(event, PartitionMetadataApplied)
         key = (event.topic, event.partition, event.leader_epoch)
         if event.leader == NO_NODE and event.isr:  # only without ELR does an offline partition have an ISR
-            self._cleared.add(key)
+            self._exempt.add(key)
         if event.isr or event.elr or (event.leader == NO_NODE and event.last_known_elr):
             return
-        if event.leader == NO_NODE and event.metadata_offset in self._config_offsets:
-            self._cleared.add(key)
-        if key not in self._cleared:
+        if event.leader == NO_NODE and event.metadata_offset in self._config_offsets:  # a change of configs cleared it
+            self._exempt.add(key)
+        if key not in self._exempt:
             where = TopicPartition(event.topic, event.partition)
             message = f"{where} has neither ISR nor ELR and does not name its last leader"
             self.violated(Violation(traced.time_us, message, where))

@@ -30,22 +30,21 @@ class CommittedKeptSomewhere(Invariant):
         return dict.fromkeys((LogTruncated.kind, PartitionRoleChanged.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: LogTruncated | PartitionRoleChanged) -> None:
-        """Check a partition whose log may have shrunk."""
+        """Report a partition in which no replica's log has all committed records, after one may have shrunk."""
         if self.model.is_ignored(traced.node, event.topic):
             return
         key = (event.topic, event.partition)
         partition = self.model.partition(*key)
         committed = partition.committed
         end = committed.end
-        best = 0
+        kept_end = 0
         for replica in partition.replicas.values():
-            kept = min(replica.log.end, end)
-            different = replica.log.first_difference(committed, end)
-            best = max(best, kept if different is None else different)
-        if best < end and self._lost.get(key) != best:
-            self._lost[key] = best
+            replica_end = min(replica.log.end, end)
+            first_difference = replica.log.first_difference(committed, end)
+            kept_end = max(kept_end, replica_end if first_difference is None else first_difference)
+        if kept_end < end and self._lost.get(key) != kept_end:
+            self._lost[key] = kept_end
             where = TopicPartition(*key)
-            message = (
-                f"no broker has {where}@{best} to @{end - 1} any more, which was committed ({traced.node} lost it)"
-            )
-            self.violated(Violation(traced.time_us, message, where, best))
+            records = f"{where}@{kept_end} to @{end - 1}"
+            message = f"no broker has {records} any more, which was committed ({traced.node} lost it)"
+            self.violated(Violation(traced.time_us, message, where, kept_end))

@@ -10,6 +10,7 @@ removal of its member. That assignment must not conflict with another, but it do
 from __future__ import annotations
 
 from math import inf
+from typing import NamedTuple
 
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.invariants.invariant import Invariant, Violation
@@ -27,6 +28,11 @@ from fencepost.base.trace.groups import (
 _DELETED = "Dead"
 
 
+class _Owner(NamedTuple):
+    member: str
+    epoch: int
+
+
 class OneOwnerAtATime(Invariant):
     """Track each partition's owner in each group, and the member epoch of the assignment."""
 
@@ -35,10 +41,13 @@ class OneOwnerAtATime(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._owners: dict[str, dict[str, tuple[str, int]]] = {}
+        self._owners: dict[str, dict[str, _Owner]] = {}
+        """By group and partition."""
         self._coordinator_epochs: dict[str, int] = {}
         self._last: dict[tuple[str, str], tuple[int, int, tuple[str, ...]]] = {}
+        """By group and member: the coordinator epoch, member epoch and partitions of its last assignment."""
         self._released_by: dict[tuple[str, str], str] = {}
+        """By group and member: the coordinator that last saw it give up partitions."""
         self._first_valid_epochs: dict[str, dict[tuple[str, str], float]] = {}
         """By coordinator: for each member that it has removed, the epoch in which it joined again, or infinity."""
 
@@ -59,21 +68,9 @@ class OneOwnerAtATime(Invariant):
         """Check each assignment against the current owners, and release revoked partitions."""
         first_valid = self._first_valid_epochs.setdefault(traced.node, {})
         if isinstance(event, ConsumerAssigned):
-            if self._is_from_deposed_coordinator(traced.node, event):
-                return
-            self._coordinator_epochs[event.group] = event.coordinator_epoch
-            self._last[event.group, event.member] = event.coordinator_epoch, event.epoch, event.partitions
-            owners = self._owners.setdefault(event.group, {})
-            for partition in event.partitions:
-                owner, epoch = owners.get(partition, (event.member, event.epoch))
-                if owner != event.member:
-                    message = (
-                        f"{owner} owns {partition} since epoch {epoch} and {event.member} is also "
-                        f"assigned it in epoch {event.epoch}"
-                    )
-                    self.violated(Violation(traced.time_us, f"{event.group}: {message}"))
-                if event.epoch >= first_valid.get((event.group, event.member), 0):
-                    owners[partition] = (event.member, event.epoch)
+            if not self._is_from_deposed_coordinator(traced.node, event):
+                is_removed = event.epoch < first_valid.get((event.group, event.member), 0)
+                self._on_assigned(traced, event, is_removed=is_removed)
         elif isinstance(event, ConsumerReported):
             self._release(traced.node, event.group, event.member, event.partitions)
         elif isinstance(event, ConsumerGone) or (isinstance(event, MemberEpochChanged) and event.epoch < 0):
@@ -88,15 +85,33 @@ class OneOwnerAtATime(Invariant):
         elif isinstance(event, GroupStateChanged) and event.state == _DELETED:
             self._owners.pop(event.group, None)
 
+    def _on_assigned(self, traced: Traced, event: ConsumerAssigned, *, is_removed: bool) -> None:
+        """Report each assigned partition that another member owns. A member that `is_removed` becomes no owner."""
+        self._coordinator_epochs[event.group] = event.coordinator_epoch
+        self._last[event.group, event.member] = event.coordinator_epoch, event.epoch, event.partitions
+        owners = self._owners.setdefault(event.group, {})
+        for partition in event.partitions:
+            owner = owners.get(partition)
+            if owner is not None and owner.member != event.member:
+                message = (
+                    f"{owner.member} owns {partition} since epoch {owner.epoch} and {event.member} is also "
+                    f"assigned it in epoch {event.epoch}"
+                )
+                self.violated(Violation(traced.time_us, f"{event.group}: {message}"))
+            if not is_removed:
+                owners[partition] = _Owner(event.member, event.epoch)
+
     def _is_from_deposed_coordinator(self, node: str, event: ConsumerAssigned) -> bool:
+        """Whether an assignment has an old coordinator epoch, or repeats one that another coordinator has released."""
         key = event.group, event.member
         is_repeated = self._last.get(key) == (event.coordinator_epoch, event.epoch, event.partitions)
         has_older_epoch = event.coordinator_epoch < self._coordinator_epochs.get(event.group, -1)
         return has_older_epoch or (is_repeated and self._released_by.get(key, node) != node)
 
     def _release(self, node: str, group: str, member: str, kept: tuple[str, ...]) -> None:
+        """End a member's ownership of all its partitions except the `kept` ones."""
         self._released_by[group, member] = node
         owners = self._owners.get(group, {})
         self._owners[group] = {
-            partition: owner for partition, owner in owners.items() if owner[0] != member or partition in kept
+            partition: owner for partition, owner in owners.items() if owner.member != member or partition in kept
         }

@@ -56,6 +56,7 @@ class PerKeyOrder(Invariant):
             self._on_consumed(traced, event)
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        """Report a workload's record that a consumer first receives after a later one of the same producer and key."""
         key, partition = (event.topic, event.key), TopicPartition(event.topic, event.partition)
         # The read-back takes partitions in any order, so it shows only the order within each.
         consumer = partition if event.final else self.setting.client(traced.node).group or traced.node
@@ -65,8 +66,8 @@ class PerKeyOrder(Invariant):
             return
         self._delivered.add((consumer, event.value))
         producer, position = self._sent[event.value]
-        latest, value = self._latest.get((consumer, producer, key), (-1, ""))
-        if position > latest:
+        latest_position, value = self._latest.get((consumer, producer, key), (-1, ""))
+        if position > latest_position:
             self._latest[consumer, producer, key] = position, event.value
         elif event.value not in self._reported:
             self._reported.add(event.value)
@@ -80,6 +81,10 @@ class PerKeyOrder(Invariant):
             self._check_processing(evidence, report)
         for late in evidence.overtaken:
             self._check_keys(evidence, late)
+        self._check_moved_keys(evidence)
+
+    def _check_moved_keys(self, evidence: Evidence) -> None:
+        """Be inconclusive about each key that is in several partitions, unless one consumer has read all of them."""
         for batch in filter(evidence.ledger.transactions.is_visible, evidence.observed):
             for record in evidence.records.get(batch, ()):
                 if record.key is not None:
@@ -123,12 +128,12 @@ class PerKeyOrder(Invariant):
             )
             self.inconclusive.append(replace(inconclusive, reason=late.uncertainty or reason))
             return
-        ahead = {
+        overtakers_by_key = {
             record.key: record.offset
             for record in evidence.records[overtaker]
             if record.offset in late.overtaker_offsets
         }
-        has_keyed_overtaker = bool(ahead.keys() - {None})
+        has_keyed_overtaker = bool(overtakers_by_key.keys() - {None})
         if late.has_untraced_records and has_keyed_overtaker:
             place = f"{batch.log.key}@{late.offsets[0]}"
             reason = (
@@ -139,12 +144,12 @@ class PerKeyOrder(Invariant):
         for record in evidence.records[batch]:
             if record.key is None or record.offset not in late.offsets:
                 continue
-            if record.key not in ahead and not late.has_other_overtakers:
+            if record.key not in overtakers_by_key and not late.has_other_overtakers:
                 continue
             if late.uncertainty:
                 self.inconclusive.append(inconclusive)
             elif (batch, record.offset) not in self._overtaken:
                 self._overtaken.add((batch, record.offset))
                 key = shown(record.key.decode("utf-8", "backslashreplace"))
-                message = f"key {key}: {batch.log.key}@{record.offset} was sent before @{ahead[record.key]}"
+                message = f"key {key}: {batch.log.key}@{record.offset} was sent before @{overtakers_by_key[record.key]}"
                 self.violated(Violation(batch.appended_us, message, batch.log.key, record.offset, clients=clients))

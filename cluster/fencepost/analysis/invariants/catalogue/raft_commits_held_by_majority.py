@@ -41,13 +41,14 @@ class RaftCommitsHeldByMajority(Invariant):
             self._leads[traced.node] = event.role == "leader"
         elif isinstance(event, RaftCommitted) and self._leads.get(traced.node):
             voters = self.model.voter_keys(traced.node) or [(name, "") for name in self.setting.voters]
-            holders = [voter[0] for voter in voters if self._holds(voter, event.term, event.index)]
+            holders = [name for name, directory in voters if self._holds(name, directory, event)]
             if 2 * len(holders) <= len(voters):
                 have = ", ".join(holders) or "no voter"
                 message = f"{traced.node} commits entry {event.index} of term {event.term}, which {have} has on disk"
                 self.violated(Violation(traced.time_us, message))
 
-    def _holds(self, voter: tuple[str, str], term: int, index: int) -> bool:
+    def _holds(self, name: str, directory: str, commit: RaftCommitted) -> bool:
+        """Whether the disk of a voter has synced the entry of a commit."""
         # A trace that starts from a snapshot can have a sync before the directory ID.
-        synced_term, synced_index = self._synced.get(voter) or self._synced.get((voter[0], ""), (-1, -1))
-        return synced_term >= term and synced_index >= index
+        synced_term, synced_index = self._synced.get((name, directory)) or self._synced.get((name, ""), (-1, -1))
+        return synced_term >= commit.term and synced_index >= commit.index

@@ -42,6 +42,7 @@ class RaftLeaderCompleteness(Invariant):
                 self._check(traced, event)
 
     def _check(self, traced: Traced, leader: RaftRoleChanged) -> None:
+        """Report a new leader whose log is shorter than what was committed, or ends in an earlier term."""
         message = f"{traced.node} leads in term {leader.term}"
         if leader.last_index < self._committed:
             message += f" with {leader.last_index} of {self._committed} entries"

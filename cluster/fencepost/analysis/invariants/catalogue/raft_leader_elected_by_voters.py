@@ -28,6 +28,7 @@ class RaftLeaderElectedByVoters(Invariant):
         return dict.fromkeys((NodeConfigured.kind, RaftRoleChanged.kind, RaftVoted.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: NodeConfigured | RaftRoleChanged | RaftVoted) -> None:
+        """Collect votes, and check a node that goes straight from candidate to leader."""
         if isinstance(event, RaftVoted):
             election = self.model.name(event.candidate), event.term
             self._votes.setdefault(election, set()).add(self.model.replica_key(traced.node))
@@ -39,10 +40,11 @@ class RaftLeaderElectedByVoters(Invariant):
             self._candidates.add(traced.node)
 
     def _check(self, traced: Traced, term: int) -> None:
+        """Report a leader that is no voter, or has too few votes. Without a voter set, it needs every controller's."""
         voters, votes = self.model.voter_keys(traced.node), self._votes.get((traced.node, term), set())
         if voters is None:
             return
-        counted = sorted(vote[0] for vote in votes if vote in voters or not voters)
+        counted = sorted(name for name, directory in votes if (name, directory) in voters or not voters)
         needed = len(voters) // 2 + 1 if voters else len(self.setting.voters)
         message = f"{traced.node} leads term {term}"
         if voters and self.model.replica_key(traced.node) not in voters:

@@ -49,10 +49,11 @@ class ReadCommittedBelowLso(Invariant):
             self.violated(Violation(traced.time_us, message, partition, event.last_offset))
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        """Report a workload's record whose transaction is undecided. Its value names that transaction after an `@`."""
         if not (event.committed_only or event.final):
             return
-        _, at, attempt = event.value.rpartition("@")
-        if at and event.value in self._sent and attempt not in self._decided:
+        _, separator, transaction = event.value.rpartition("@")
+        if separator and event.value in self._sent and transaction not in self._decided:
             partition = TopicPartition(event.topic, event.partition)
             message = f"{traced.node} received {event.value} at {partition}@{event.offset} before its transaction ended"
             self.violated(Violation(traced.time_us, message, partition, event.offset, event.value))

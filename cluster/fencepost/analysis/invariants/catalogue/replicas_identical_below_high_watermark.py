@@ -45,6 +45,7 @@ class ReplicasIdentical(Invariant):
             self._compare(evidence.time_us, partition, high_watermark, by_node)
 
     def _check_log_starts(self, time_us: int, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]) -> None:
+        """Report each replica whose files begin after its log start offset."""
         for node, replica in sorted(by_node.items()):
             if replica.head_offset > replica.log_start_offset:
                 message = (
@@ -54,6 +55,7 @@ class ReplicasIdentical(Invariant):
                 self.violated(Violation(time_us, message, partition, replica.log_start_offset))
 
     def _check_batch_order(self, time_us: int, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]) -> None:
+        """Report each replica's first batch that overlaps the one before, or leaves a gap without compaction."""
         for node, replica in sorted(by_node.items()):
             for before, batch in pairwise(replica.batches):
                 expected = before.last_offset + 1
@@ -65,6 +67,7 @@ class ReplicasIdentical(Invariant):
     def _compare(
         self, time_us: int, partition: TopicPartition, high_watermark: int, by_node: Mapping[str, ReplicaLog]
     ) -> None:
+        """Report each replica's first committed batch that differs from the first replica's, unless it was deleted."""
         committed = {
             node: {batch.base_offset: batch for batch in replica.batches if batch.last_offset < high_watermark}
             for node, replica in sorted(by_node.items())

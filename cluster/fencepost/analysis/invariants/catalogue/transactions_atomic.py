@@ -50,15 +50,7 @@ class TransactionsAtomic(Invariant):
 
     def at_end(self, evidence: Evidence) -> None:
         """Check how many of each transaction's records are readable."""
-        cleaned = self._cleaned(evidence)
-        for time_us, client, event in self._resolved:
-            found = sum(value in self._read for value in event.values)
-            whole = sum(value not in cleaned for value in event.values)
-            wanted = {"committed": (whole,), "aborted": (0,)}.get(event.outcome, (0, whole))
-            if found not in wanted:
-                text = f"transaction {event.attempt} of {event.transactional_id} was {event.outcome}"
-                message = f"{text}, and {found} of its {len(event.values)} records can be read"
-                self.violated(Violation(time_us, message, value=event.values[0], clients=(client,)))
+        self._check_workloads(evidence)
         transactions: dict[tuple[int, int], list[LedgerBatch]] = {}
         for batch in evidence.observed:
             if batch.event.transactional_id and batch.acknowledged_us is not None:
@@ -66,6 +58,19 @@ class TransactionsAtomic(Invariant):
         for batches in transactions.values():
             self._check_observed(evidence, batches)
         self._check_early_commits(evidence, [batches[-1] for batches in transactions.values()])
+
+    def _check_workloads(self, evidence: Evidence) -> None:
+        """Compare the outcome that each workload saw for a transaction with how many of its records were read back."""
+        cleaned = self._cleaned(evidence)
+        for time_us, client, event in self._resolved:
+            readable = sum(value in self._read for value in event.values)
+            is_whole = readable == sum(value not in cleaned for value in event.values)
+            is_absent = readable == 0
+            is_atomic = {"committed": is_whole, "aborted": is_absent}.get(event.outcome, is_whole or is_absent)
+            if not is_atomic:
+                text = f"transaction {event.attempt} of {event.transactional_id} was {event.outcome}"
+                message = f"{text}, and {readable} of its {len(event.values)} records can be read"
+                self.violated(Violation(time_us, message, value=event.values[0], clients=(client,)))
 
     def _cleaned(self, evidence: Evidence) -> set[str]:
         """Return the records that were not read back, and that deletion or compaction had reached."""
@@ -106,9 +111,10 @@ class TransactionsAtomic(Invariant):
 
     def _check_observed(self, evidence: Evidence, batches: list[LedgerBatch]) -> None:
         """Check the acknowledged batches of one transaction of a user's client."""
-        visible = [evidence.ledger.transactions.is_visible(batch) for batch in batches]
+        visible = [evidence.ledger.transactions.is_visible(batch) for batch in batches]  # None while it is open
         name, clients = batches[0].event.transactional_id, evidence.ledger.connections.names(batches[0].connection)
-        if False in visible and any(evidence.ledger.transactions.decision(batch) for batch in batches):
+        has_missing_batch = False in visible
+        if has_missing_batch and any(evidence.ledger.transactions.decision(batch) for batch in batches):
             missing = batches[visible.index(False)]
             message = f"a transaction of {name} was committed, but {missing.log.key}@{missing.offsets[0]} is missing"
             self.violated(Violation(missing.appended_us, message, missing.log.key, missing.offsets[0], clients=clients))

@@ -71,12 +71,15 @@ class OneWriterPerLog(Invariant):
 
     def _on_deleted(self, traced: Traced, event: TopicDeleted) -> None:
         own = self._replicas[traced.node]
-        self._replicas[traced.node] = {key: known for key, known in own.items() if key[0] != event.topic}
+        self._replicas[traced.node] = {
+            (topic, number): known for (topic, number), known in own.items() if topic != event.topic
+        }
 
     def _on_started(self, traced: Traced, event: NodeStarted) -> None:
         self._replicas[traced.node].clear()
 
     def _check(self, traced: Traced, event: BatchAppended, known: tuple[str, int, int]) -> None:
+        """Report an append that has the wrong role, epoch or offset, unless it is a follower's permitted gap."""
         role, epoch, end = known
         where = TopicPartition(event.topic, event.partition)
         place = f"{where}@{event.base_offset}"

@@ -40,7 +40,7 @@ class ValidIsrAndElr(Invariant):
         self._seen: dict[tuple[str, int, int], None] = {}
         self._fenced: dict[str, dict[int, int]] = {}
         self._views: dict[str, dict[Key, PartitionMetadataApplied]] = {}
-        self._unchecked: dict[str, int] = {}
+        self._unchecked: dict[str, int] = {}  # by node: the metadata offset of a fencing that has yet to be checked
         self._has_elr: dict[str, bool] = {}  # for the nodes that have applied a change of the feature
         self._offline_without_elr: dict[Key, int] = {}  # the leader epoch in which a partition went offline
 
@@ -71,7 +71,7 @@ class ValidIsrAndElr(Invariant):
                 self._has_elr[traced.node] = event.level > 0
         elif isinstance(event, TopicDeleted):
             view = self._views.get(traced.node, {})
-            self._views[traced.node] = {key: known for key, known in view.items() if key[0] != event.topic}
+            self._views[traced.node] = {key: state for key, state in view.items() if state.topic != event.topic}
         else:
             self._views.setdefault(traced.node, {})[(event.topic, event.partition)] = event
             version = (event.topic, event.partition, event.metadata_offset)
@@ -85,6 +85,7 @@ class ValidIsrAndElr(Invariant):
             self._check_fenced(evidence.time_us, node)
 
     def _on_broker(self, node: str, event: BrokerStateChanged) -> None:
+        """Track which brokers a node knows as fenced. One that has just registered is fenced too."""
         fenced = self._fenced.setdefault(node, {})
         if event.state in ("fenced", "registered", "unregistered"):
             fenced[event.broker] = event.metadata_offset
@@ -100,31 +101,33 @@ class ValidIsrAndElr(Invariant):
             return
         for key, view in self._views.get(node, {}).items():
             for number in view.isr:
-                if number in fenced and not self._is_last_mark(node, view):
+                if number in fenced and not self._may_keep_last_member(node, view):
                     name = self.model.name(number)
                     where = TopicPartition(*key)
-                    self._wrong(time_us, where, f"{name} is fenced and in the ISR {self._named(view.isr)} of {where}")
+                    self._report(time_us, where, f"{name} is fenced and in the ISR {self._named(view.isr)} of {where}")
 
-    def _is_last_mark(self, node: str, view: PartitionMetadataApplied) -> bool:
+    def _may_keep_last_member(self, node: str, view: PartitionMetadataApplied) -> bool:
+        """Whether an ISR may have a fenced broker: the last member of a partition that went offline without ELR."""
         has_elr = self._has_elr.get(node, self.setting.eligible_leader_replicas)
         predates_elr = view.leader_epoch == self._offline_without_elr.get((view.topic, view.partition))
         return (not has_elr or predates_elr) and len(view.isr) == 1 and view.leader == NO_NODE
 
     def _check_version(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+        """Check that the ISR has only replicas, shares none with the ELR, and is too small if there is an ELR."""
         where = TopicPartition(event.topic, event.partition)
         if event.leader == NO_NODE and not self._has_elr.get(traced.node, self.setting.eligible_leader_replicas):
             self._offline_without_elr[event.topic, event.partition] = event.leader_epoch
         isr, elr = self._named(event.isr), self._named(event.elr)
         if any(number not in event.replicas for number in event.isr):
-            self._wrong(traced.time_us, where, f"ISR {isr} of {where} names a broker without a replica")
+            self._report(traced.time_us, where, f"ISR {isr} of {where} names a broker without a replica")
         if any(number in event.isr for number in event.elr):
-            self._wrong(traced.time_us, where, f"ISR {isr} and ELR {elr} of {where} share a member")
+            self._report(traced.time_us, where, f"ISR {isr} and ELR {elr} of {where} share a member")
         has_candidates = len(event.electable) > len(event.isr)
         if has_candidates and len(event.isr) >= self.model.min_isr(traced.node, event.topic, len(event.replicas)):
-            self._wrong(traced.time_us, where, f"{where} has an ELR {elr} although its ISR {isr} is large enough")
+            self._report(traced.time_us, where, f"{where} has an ELR {elr} although its ISR {isr} is large enough")
 
     def _named(self, numbers: tuple[int, ...]) -> str:
         return ",".join(self.model.name(number) for number in numbers) or "-"
 
-    def _wrong(self, time_us: int, where: TopicPartition, message: str) -> None:
+    def _report(self, time_us: int, where: TopicPartition, message: str) -> None:
         self.violated(Violation(time_us, message, where))

@@ -53,10 +53,9 @@ class WeakIsr(Invariant):
             member = partition.members.get(number)
             if member is None or member is leader or _holds(member.log, last, epoch):
                 continue
-            if self._reported_offset(traced.node, number, event) and any(
-                _holds(log, last, epoch) for log in member.lost
-            ):
-                continue
+            had_fetched_it = self._reported_offset(traced.node, number, event)
+            if had_fetched_it and any(_holds(log, last, epoch) for log in member.lost):
+                continue  # it lost the record only after that fetch
             where = TopicPartition(event.topic, event.partition)
             message = f"{traced.node} commits {where}@{last}, which {member.node} of its ISR does not hold"
             self.violated(Violation(traced.time_us, message, where, last))

@@ -15,7 +15,7 @@ Versions = Mapping[str, KeyVersions]
 
 
 def lost_writes(versions: Versions, findings: Findings) -> None:
-    """Find values that no consumer ever read, below the highest_read_index offset that was read.
+    """Find values that no consumer ever read, below the highest offset that was read.
 
     A consumer does not return to offsets that it has passed, so no final read is needed. A transaction with an unknown
     outcome counts as committed if a read_committed consumer received any of its values.
