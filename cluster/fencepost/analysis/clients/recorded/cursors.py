@@ -183,7 +183,7 @@ class RecordedCursors:
         committed = [commit.offset for commit in observed.commits.since_mark]
         if first_polled is None or not committed:
             return False
-        group_progress = max(reported_ends + committed)
+        group_progress: int = max(reported_ends + committed)
         return group_progress <= first_polled
 
     def _are_all_recorded(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> bool:
