@@ -105,8 +105,10 @@ class Assessment:
         activity = self.activity
         if not entry.offsets or not self.sees_inside:
             return entry.copies > 0
-        commits = needs_commit and (activity.commits or self.verify.learned.commit_interval)
-        return bool((activity.commit_past if commits else activity.deliveries)(entry.source, entry.offsets[-1]))
+        # A service that has not committed in this run yet may be known from the baseline to commit.
+        if needs_commit and (activity.commits or self.verify.learned.commit_interval):
+            return bool(activity.commit_past(entry.source, entry.offsets[-1]))
+        return bool(activity.deliveries(entry.source, entry.offsets[-1]))
 
     def is_drained(self, now_us: int, *, needs_commit: bool = True) -> bool:
         """Whether the service has consumed all input, and all that it wrote to its own topics."""
@@ -123,12 +125,12 @@ class Assessment:
         """Return the times of the normal outputs for input that was sent after a time."""
         fresh = [entry for entry in self.tracker.inputs if entry.sent_us > since_us]
         if self.has_only_values:
-            read = (self.activity.deliveries(entry.source, entry.offsets[0]) for entry in fresh if entry.offsets)
-            runs = next(filter(None, read), None)
+            deliveries = (self.activity.deliveries(entry.source, entry.offsets[0]) for entry in fresh if entry.offsets)
+            first_deliveries = next(filter(None, deliveries), None)
             are_fetches_visible = self.sees_inside and not self.verify.feed
-            if runs is None and are_fetches_visible:
+            if first_deliveries is None and are_fetches_visible:
                 return []
-            read_us = max(since_us, runs[0].time_us if runs else 0)
+            read_us = max(since_us, first_deliveries[0].time_us if first_deliveries else 0)
             return [time_us for time_us in self.output_times_us if time_us > read_us]
         if self.verify.has_input:
             return [entry.output_us for entry in fresh if entry.output_us and not self.tracker.dead_letters(entry)]
@@ -163,6 +165,10 @@ class Assessment:
         return [entry for entry in diverted if entry.source in stuck]
 
     def _is_normal(self, entry: TrackedInput) -> bool:
+        """Whether an input was processed without being dead-lettered.
+
+        It must have all of its outputs. Where outputs are not counted per input, it is enough that it was consumed.
+        """
         if self.tracker.dead_letters(entry):
             return False
         if self.has_only_values:
@@ -228,9 +234,8 @@ class Assessment:
     def has_left_main_route(self, healed_us: int) -> bool:
         """Whether a proposed `one-of` hides that the first destination has got nothing since the faults."""
         verify, main = self.verify, self.verify.destinations[0]
-        if verify.contract.is_complete or not any(
-            main in alternative for alternative in verify.effective_contract.one_of
-        ):
+        is_main_optional = any(main in alternative for alternative in verify.effective_contract.one_of)
+        if verify.contract.is_complete or not is_main_optional:
             return False
         return not any(
             entry.sent_us > healed_us and entry.outputs_to(verify.main_output) for entry in self.tracker.inputs

@@ -46,7 +46,9 @@ class Expectation:
     def due(self, entry: TrackedInput) -> Mapping[str, int]:
         """Return how many outputs an input must have in each destination."""
         pattern, peers = self._contract.pattern or [1], self._peers_of(entry)
-        factor = pattern[entry.number % len(pattern)] if peers and _first_of(peers) is entry else 0
+        # An input that is ignored has no peers. It yields nothing, and neither does one that repeats a `first-per` key.
+        is_first_with_key = bool(peers) and _first_of(peers) is entry
+        factor = pattern[entry.number % len(pattern)] if is_first_with_key else 0
         if not self._expect and not self._one_of:
             return {ANYWHERE: factor}
         due = {topic: counts[entry.number % len(counts)] for topic, counts in self._expect.items()}
@@ -55,19 +57,28 @@ class Expectation:
         return {topic: factor * count for topic, count in due.items()}
 
     def _route(self, topics: tuple[str, ...]) -> dict[str, int]:
-        """Return the counts of the alternative that fits outputs best: a complete one, which leaves the fewest over."""
+        """Return the outputs that `one-of` requires of an input whose outputs went to `topics`, by destination.
+
+        The alternative that fits best applies. One that the outputs complete comes first, and then the one that
+        accounts for the most outputs. The destinations of the other alternatives must get nothing.
+        """
 
         def fit(alternative: dict[str, int]) -> tuple[bool, int]:
-            found = {topic: min(count, topics.count(topic)) for topic, count in alternative.items()}
-            return found == alternative, sum(found.values())
+            matched = {topic: min(count, topics.count(topic)) for topic, count in alternative.items()}
+            is_complete = matched == alternative
+            return is_complete, sum(matched.values())
 
         if topics not in self._routes:
-            self._routes[topics] = {topic: 0 for alternative in self._one_of for topic in alternative} | max(
-                self._one_of, key=fit
-            )
+            nothing_anywhere = {topic: 0 for alternative in self._one_of for topic in alternative}
+            self._routes[topics] = nothing_anywhere | max(self._one_of, key=fit)
         return self._routes[topics]
 
     def _peers_of(self, entry: TrackedInput) -> Sequence[TrackedInput]:
+        """Return the inputs that have the same `first-per` key as an input, including itself. An ignored one has none.
+
+        Inputs that were added since the last call are indexed first. Those with one key share a list, so an earlier
+        input also sees its later peers. One without a key, or in an aborted transaction, is its own only peer.
+        """
         names = self._contract.first_per
         for pending in self._inputs[len(self._peers) :]:
             key = field_texts(pending.record, names)
@@ -87,10 +98,10 @@ def _first_of(peers: Sequence[TrackedInput]) -> TrackedInput:
     Partitions have no common order, so the first of any partition will do. So will an input before it that the service
     did not acknowledge, because it may have received that one.
     """
-    seen = set()
+    partitions_past_first = set()
     for entry in peers:
-        if entry.source not in seen and entry.outputs:
+        if entry.source not in partitions_past_first and entry.outputs:
             return entry
         if entry.copies:
-            seen.add(entry.source)
+            partitions_past_first.add(entry.source)
     return next((entry for entry in peers if entry.copies), peers[0])

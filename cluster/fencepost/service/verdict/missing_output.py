@@ -83,6 +83,7 @@ def lost_or_late(
 
 
 def _passed_us(tracker: InputTracker, activity: Activity, entry: TrackedInput, ended_us: int) -> int | None:
+    """Return when the service moved past an input, by the module's first condition, or None if it has not."""
     if entry.offsets and activity.has_group_behind(entry.source, entry.offsets[-1], ended_us):
         return None
     if not entry.offsets or not activity.commits:

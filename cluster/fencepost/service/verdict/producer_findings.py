@@ -47,7 +47,13 @@ def producer_findings(
 def _never_stored(
     verify: Verify, outputs: Sequence[ServiceRecord], stored: Sequence[StoredOutput], activity: Activity, until_us: int
 ) -> Iterator[ServiceFinding]:
+    """Report the batches that a broker rejected, and whose first record never reached the output afterwards.
+
+    That is normally a warning. It is a loss only if the process ended before it could write again, and the service's
+    otherwise consecutive IDs have a gap at the restart. The first such batch supplies the cause for all of them.
+    """
     checksums = {zlib.crc32((output.key or b"") + (output.value or b"")) for output in outputs}
+    # `first_record` is the checksum of a batch's first record, so the retries of a batch share one entry.
     dropped = {
         batch.first_record: (arrived_us, batch)
         for arrived_us, batch in activity.rejections()
@@ -60,9 +66,11 @@ def _never_stored(
     next_write_us = next((batch.appended_us for batch in activity.batches if batch.appended_us > first_us), until_us)
     has_ended = any(first_us < ended.time_us < next_write_us for ended in activity.select(ProgramExited))
     is_unsent = has_ended and first.acks != 0
-    same = first.topic, first.first_record
+    first_batch_key = first.topic, first.first_record
     times_us = [
-        time_us for time_us, rejection in activity.rejections() if (rejection.topic, rejection.first_record) == same
+        time_us
+        for time_us, rejection in activity.rejections()
+        if (rejection.topic, rejection.first_record) == first_batch_key
     ]
     when, partition = RunFacts(activity).at(times_us[0]), TopicPartition(first.topic, first.partition)
     rejected = WriteRejected(when, partition, True, first, len(times_us), times_us[-1])
@@ -88,7 +96,7 @@ def _never_stored(
 
 def _gap_at_restart(stored: Sequence[StoredOutput]) -> range | None:
     """Return the IDs that were skipped after the first process, or None unless all others are consecutive numbers."""
-    serials = [(int(found[1]), current.process) for current in stored if (found := _SERIAL.fullmatch(current.id))]
+    serials = [(int(found[1]), output.process) for output in stored if (found := _SERIAL.fullmatch(output.id))]
     earlier = {number for number, process in serials if process == stored[0].process}
     later = {number for number, _ in serials} - earlier
     is_consecutive = all(ids and max(ids) - min(ids) + 1 == len(ids) for ids in (earlier, later))

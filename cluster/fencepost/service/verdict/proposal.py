@@ -76,18 +76,18 @@ def propose(assessment: Assessment) -> Proposal:
     verify, tracker, keys = assessment.verify, assessment.tracker, dead_letter_keys(assessment)
     entries = tracker.inputs[: tracker.required]
     # An input in a dead-letter topic or with repeats shows nothing about the normal number of outputs.
-    shown = {entry for entry in entries if _was_processed(assessment, entry) and not tracker.dead_letters(entry)}
-    shown = {entry for entry in shown if not assessment.was_repeated(entry)} or shown
+    typical = {entry for entry in entries if _was_processed(assessment, entry) and not tracker.dead_letters(entry)}
+    typical = {entry for entry in typical if not assessment.was_repeated(entry)} or typical
     counts: dict[str, _Counts] = {}
     for name in verify.destinations:
         topic = verify.topic_of(name)
         if name not in keys.get("dead-letter", ()) and any(entry.outputs_to(topic) for entry in tracker.inputs):
-            counts[name] = [_count(entry, topic) if entry in shown else None for entry in entries]
-    if not counts or not shown:
+            counts[name] = [_count(entry, topic) if entry in typical else None for entry in entries]
+    if not counts or not typical:
         return Proposal(keys)
     if (fitted := _fit(counts, assessment.records.cycle)) is None:
-        return _nearest(assessment, counts, [entry for entry in entries if entry in shown], keys)
-    if reason := _unexplained_extra_output(assessment, fitted, [entry for entry in entries if entry in shown]):
+        return _nearest(assessment, counts, [entry for entry in entries if entry in typical], keys)
+    if reason := _unexplained_extra_output(assessment, fitted, [entry for entry in entries if entry in typical]):
         return Proposal(fitted | keys, f"{reason}\nNearest contract: {one_line(fitted | keys)}\n{_EXTRA_ADVICE}")
     if Contract.model_validate(fitted).has_lists and assessment.records.is_cycle_shortened:
         fitted["cycle"] = assessment.records.cycle
@@ -126,65 +126,89 @@ def was_skipped(assessment: Assessment, entry: TrackedInput) -> bool:
 
 
 def _was_processed(assessment: Assessment, entry: TrackedInput) -> bool:
-    return (
-        entry.copies > 0
-        and not was_skipped(assessment, entry)
-        and (bool(entry.outputs) or assessment.is_consumed(entry, needs_commit=False))
-    )
+    """Whether the service got an input and either has output for it or fetched it, and so may have filtered it."""
+    if entry.copies == 0 or was_skipped(assessment, entry):
+        return False
+    return bool(entry.outputs) or assessment.is_consumed(entry, needs_commit=False)
 
 
 def repeating_pattern(counts: _Counts, cycle: int) -> tuple[int, ...] | None:
-    """Return the shortest list that repeats exactly in some counts, or None."""
-    for period in (*range(1, len(counts) // _REPETITIONS_MIN + 1), *([cycle] if len(counts) >= 2 * cycle else [])):
-        seen = [set(counts[start::period]) - {None} for start in range(period)]
-        if all(len(values) <= 1 for values in seen):
-            pattern = tuple(next(iter(values), 1) or 0 for values in seen)
+    """Return the shortest list that repeats exactly in some counts, or None if there is none or it is all zeros.
+
+    For example, 1, 0, 1, 0, 1, None, 1, 0 gives (1, 0). A position for which no count is known gets 1.
+    """
+    periods = list(range(1, len(counts) // _REPETITIONS_MIN + 1))
+    if len(counts) >= 2 * cycle:
+        periods.append(cycle)
+    for period in periods:
+        counts_by_position = [set(counts[start::period]) - {None} for start in range(period)]
+        if all(len(values) <= 1 for values in counts_by_position):
+            pattern = tuple(next(iter(values), 1) or 0 for values in counts_by_position)
             return pattern if any(pattern) else None
     return None
 
 
 def _fit(counts: Mapping[str, _Counts], cycle: int) -> dict[str, Any] | None:
-    """Return the keys that require the outputs that each input had, or None if the language has none."""
+    """Return the contract keys that require the outputs that each input had, or None if no contract can say that.
+
+    `counts` has each input's number of outputs, by destination. A destination with a constant number goes into
+    `expect`. The others become a `one-of` if the inputs choose between them, and otherwise each needs a repeating
+    pattern or a usual number that no input falls below.
+    """
     expect: dict[str, Any] = {}
     varying = {}
-    for name, found in counts.items():
-        values = {count for count in found if count is not None}
+    for name, per_input in counts.items():
+        values = {count for count in per_input if count is not None}
         if len(values) == 1 and any(values):
             expect[name] = min(values)
         else:
-            varying[name] = found
+            varying[name] = per_input
     if (routes := _routes(varying, cycle)) and not (expect and "pattern" in routes):
         return ({"expect": expect} if expect else {}) | routes
-    for name, found in varying.items():
+    for name, per_input in varying.items():
         # A few inputs with more outputs than usual have duplicates. One with fewer may have lost some.
-        usual = _usual(found)
-        fewest = 0 if any(count is not None and count < usual for count in found) else usual
-        if not (pattern := repeating_pattern(found, cycle) or fewest):
+        usual = _usual(per_input)
+        fewest = 0 if any(count is not None and count < usual for count in per_input) else usual
+        if not (pattern := repeating_pattern(per_input, cycle) or fewest):
             return None
         expect[name] = pattern if isinstance(pattern, int) else list(pattern)
     return {"expect": expect}
 
 
 def _usual(counts: _Counts) -> int:
+    """Return the most frequent number of outputs other than zero, or 1 if no input has output."""
     return max(filter(None, counts), key=list(counts).count, default=1)
 
 
 def _routes(counts: Mapping[str, _Counts], cycle: int) -> dict[str, Any] | None:
-    """Return `one-of` if the inputs fall into groups that share no destination."""
-    rows = list(zip(*counts.values(), strict=True))
-    shapes = dict.fromkeys(row for row in rows if any(row))
-    alternatives = [{name: count for name, count in zip(counts, row, strict=True) if count} for row in shapes]
+    """Return `one-of` if the inputs fall into groups that share no destination.
+
+    For example, each input has one output in either `approved` or `rejected`. Inputs without any output must come in
+    a repeating pattern, which is then returned as `pattern`.
+    """
+    destinations = list(counts)
+    rows = list(zip(*counts.values(), strict=True))  # for each input, its number of outputs in each destination
+    distinct_rows = dict.fromkeys(row for row in rows if any(row))
+    alternatives = [
+        {name: count for name, count in zip(destinations, row, strict=True) if count} for row in distinct_rows
+    ]
     names = [name for alternative in alternatives for name in alternative]
+    share_destination = len(set(names)) < len(names)
     pattern = repeating_pattern([None if None in row else int(any(row)) for row in rows], cycle)
-    if len(alternatives) <= 1 or len(set(names)) < len(names) or pattern is None:
+    if len(alternatives) <= 1 or share_destination or pattern is None:
         return None
-    alternatives.sort(key=lambda alternative: list(counts).index(next(iter(alternative))))
+    alternatives.sort(key=lambda alternative: destinations.index(next(iter(alternative))))
     return {"one-of": alternatives} | ({} if pattern == (1,) else {"pattern": list(pattern)})
 
 
 def _nearest(
     assessment: Assessment, counts: Mapping[str, _Counts], entries: Sequence[TrackedInput], keys: dict[str, Any]
 ) -> Proposal:
+    """Describe a run that fits no contract because inputs lack output, and name the contract that comes nearest.
+
+    If exactly one input has output for each value of some field, the service seems to keep one result per key: the
+    latest if outputs were replaced or the first input has none, and otherwise the first.
+    """
     usual = {name: _usual(found) for name, found in counts.items()}
     lacking = [
         entry
@@ -193,7 +217,8 @@ def _nearest(
     ]
     nearest: dict[str, Any] = {"expect": usual}
     if field := _distinguishing_field(assessment):
-        if any(entry.output_us is not None and not entry.outputs for entry in entries) or not entries[0].outputs:
+        was_output_replaced = any(entry.output_us is not None and not entry.outputs for entry in entries)
+        if was_output_replaced or not entries[0].outputs:
             nearest = {"latest": {"key": {field: "OUTPUT-FIELD"}, "fields": {"INPUT-FIELD": "OUTPUT-FIELD"}}}
         else:
             nearest["first-per"] = field

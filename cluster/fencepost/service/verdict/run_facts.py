@@ -56,8 +56,10 @@ class RunFacts:
 
     @cached_property
     def _runs_one_at_a_time(self) -> bool:
+        """Whether each process of the service had ended by the time the next one started."""
         ends_us = [*(ended.time_us for ended in self._exits), NEVER_US]
-        return bool(self._starts_us) and all(map(int.__le__, ends_us, self._starts_us[1:]))
+        successions = zip(ends_us, self._starts_us[1:], strict=False)
+        return bool(self._starts_us) and all(end_us <= next_start_us for end_us, next_start_us in successions)
 
     @cached_property
     def exits(self) -> list[ProcessEnded]:

@@ -35,16 +35,20 @@ _COUNT_HINT = "If that number is a count, state `totals`. If it is a row version
 
 def learn_contents(verify: Verify, tracker: InputTracker, records: RecordFormat) -> tuple[str, ...]:
     """Return the repeating pattern of a fault-free run's outputs, or nothing if they vary or have nothing to check."""
-    assessment: dict[int, set[str]] = defaultdict(set)
+    texts_by_position: dict[int, set[str]] = defaultdict(set)
     for entry, text in _final_outputs(verify, tracker, records):
-        assessment[entry.number % records.cycle].add(text)
-    if any(len(texts) > 1 for texts in assessment.values()):
+        texts_by_position[entry.number % records.cycle].add(text)
+    if any(len(texts) > 1 for texts in texts_by_position.values()):
         return ()
-    cycle = [min(assessment[position], default="") for position in range(records.cycle)]
-    has_values = any(text if tracker.round_size > 1 else numbers_in(text) for text in cycle)
+    cycle = [min(texts_by_position[position], default="") for position in range(records.cycle)]
+    # Any output of a join is worth checking, because it may lack one side. Other output needs a number.
+    is_join = tracker.round_size > 1
+    has_values = any(text if is_join else numbers_in(text) for text in cycle)
     if not has_values or max(map(len, cycle)) > _LENGTH_MAX:
         return ()
-    return tuple(next(cycle[:size] for size in range(1, len(cycle) + 1) if cycle[size:] + cycle[:size] == cycle))
+    # The shortest period is the smallest rotation that leaves the cycle unchanged.
+    period = next(size for size in range(1, len(cycle) + 1) if cycle[size:] + cycle[:size] == cycle)
+    return tuple(cycle[:period])
 
 
 def content_findings(
@@ -57,18 +61,19 @@ def content_findings(
     actual = dict(_final_outputs(verify, tracker, records))
     expected = {entry: text for entry in actual if (text := pattern[entry.number % len(pattern)])}
     different = [entry for entry in expected if actual[entry] != expected[entry]]
-    later = [entry for entry in expected if entry.sent_us > healed_us]
-    is_temporary = bool(later) and set(different).isdisjoint([next(iter(expected)), *later])
+    first_input = next(iter(expected), None)
+    after_faults = [entry for entry in expected if entry.sent_us > healed_us]
+    is_temporary = bool(after_faults) and set(different).isdisjoint([first_input, *after_faults])
     is_join = tracker.round_size > 1
     wrong = [
         entry for entry in different if is_join or _was_counted_again(activity, entry, expected[entry], actual[entry])
     ]
     if not wrong or len(different) == len(expected):  # then it varies from run to run, as a process ID does
         return []
-    then, now = (
+    baseline_values, run_values = (
         {f"ID {tracker.first_id + entry.number}": texts[entry] for entry in wrong} for texts in (expected, actual)
     )
-    (finding,) = compare_values(verify, then, now, activity)
+    (finding,) = compare_values(verify, baseline_values, run_values, activity)
     may_write_twice = verify.guarantee == "at-least-once" and not is_join
     if may_write_twice and all(_may_be_version(pattern, expected[entry], actual[entry]) for entry in wrong):
         summary = counted(len(wrong), "changed value")
@@ -89,6 +94,10 @@ def _final_outputs(verify: Verify, tracker: InputTracker, records: RecordFormat)
 
 
 def _was_counted_again(activity: Activity, entry: TrackedInput, expected: str, actual: str) -> bool:
+    """Whether an output differs from the baseline's only in numbers that all grew by the same whole factor.
+
+    For example, `count=2 sum=10` in place of `count=1 sum=5` shows that the input was counted twice.
+    """
     # A write to a data store may be repeated without a second fetch. Among other fields, though, a number that grows
     # without one is more likely to count attempts.
     was_fetched_again = bool(entry.offsets) and len(activity.deliveries(entry.source, entry.offsets[0])) > 1
@@ -97,16 +106,18 @@ def _was_counted_again(activity: Activity, entry: TrackedInput, expected: str, a
     if not is_same_text or not (was_fetched_again or has_only_numbers):
         return False
     pairs = zip(numbers_in(expected), numbers_in(actual), strict=True)
-    factors = [now / then if then else 0 for then, now in pairs if now != then]
+    factors = [in_run / in_baseline if in_baseline else 0 for in_baseline, in_run in pairs if in_run != in_baseline]
     return bool(factors) and all(round(factor) > 1 and math.isclose(factor, round(factors[0])) for factor in factors)
 
 
 def _may_be_version(pattern: Sequence[str], expected: str, actual: str) -> bool:
     """Whether an output has data besides one number, and those that changed are always 1 in the baseline."""
     some_id = str(10**8)  # the mask is not valid JSON
-    if sum(some_id not in value for value in field_values(expected.replace(MASK, some_id))) <= 1:
+    fields_without_id = sum(some_id not in value for value in field_values(expected.replace(MASK, some_id)))
+    if fields_without_id <= 1:
         return False
     shape = without_numbers(expected)
+    # A column has the values that one of the numbers takes in all of the baseline's outputs of this shape.
     columns = zip(*(numbers_in(text) for text in pattern if without_numbers(text) == shape), strict=False)
     compared = zip(columns, numbers_in(expected), numbers_in(actual), strict=False)
-    return all(set(column) == {1} for column, then, now in compared if then != now)
+    return all(set(column) == {1} for column, in_baseline, in_run in compared if in_baseline != in_run)

@@ -13,6 +13,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
+from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.programs.program import LearnedTotal, Verify
 from fencepost.service.recording.activity import Activity
@@ -29,13 +30,18 @@ _ROUNDING = 0.015
 
 @dataclass(slots=True)
 class _Group:
-    """`least` and `most` bound what the inputs added. `later` has the value before each input after the faults."""
+    """The inputs that add to one total, such as the payments of one account. `least` and `most` bound their sum."""
 
     least: float = 0
     most: float = 0
     values: dict[float, ServiceRecord] = field(default_factory=dict)
+    """Each value that the total was seen to have, with an output that shows it."""
+
     starts: list[float] = field(default_factory=list)
+    """What the total was before an input: each value that was seen, less the amount of its input."""
+
     later: list[float | None] = field(default_factory=list)
+    """The same for each input that was sent after the faults, or None if its output has no value."""
 
 
 def total_findings(
@@ -52,6 +58,8 @@ def total_findings(
 
 
 class _TotalCheck:
+    """Checks one of the baseline's totals in every group."""
+
     def __init__(self, verify: Verify, tracker: InputTracker, records: RecordFormat, total: LearnedTotal) -> None:
         self._verify = verify
         self._tracker = tracker
@@ -61,13 +69,15 @@ class _TotalCheck:
         self._tolerance = min((amount for _, amount in total.inputs if amount), default=0) / 2
 
     def findings(self, activity: Activity, healed_us: int) -> Iterator[ServiceFinding]:
+        """Yield one finding if the highest value of any group is outside the range that its inputs can add up to."""
         groups = self._groups(healed_us)
         # A data store that outlives a schedule continues every total from its earlier value.
-        is_new = any(group.least and min(group.starts) <= self._tolerance for group in groups)
+        starts_at_zero = any(group.least and min(group.starts) <= self._tolerance for group in groups)
         wrong = []
         for group in groups:
-            start, actual = 0 if is_new else min(group.starts), max(group.values)
-            expected = min(max(actual, start + group.least), start + group.most)
+            start = 0 if starts_at_zero else min(group.starts)
+            actual = max(group.values)
+            expected = min(max(actual, start + group.least), start + group.most)  # the nearest correct value
             if abs(actual - expected) > self._tolerance:
                 wrong.append((group.values[actual], actual, expected))
         if not wrong:
@@ -81,18 +91,19 @@ class _TotalCheck:
         yield replace(finding, severity="warn") if may_drop or self._keeps_deviating(groups) else finding
 
     def _groups(self, healed_us: int) -> list[_Group]:
+        """Assign each input to the group that it had in the baseline. Return the groups whose total was seen."""
         groups: dict[int, _Group] = defaultdict(_Group)
-        for entry, (number, amount) in zip(self._tracker.inputs, itertools.cycle(self._total.inputs)):
-            group, outputs = groups[number], entry.outputs_in(self._verify.main_output)
+        for entry, (group_number, amount) in zip(self._tracker.inputs, itertools.cycle(self._total.inputs)):
+            group, outputs = groups[group_number], entry.outputs_in(self._verify.main_output)
             values = {value: output for output in outputs if (value := self._value(output)) is not None}
-            is_later = bool(outputs) and entry.sent_us > healed_us
-            group.least += amount if values or is_later else 0
+            has_output_after_faults = bool(outputs) and entry.sent_us > healed_us
+            group.least += amount if values or has_output_after_faults else 0
             group.most += amount * self._most_counts(entry)
             group.values |= values
             # A row may have been rewritten since it was first seen.
             first = self._value(entry.first_output) if values and entry.first_output else None
             group.starts += [value - amount for value in (*values, first) if value is not None]
-            if is_later and amount:
+            if has_output_after_faults and amount:
                 group.later.append(max(values) - amount if values else None)
         return [group for group in groups.values() if group.values]
 
@@ -104,23 +115,27 @@ class _TotalCheck:
         return max(entry.copies, entry.submissions) if is_handled else 0
 
     def _keeps_deviating(self, groups: list[_Group]) -> bool:
-        """Whether most inputs after the faults continue from no other output. The first may follow a fault's effect."""
-        continued = sum(
-            len(
-                {
-                    value
-                    for value in (0, *group.values)
-                    if any(_is_same(value, later_value) for later_value in group.later[1:])
-                }
-            )
-            for group in groups
-        )
-        return 2 * continued < sum(len(group.later[1:]) for group in groups)
+        """Whether the number does not behave like a total even after the faults.
+
+        In a total, each input adds its amount to zero or to a value that another output shows. The number deviates if
+        that is true of fewer than half of the inputs after the faults. The first one of each group is left out,
+        because it may continue from a value that a fault has changed.
+        """
+        input_count = continued_count = 0
+        for group in groups:
+            starts = group.later[1:]
+            continued = {value for value in (0, *group.values) if any(_is_same(value, start) for start in starts)}
+            input_count += len(starts)
+            continued_count += len(continued)
+        return 2 * continued_count < input_count
 
     def _covers_whole_partitions(self) -> bool:
-        inputs = zip(self._tracker.inputs, itertools.cycle(self._total.inputs))
-        found = {(entry.source, group) for entry, (group, _) in inputs if entry.copies}
-        return len(found) == len(dict(found))
+        """Whether all inputs of a partition add to the same total, as they do to a process's own statistics."""
+        groups_by_partition: dict[TopicPartition, set[int]] = defaultdict(set)
+        for entry, (group_number, _) in zip(self._tracker.inputs, itertools.cycle(self._total.inputs)):
+            if entry.copies:
+                groups_by_partition[entry.source].add(group_number)
+        return all(len(groups) == 1 for groups in groups_by_partition.values())
 
     def _value(self, output: ServiceRecord) -> float | None:
         return magnitudes(output_text(self._records, output)).get(self._total.field)

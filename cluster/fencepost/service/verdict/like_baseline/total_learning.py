@@ -29,6 +29,7 @@ _GROWN_ROWS_MIN = 3  # most of the baseline's input is sent at once, so only its
 
 _Values = Mapping[TrackedInput, float]
 _Amounts = tuple[tuple[int, float], ...]
+"""For each input of the cycle, the number of its group and the amount that it adds to that group's total."""
 
 
 class TotalLearner:
@@ -47,9 +48,10 @@ class TotalLearner:
                 fields[name][entry] = number
         self._fields: dict[str, _Values] = {}
         for name, values in fields.items():
-            if self._mostly(values, operator.lt) and not any(
-                values.items() <= other.items() for other in self._fields.values()
-            ):
+            if not self._mostly(values, operator.lt):
+                continue  # a total is larger in the second cycle
+            repeats_other_field = any(values.items() <= other.items() for other in self._fields.values())
+            if not repeats_other_field:
                 self._fields[name] = values
 
     def learn(self) -> tuple[tuple[RunningTotal, ...], bool]:
@@ -64,8 +66,8 @@ class TotalLearner:
     def _mostly(self, values: _Values, compare: Callable[[float, float], bool]) -> bool:
         """Whether three in four of the values in the first and the second cycle satisfy a comparison."""
         by_number = {entry.number: value for entry, value in values.items()}
-        both = [at for at in range(self._cycle) if at in by_number and at + self._cycle in by_number]
-        count = sum(compare(by_number[at], by_number[at + self._cycle]) for at in both)
+        both = [number for number in range(self._cycle) if number in by_number and number + self._cycle in by_number]
+        count = sum(compare(by_number[number], by_number[number + self._cycle]) for number in both)
         return len(both) >= min(_PAIRS_MIN, self._cycle) and 4 * count >= 3 * len(both)
 
     def _has_growing_rows(self) -> bool:
@@ -78,6 +80,7 @@ class TotalLearner:
         return grown >= _GROWN_ROWS_MIN
 
     def _as_total(self, name: str, values: _Values) -> RunningTotal | None:
+        """Return the running total that explains the values of a field, or None if no grouping of the outputs does."""
         # An input without an output of its own may add to the total of whichever input is processed next.
         has_one_output = all(self._tracker.expected(entry.number) == 1 for entry in self._tracker.inputs)
         if not has_one_output or _is_offset(values):
@@ -86,7 +89,9 @@ class TotalLearner:
         fits = filter(None, (self._amounts(ascending, groups) for groups in self._groupings()))
         # Equal totals of several groups also fit a single group to which most inputs add nothing.
         best = min(fits, key=_zeros, default=())
-        return RunningTotal(name, best) if 2 * _zeros(best) < len(best) and len(set(best)) > 1 else None
+        most_inputs_add = 2 * _zeros(best) < len(best)
+        is_like_row_number = len(set(best)) <= 1  # one group, in which every input adds the same
+        return RunningTotal(name, best) if most_inputs_add and not is_like_row_number else None
 
     def _groupings(self) -> Iterator[Mapping[TrackedInput, Hashable]]:
         """Yield what a total may belong to: all output, the output's key, the input's key, or a word of the value."""
@@ -99,23 +104,32 @@ class TotalLearner:
             yield {entry: found[position] for entry, found in words.items()}
 
     def _amounts(self, ascending: _Values, groups: Mapping[TrackedInput, Hashable]) -> _Amounts:
-        """Return the group and the amount of each input of the cycle, or nothing if they do not repeat."""
-        numbers: dict[Hashable, int] = {}
-        latest: dict[int, float] = defaultdict(float)
-        assessment: dict[int, tuple[int, float]] = {}
+        """Return the group and the amount of each input of the cycle, or nothing if they do not repeat.
+
+        An input's amount is the distance of its value from the next smaller one in its group. For example, the values
+        5, 8, 13 and 16 in one group, with a cycle of two inputs, give the amounts 5 and 3 in both cycles.
+        """
+        group_numbers: dict[Hashable, int] = {}
+        total_by_group: dict[int, float] = defaultdict(float)
+        by_position: dict[int, tuple[int, float]] = {}
         for entry, value in ascending.items():
-            group = numbers.setdefault(groups[entry], len(numbers))
-            amount, latest[group] = round(value - latest[group], 8), value
-            first_group, first_amount = assessment.setdefault(entry.number % self._cycle, (group, amount))
+            group = group_numbers.setdefault(groups[entry], len(group_numbers))
+            amount = round(value - total_by_group[group], 8)
+            total_by_group[group] = value
+            first_group, first_amount = by_position.setdefault(entry.number % self._cycle, (group, amount))
             if group != first_group or not math.isclose(amount, first_amount, abs_tol=1e-6):
                 return ()
-        return tuple(assessment[at] for at in range(self._cycle)) if len(assessment) == self._cycle else ()
+        if len(by_position) != self._cycle:
+            return ()
+        return tuple(by_position[position] for position in range(self._cycle))
 
 
 def _is_offset(values: _Values) -> bool:
+    """Whether a field is always its input's offset, or always the next offset. Either grows without being a total."""
     distances = {value - entry.offsets[0] for entry, value in values.items() if entry.offsets}
     return len(distances) == 1 and distances <= {0, 1}
 
 
 def _zeros(amounts: _Amounts) -> int:
+    """Return how many inputs add nothing."""
     return sum(not amount for _, amount in amounts)
