@@ -53,6 +53,7 @@ def page() -> str:
     kafkas = [config for config in supported if config not in own]
     legacy = [config.name for config in own if config.name.startswith("legacy.")]
     timeouts = [config for config in kafkas if _default(config, "fast") != _default(config, "kafka")]
+    group_timeouts = [config for config in timeouts if config.name.startswith("group.")]
     per_topic = [config for config in kafkas if config.topic_name and config not in timeouts]
     others = [config for config in kafkas if config not in timeouts and config not in per_topic]
     return _TEXT.format(
@@ -60,7 +61,8 @@ def page() -> str:
         departures=_table(("Kafka", "Fencepost"), differences),
         risks=_table(("Kafka", "Fencepost", "Effect"), risks),
         limits=_table(("Limit", "Applies to"), _limits()),
-        timeouts=_described(timeouts),
+        timeouts=_described([config for config in timeouts if config not in group_timeouts]),
+        group_timeouts=", ".join(_with_both_defaults(config) for config in group_timeouts),
         per_topic=", ".join(_with_topic_name(config) for config in per_topic),
         others=", ".join(_with_default(config) for config in others),
         own=_described([config for config in own if config.name not in (*legacy, *_FOR_SECOND_OPINIONS)]),
@@ -90,6 +92,10 @@ def _default(config: ConfigDefinition, profile: str) -> str:
 
 def _with_default(config: ConfigDefinition) -> str:
     return _code(f"{config.name}={config.default}" if config.default else config.name)
+
+
+def _with_both_defaults(config: ConfigDefinition) -> str:
+    return f"{_with_default(config)} ({_default(config, 'fast')})"
 
 
 def _with_topic_name(config: ConfigDefinition) -> str:

@@ -133,6 +133,22 @@ _NAMED: tuple[type[Invariant], ...] = (
 )
 """The invariants that a scenario requests by name."""
 
+_ABOUT_BROKERS = (
+    ReplicasIdentical,
+    IsrHasAllCommitted,
+    OneOwnerPerGeneration,
+    OneOwnerAtATime,
+    EveryPartitionAssigned,
+    MemberEpochsNeverGoBack,
+    CommitsFencedByGeneration,
+    CommitsFencedByMemberEpoch,
+    ShareAcknowledgementsKept,
+    ShareLocksExclusive,
+    ShareDeliveryLimit,
+    ReadCommittedBelowLso,
+)
+"""Those of `_NAMED` that test the brokers and not an application. The manual only names them."""
+
 INVARIANTS: Mapping[str, type[Invariant]] = {
     invariant.name: invariant for invariant in (*_WHITE_BOX, *_OF_DYNAMIC_QUORUM, *_NAMED)
 }
@@ -150,13 +166,15 @@ def markdown() -> str:
     for invariant in (*_NAMED, *_WHITE_BOX, *_OF_DYNAMIC_QUORUM):
         name, _, claim = (sys.modules[invariant.__module__].__doc__ or "").splitlines()[0].partition(": ")
         assert invariant.name == name, f"{invariant.__module__} does not begin with {invariant.name}"
-        if invariant in _NAMED and invariant is not ClientsRecover:
+        if invariant in _NAMED and invariant not in (ClientsRecover, *_ABOUT_BROKERS):
             table.append(f"| `{name}` | {claim.rstrip('.')} | {invariant.subject.noun}s |")
     always = ", ".join(f"`{name}`" for name in WHITE_BOX)
+    on_request = ", ".join(f"`{invariant.name}`" for invariant in _ABOUT_BROKERS)
     of_quorum = ", ".join(f"`{invariant.name}`" for invariant in _OF_DYNAMIC_QUORUM)
     paragraphs = (
         "\n".join(table),
-        f"Every run also tests the brokers themselves, with these: {always}.",
-        f"A cluster with a [dynamic quorum](quorum.md) also has {of_quorum}.",
+        f"The other invariants test the brokers themselves. Every run checks these: {always}.",
+        f"With a [dynamic quorum](quorum.md), it also checks {of_quorum}.",
+        f"These are checked only on request: {on_request}.",
     )
     return "\n\n".join(paragraphs)

@@ -1,4 +1,13 @@
-"""What happens to each key of a Compose service. docs/reference/compose.md has the reasons."""
+"""What happens to each key of a Compose service. docs/reference/compose.md lists the changes, whose reasons are:
+
+- The verdict must be about the current code, and a registry may have old code. The user's own tags must not change.
+- A container's name or port may be in use, and runs must neither change the user's files nor affect each other.
+- The brokers are on the test's network, and faults must affect the connections to them and to dependencies. The test
+  connects to no container outside its project.
+- Supporting services start first. Fencepost restarts a tested service itself, so that it can record the exit.
+- The test names its services, its schedules decide how many instances run, and it watches no files.
+- The result needs the containers' output, and a log server must not get it.
+"""
 
 ENGINE_KEYS = frozenset(
     """
