@@ -3,6 +3,11 @@
 A proposal is used only if the run fits it: every input that the service processed has the outputs that it requires.
 Otherwise nothing shows whether the service filters, deduplicates, overwrites or loses records, so the user must say.
 
+The proposal is `expect` if each input has the same number of outputs in a destination, or the numbers repeat. That
+also holds if most inputs have the same number and the others more, which are then duplicates. If those differ and the
+guarantee forbids duplicates, the result is inconclusive. Inputs that fall into groups which share no destination give
+`one-of`, and a further output topic that gets nothing gives `dead-letter`.
+
 Without a proposal, only inputs that the service never fetched count as lost. Under a proposed `one-of`, a schedule is
 inconclusive if the main destination gets nothing after the faults, because an alternative may be a dead-letter topic.
 """
