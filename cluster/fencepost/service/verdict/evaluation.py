@@ -50,6 +50,12 @@ def evaluate(recording: Recording, verify: Verify, answer: CheckAnswer | None = 
 
 
 class _Evaluation:
+    """The verdict on one run. The constructor settles the contract and what is missing, and `result` reports it.
+
+    `_misfit` says why a baseline fits no contract, and is otherwise empty. `_unresumed` and `_dropped` are the inputs
+    that the service still dead-lettered or dropped after the faults.
+    """
+
     def __init__(self, recording: Recording, verify: Verify, answer: CheckAnswer) -> None:
         self._recording = recording
         self._verify = verify
@@ -74,6 +80,10 @@ class _Evaluation:
         self._stall = self._final_stall()
 
     def _choose_contract(self) -> tuple[Contract, str]:
+        """Return the contract to check, and why the run does not fit it if it is only the nearest proposal.
+
+        Only a baseline without a complete contract proposes one, and not while a retry topic may still hold output.
+        """
         verify, ending = self._verify, self._ending
         if verify.contract.is_complete or not verify.is_baseline or not verify.has_input:
             return verify.effective_contract, ""
@@ -84,6 +94,7 @@ class _Evaluation:
         return Contract.model_validate(keys), misfit
 
     def _classify_missing(self) -> MissingOutput:
+        """Decide which inputs without output are lost and which are late, if outputs are counted per input."""
         ending = self._ending
         if not self._is_counted:
             return MissingOutput()
@@ -118,9 +129,11 @@ class _Evaluation:
         return stall
 
     def _has_given_up(self) -> bool:
+        """Whether the service still dropped input after the faults, and no filter or retry topic may explain that."""
         return bool(self._dropped) and not self._misfit and not self._missing.retry_topic
 
     def _still_dropping(self, stall: ServiceFinding) -> ServiceFinding:
+        """Turn a stall into the finding that the service did not recover, because it keeps dropping its input."""
         ids = tuple(self._tracker.first_id + entry.number for entry in self._dropped)
         place = "" if self._dropped_in == ANYWHERE else f" in {self._dropped_in or RESULTS}"
         first = self._tracker.id_text(self._dropped[0])
@@ -132,6 +145,7 @@ class _Evaluation:
         return self._assessment.comparison.with_timelines(finding, self._dropped, self._dropped_in)
 
     def result(self) -> ServiceResult:
+        """Run every checker. The result has their findings, the first reason to be inconclusive, and measurements."""
         recording, assessment, tracker = self._recording, self._assessment, self._tracker
         checked = assessment.comparison.checked()
         state_findings, why_state_is_unchecked = self._state()
@@ -174,6 +188,7 @@ class _Evaluation:
         )
 
     def _skip_reason(self) -> str:
+        """Return why the run tested nothing: a fault on the dead-letter topic needs a dead letter to hit."""
         if self._verify.inject == "dead-letter" and not dead_letters.provoked_rejections(self._assessment):
             return "the service wrote no dead letter for the malformed input while that topic was failing"
         return ""
@@ -181,6 +196,7 @@ class _Evaluation:
     # --- findings ----------------------------------------------------------------------------------
 
     def _record_findings(self) -> list[ServiceFinding]:
+        """Return the findings about records, from the checkers that apply to this kind of service and contract."""
         verify, assessment, tracker, activity = self._verify, self._assessment, self._tracker, self._activity
         healed_us, records = self._ending.healed_us, assessment.records
         found: list[ServiceFinding] = []
@@ -235,6 +251,7 @@ class _Evaluation:
         return f"the service committed no input of {entries[0].source} after the faults, and shows no output for it"
 
     def _process_findings(self) -> list[ServiceFinding]:
+        """Return the findings about the service's processes: at most one stall, and all hangs and crashes."""
         ending = self._ending
         # A stall with no fault active ends the run, so it is the final one.
         is_explained = (self._misfit or self._unresumed) and ending.earlier_stall == ending.stall
@@ -243,6 +260,7 @@ class _Evaluation:
         return [*stalls, *ending.hangs, *crash_findings(self._verify, self._activity)]
 
     def _by_severity(self, found: list[ServiceFinding]) -> tuple[ServiceFinding, ...]:
+        """Sort findings with the failures first. In a strict test, warnings become failures."""
         if self._verify.strict:
             found = [replace(finding, severity="fail") if finding.severity == "warn" else finding for finding in found]
         return tuple(sorted(found, key=lambda finding: ("fail", "warn", "allowed").index(finding.severity)))
@@ -250,6 +268,7 @@ class _Evaluation:
     # --- reasons for an inconclusive result --------------------------------------------------------
 
     def _missing_evidence(self, why_state_is_unchecked: str) -> str:
+        """Return the first reason why the run cannot show that the service is correct, or an empty string."""
         verify, assessment, missing, outputs = self._verify, self._assessment, self._missing, self._tracker.outputs
         comparison = assessment.comparison
         if missing.retry_topic:
@@ -288,6 +307,7 @@ class _Evaluation:
         return self._recording.shortfall
 
     def _why_recovery_is_unproven(self) -> str:
+        """Return why the output after the faults does not show that the service works normally, or an empty string."""
         if self._unresumed and dead_letters.may_be_extra_output(self._assessment, self._unresumed):
             topic = self._tracker.dead_letters(self._unresumed[0])[0].topic
             return (
@@ -303,6 +323,7 @@ class _Evaluation:
         return ""
 
     def _untested_recovery(self) -> str:
+        """Return the end of a sentence that says why no normal output was seen, and what the user can do."""
         if self._recording.given_ids:
             return "none since the faults has its normal output. Send more valid input to each partition after them"
         return "the run did not wait for normal output; run it again"
@@ -310,6 +331,7 @@ class _Evaluation:
     # --- measurements ------------------------------------------------------------------------------
 
     def _profile(self) -> Profile:
+        """Return what the run shows about the service's behavior. Later runs are compared with a baseline's profile."""
         verify, assessment, tracker, profile = self._verify, self._assessment, self._tracker, self._recording.profile
         if self._activity.commits:  # its first commit may have been on shutdown
             capabilities = [name for name in profile.capabilities if name not in ("commits", "no-commits")]
@@ -339,7 +361,8 @@ class _Evaluation:
     def _recovery_s(self) -> float | None:
         """Return the longest time from a fault's start or end until the service was processing new input again."""
         recording = self._recording
-        changes_us = sorted({t for fault in recording.faults for t in (fault.start_us, fault.end_us) if t is not None})
+        starts_and_ends_us = {time_us for fault in recording.faults for time_us in (fault.start_us, fault.end_us)}
+        changes_us = sorted(time_us for time_us in starts_and_ends_us if time_us is not None)
         delays_us = []
         for change_us, next_us in zip(changes_us, [*changes_us[1:], recording.stopped_us], strict=False):
             resumed_us = self._assessment.resumed_us(change_us) or next_us

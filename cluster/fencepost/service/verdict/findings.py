@@ -62,17 +62,17 @@ class Comparison:
         given = [entry for entry in self._tracker.inputs[: self._tracker.required] if entry.copies]
         if self._verify.backlog:
             return given
-        fetches = self._activity.select(RecordsFetched)[::-1]
-        starts = {(fetch.event.topic, fetch.event.partition): fetch.event.first_offset for fetch in fetches}
-        starts_us = {fetch.event.topic: fetch.time_us for fetch in fetches}
-        early = {
+        fetches = self._activity.select(RecordsFetched)[::-1]  # reversed, so that the earliest one stays in a dict
+        first_offsets = {(fetch.event.topic, fetch.event.partition): fetch.event.first_offset for fetch in fetches}
+        first_fetches_us = {fetch.event.topic: fetch.time_us for fetch in fetches}
+        before_start = {
             other
             for entry in given
-            if entry.offsets and entry.offsets[0] < starts.get(entry.source, 0)
-            if entry.sent_us <= starts_us[entry.record.topic]
+            if entry.offsets and entry.offsets[0] < first_offsets.get(entry.source, 0)
+            if entry.sent_us <= first_fetches_us[entry.record.topic]
             for other in self._tracker.round_of(entry)
         }
-        return [entry for entry in given if entry not in early]
+        return [entry for entry in given if entry not in before_start]
 
     def why_order_is_unchecked(self) -> str:
         """Return why the output cannot show that order was kept, or an empty string."""
@@ -153,6 +153,7 @@ class Comparison:
         return list(groups.values())
 
     def _lost(self, lost: Sequence[TrackedInput]) -> Iterator[ServiceFinding]:
+        """Yield one finding for each cause of lost inputs. Its evidence shows that the service moved past the first."""
         places = ((entry, destination_to_explain(self.timelines, entry)) for entry in lost)
         for group in self._by_cause(places, explain_loss):
             timeline, cause = group[0]
@@ -179,6 +180,7 @@ class Comparison:
         )
 
     def _lack(self, timeline: Timeline) -> str:
+        """Say what an input lacks in the destination of its timeline, as the predicate of a sentence."""
         tracker, entry, topic = self._tracker, timeline.entry, timeline.topic
         if not entry.outputs or topic == ANYWHERE:
             return "lacks output"
@@ -191,6 +193,7 @@ class Comparison:
         if entry.injection == "aborted" or len(entry.outputs) <= 1:
             return {}
         tracker = self._tracker
+        # Each copy of an input may have its own outputs, unless the test sent it twice to check deduplication.
         copies = 1 if entry.injection == "duplicate" else max(peer.copies for peer in tracker.round_of(entry))
         due = {**tracker.due(entry), **dict.fromkeys(tracker.dead_letter_topics, 1)}
         surplus = {
@@ -200,6 +203,10 @@ class Comparison:
         return {topic: count for topic, count in surplus.items() if count > 0}
 
     def _duplicated(self) -> Iterator[ServiceFinding]:
+        """Yield one finding for each cause of surplus outputs.
+
+        Its evidence describes the first input with that cause.
+        """
         tracker = self._tracker
         surplus = {(entry, topic): count for entry in tracker.inputs for topic, count in self._surplus(entry).items()}
         for group in self._by_cause(surplus, explain_duplicate):
@@ -214,7 +221,11 @@ class Comparison:
             )
 
     def _reordered(self) -> Iterator[ServiceFinding]:
-        """Compare first outputs only: a replay after a restart is duplication, not reordering."""
+        """Report the inputs whose output follows that of a later input with the same partition and key.
+
+        The inputs are visited from last to first, keeping the lowest output offset so far in each output partition.
+        Only an input's first output counts: a replay after a restart is duplication, not reordering.
+        """
         if not self._verify.ordered:
             return
         earliest: dict[Hashable, int] = {}
@@ -222,8 +233,8 @@ class Comparison:
         given = [entry for entry in self._tracker.inputs if entry.copies == 1]
         for entry in sorted(given, key=lambda entry: (entry.offsets, entry.number), reverse=True):
             key = entry.source, entry.record.key
-            firsts = {(key, out.topic, out.partition): out.offset for out in reversed(entry.outputs)}
-            for stream, offset in firsts.items():
+            first_offsets = {(key, output.topic, output.partition): output.offset for output in reversed(entry.outputs)}
+            for stream, offset in first_offsets.items():
                 earliest[stream] = min(earliest.get(stream, offset), offset)
                 if offset > earliest[stream]:
                     late[entry.number] = entry
@@ -234,6 +245,7 @@ class Comparison:
             )
 
     def _phantoms(self) -> Iterator[ServiceFinding]:
+        """Report output for inputs that the test wrote in a transaction and then aborted."""
         tracker = self._tracker
         if aborted := [entry for entry in tracker.inputs if entry.injection == "aborted" and entry.outputs]:
             ids = tuple(tracker.first_id + entry.number for entry in aborted)
@@ -245,6 +257,7 @@ class Comparison:
             yield self.with_timelines(finding, aborted)
 
     def _wrong_fields(self) -> Iterator[ServiceFinding]:
+        """Yield one finding for each cause of outputs that break a `require` clause."""
         problems = wrong_fields(self._verify, self._tracker)
         for group in self._by_cause(problems, explain_wrong_field):
             first, summary = group[0].timeline, f"{counted(len(group), 'output')} with a wrong field"
@@ -285,11 +298,11 @@ class Comparison:
             return False
         key = field_texts(entry.record, contract.first_per)
         peers = (peer for peer in tracker.inputs if field_texts(peer.record, contract.first_per) == key)
-        return [peer for peer in peers if tracker.outputs_of(peer, ANYWHERE) and not tracker.dead_letters(peer)] == [
-            entry
-        ]
+        with_output = [peer for peer in peers if tracker.outputs_of(peer, ANYWHERE) and not tracker.dead_letters(peer)]
+        return with_output == [entry]
 
     def _unknown_outputs(self) -> Iterator[ServiceFinding]:
+        """Report records in the counted topics that carry no input's ID, unless an input without one explains them."""
         unknown = [output for output in self._tracker.unmatched if output.topic]  # a store may hold other runs' rows
         if (contract := self._verify.contract).is_complete:
             unknown = [output for output in unknown if output.topic in (contract.counted or [self._verify.main_output])]
@@ -319,6 +332,11 @@ class Comparison:
         evidence: str,
         count: int = 0,
     ) -> ServiceFinding:
+        """Build the finding for inputs that share a cause. `evidence` continues a sentence about the first of them.
+
+        If that input is in a partition, the finding also has a cell for it and for each of its neighbors there. `count`
+        defaults to the number of inputs.
+        """
         entries, cause = list(dict.fromkeys(explained.timeline.entry for explained in group)), group[0].cause
         timelines = tuple(
             self.timelines.shown(*explained) for explained in group[: 1 if severity == "allowed" else TIMELINES_MAX]
@@ -331,10 +349,16 @@ class Comparison:
             return ServiceFinding(
                 kind, severity, count, summary, cause, f"{subject} {evidence}.", ids, histories=timelines
             )
-        row = [entry for entry in tracker.inputs if entry.offsets and entry.source == first.source]
+        in_partition = [entry for entry in tracker.inputs if entry.offsets and entry.source == first.source]
         cells = tuple(
-            Cell(tracker.first_id + e.number, e.offsets[0], tracker.expected(e.number), len(e.outputs), e in affected)
-            for e in row[max(0, row.index(first) - _CELLS_BEFORE) :][:_CELLS]
+            Cell(
+                tracker.first_id + entry.number,
+                entry.offsets[0],
+                tracker.expected(entry.number),
+                len(entry.outputs),
+                entry in affected,
+            )
+            for entry in in_partition[max(0, in_partition.index(first) - _CELLS_BEFORE) :][:_CELLS]
         )
         evidence = f"{first.source} offset {first.offsets[0]} (ID {name}) {evidence}."
         return ServiceFinding(kind, severity, count, summary, cause, evidence, ids, str(first.source), cells, timelines)
@@ -367,14 +391,14 @@ def wrong_values(
 
 
 def loss_severity(verify: Verify, cause: Cause) -> Severity:
-    """Return what a loss means under the guarantee."""
+    """Return what a loss means under the guarantee. At-most-once allows it, but warns if a setting would avoid it."""
     if verify.guarantee != "at-most-once":
         return "fail"
     return "warn" if cause.code in ("acks", "offset-reset") else "allowed"
 
 
 def duplicate_severity(verify: Verify, cause: Cause) -> Severity:
-    """Return what a duplicate means under the guarantee."""
+    """Return what a duplicate means under the guarantee. At-least-once allows it, but warns if it was avoidable."""
     if verify.guarantee != "at-least-once":
         return "fail"
     return "allowed" if cause.code in ("reprocessed", "unknown") else "warn"

@@ -80,14 +80,14 @@ def _cause_for_any_group(timelines: Timelines, timeline: Timeline, kind: Kind) -
 
     Brokers cannot see which of several groups writes a destination.
     """
-    first = _Loss(timelines, timeline).cause(kind)
+    by_fastest = _Loss(timelines, timeline).cause(kind)
     if all(stage.commit == stage.last_commit for stage in timeline.stages):
-        return first
+        return by_fastest
     slowest = [replace(stage, commit=stage.last_commit) for stage in timeline.stages]
-    last = _Loss(timelines, replace(timeline, stages=slowest)).cause(kind)
-    if first.code == "unknown":
-        return last
-    return first if last.code in (first.code, "unknown") else causes.SEVERAL_GROUPS
+    by_slowest = _Loss(timelines, replace(timeline, stages=slowest)).cause(kind)
+    if by_fastest.code == "unknown":
+        return by_slowest
+    return by_fastest if by_slowest.code in (by_fastest.code, "unknown") else causes.SEVERAL_GROUPS
 
 
 def _unlisted_topic(timelines: Timelines, timeline: Timeline) -> str:
@@ -98,7 +98,18 @@ def _unlisted_topic(timelines: Timelines, timeline: Timeline) -> str:
 
 
 class _Loss:
-    """The last attempt of the service to process an input: from its last fetch until it was passed over."""
+    """The last attempt of the service to process an input: from its last fetch until it was passed over.
+
+    `cause` tries the rules in order. Each returns a cause if the facts prove it, and otherwise None. They share:
+
+        _carriers      the topics on the missing output's way
+        _failed        the input's writes to those topics that did not take effect, of which `_rejected` got an error
+        _unidentified  failed writes to those topics whose IDs are not known, if the input has none of its own
+        _stage         the part of the service that lost the input, or None if it was submitted and not fetched
+        _commit        that part's commit past the input
+        _due_us        when the service moved on: the time of that commit, or else of later output
+        _fetches       that part's fetches of the input until then, from `_first_us` to `_last_us`
+    """
 
     def __init__(self, timelines: Timelines, timeline: Timeline) -> None:
         self._timelines = timelines
@@ -183,6 +194,7 @@ class _Loss:
     # --- the rules, in order -----------------------------------------------------------------------
 
     def _acknowledged_early(self) -> Cause | None:
+        """The service acknowledged a submitted input while a dependency was unreachable, so it had not stored it."""
         entry, feed = self._entry, self._timelines.verify.feed
         if self._stage is not None or self._failed or not (feed and feed.url):
             return None
@@ -196,6 +208,7 @@ class _Loss:
         return None
 
     def _reset(self) -> Cause | None:
+        """The consumer started at the end of the partition, past the input."""
         if self._stage is None or (reset := self._stage.reset) is None:
             return None
         text = f"the service looked up the latest offset of {reset.partition.topic} and started there,"
@@ -205,6 +218,7 @@ class _Loss:
         return because("offset-reset", f"{text} past these records.", fix, reset)
 
     def _dropped_by_brokers(self) -> Cause | None:
+        """The brokers stored the input's write and then lost it, or it failed under acks=0, which reports no errors."""
         stored = [write for write in self._failed if isinstance(write, facts.WriteStored)]
         for failure in self._failed:
             if isinstance(failure, facts.WriteDropped):
@@ -230,12 +244,14 @@ class _Loss:
         return causes.unproven(dropped)
 
     def _skipped_without_ids(self) -> Cause | None:
+        """The service skipped records in one of its own topics. That proves nothing, but rules out blaming others."""
         if self.attempts or not (topics := self._timelines.writes.skipped_topics):
             return None
         text = f"unknown. The service skipped its own writes to {min(topics)} by starting at the latest offset,"
         return Cause("unknown", f"{text} but the IDs in them are not known.")
 
     def _aborted(self) -> Cause | None:
+        """The service aborted a transaction between its last fetch of the input and the commit, without a rewind."""
         aborts = self._timeline.select(facts.TransactionAborted, self._last_us, self._due_us)
         if not aborts or self._commit is None:
             return None
@@ -244,6 +260,11 @@ class _Loss:
         return because("abort-without-rewind", text, fix, self._fetches[-1], aborts[0], self._commit)
 
     def _redelivered(self) -> Cause | None:
+        """The service took a redelivered input for a duplicate, although its first attempt had not finished.
+
+        The first attempt must have ended in a failed write or an exit. After the last fetch there must be neither a new
+        attempt, nor another fault that could explain why none is seen.
+        """
         timeline, first_us, last_us = self._timeline, self._first_us, self._last_us
         exits = timeline.select(facts.ProcessEnded, first_us, last_us)
         attempts = self.attempts
@@ -263,6 +284,10 @@ class _Loss:
         return because("skipped-on-redelivery", f"after a restart, {text}" if exits else text, fix, *proof)
 
     def _process_ended(self) -> Cause | None:
+        """The process ended after it had accepted or committed the input, and before the output was stored.
+
+        A crash during a dependency's outage, and a write that had already failed for good, are left to later rules.
+        """
         ended, commit = self._exit(), self._commit
         if ended is None:
             return None
@@ -297,6 +322,7 @@ class _Loss:
         return because("commit-before-write", text, fix, *proof)
 
     def _given_up(self) -> Cause | None:
+        """The producer gave up after a broker had rejected the input's write, or one behind which it waited."""
         if not (rejected := self._rejected or self._given_up_in_gap()):
             return None
         cause = causes.explain_rejection(self._activity, rejected[-1])
@@ -306,30 +332,35 @@ class _Loss:
         return cause
 
     def _rejected_without_ids(self) -> Cause | None:
+        """A write failed that may have been the input's. It is named, but not as a proven cause."""
         return causes.unproven(self._unidentified[0]) if self._unidentified else None
 
     def _leader_down(self) -> Cause | None:
         """Explain a gap across which the leader failed: it took the input's own write, or the last before the gap."""
-        before, after = self._gap
-        own = [write for write in self._failed if isinstance(write, facts.WriteStored | facts.WriteUnanswered)]
-        for last in own or self._stored(before):
-            key, event = last.partition, last.write.event if isinstance(last, facts.WriteStored) else last.event
+        input_before, input_after = self._gap
+        own_writes = [write for write in self._failed if isinstance(write, facts.WriteStored | facts.WriteUnanswered)]
+        for last_write in own_writes or self._stored(input_before):
+            partition = last_write.partition
+            event = last_write.write.event if isinstance(last_write, facts.WriteStored) else last_write.event
             resumed_us = min(
-                (write.time_us for write in self._stored(after) if write.partition.topic == key.topic), default=NEVER_US
+                (write.time_us for write in self._stored(input_after) if write.partition.topic == partition.topic),
+                default=NEVER_US,
             )
             for traced in self._activity.select(NodeFaulted):
                 broker, state = traced.event.target, traced.event.state
-                is_leader_down = broker == last.when.node and state not in ("started", "resumed")
-                if not is_leader_down or not last.time_us <= traced.time_us <= resumed_us:
+                is_leader_down = broker == last_write.when.node and state not in ("started", "resumed")
+                if not is_leader_down or not last_write.time_us <= traced.time_us <= resumed_us:
                     continue
                 down = facts.Faulted(self._timelines.run.of(traced), broker, state)
                 if event.acks == 0:
                     return causes.explain_no_acks(self._activity, event.client, down)
-                text = f"{broker}, the leader of {key}, was {state}, and the service's output continued without them."
-                return because("delivery-error", text, causes.CHECK_SENDS, *own[-1:], down, self._commit)
+                outage = f"{broker}, the leader of {partition}, was {state}"
+                text = f"{outage}, and the service's output continued without them."
+                return because("delivery-error", text, causes.CHECK_SENDS, *own_writes[-1:], down, self._commit)
         return None
 
     def _dependency_failed(self) -> Cause | None:
+        """The service moved on after a sink had refused the input's request, or while a dependency was failing."""
         if requests := self._failed_requests():
             request = requests[-1].request
             text = f"{request.sink} responded to their requests with status {request.status}, and the service moved on."
@@ -342,6 +373,7 @@ class _Loss:
         return because("dependency-error", text, _RETRY_OR_EXIT, outage, self._commit)
 
     def _interrupted(self) -> Cause | None:
+        """A rebalance began, or a commit failed, while the input was pending, and the service committed past it."""
         if self._commit is None:
             return None
         # Once the consumer's connection has closed, the member that joins may be its successor.
@@ -365,18 +397,25 @@ class _Loss:
         return min(exits, key=lambda ended: not ended.event.requested, default=None)
 
     def _outage(self) -> facts.DependencyFailed | None:
-        """Return a dependency's failure that lasted into the attempt. A client notices a reset at its next use."""
+        """Return the first failure of a dependency that may have affected the attempt.
+
+        One that ended before the attempt still counts, because a client notices a broken connection only at its next
+        use. It stops counting once an input in between has output, or if this input was redelivered. Nor does it count
+        if the destination has no output at all, which could show whether the service had resumed.
+        """
         inputs, topic = self._timelines.tracker.inputs, self._timeline.topic
         for outage in self._timelines.run.outages:
             between = (entry for entry in inputs[: self._entry.number] if entry.sent_us > outage.end_us)
             has_resumed = any(entry.arrival_us(topic) for entry in between if entry.source == self._entry.source)
             shows_progress = any(entry.arrival_us(topic) for entry in inputs)
-            is_over = outage.end_us < self._last_us and (has_resumed or not shows_progress or self._is_redelivered())
+            ended_before_attempt = outage.end_us < self._last_us
+            is_over = ended_before_attempt and (has_resumed or not shows_progress or self._is_redelivered())
             if outage.time_us <= self._due_us and not is_over:
                 return outage
         return None
 
     def _failed_requests(self) -> list[facts.SinkCalled]:
+        """Return the input's requests to the sink that got a status other than the sink's normal one."""
         topics, sinks = self._timelines.alternatives(self._timeline.topic), self._timelines.verify.sinks
         calls = (call for call in self._timeline.select(facts.SinkCalled) if call.request.sink in topics)
         return [call for call in calls if call.request.status != sinks[call.request.sink].status]
@@ -409,6 +448,7 @@ class _Loss:
         return nearest(reversed(tracker.inputs[: entry.number])), nearest(tracker.inputs[entry.number + 1 :])
 
     def _stored(self, other: TrackedInput | None) -> list[facts.WriteStored]:
+        """Return another input's stored writes to the topics on the missing output's way."""
         writes = self._timelines.writes.of(other) if other else ()
         return [
             write
@@ -425,11 +465,13 @@ class _Loss:
         return [write for write in rejected if write.partition.topic in self._carriers and write.last_us >= retried_us]
 
     def _had_committed_offset(self, reset: facts.StartedAtLatest) -> bool:
+        """Whether the last offset that the group fetched before it started at the end was one it could have used."""
         earlier = (traced.event for traced in self._activity.select(OffsetFetched) if traced.time_us <= reset.time_us)
         offsets = [fetched.offset for fetched in earlier if (fetched.topic, fetched.partition) == reset.partition]
         return bool(offsets) and 0 <= offsets[-1] <= reset.offset
 
     def _has_rows(self) -> bool:
+        """Whether the input has rows in the data store, while the output that it lacks belongs somewhere else."""
         return bool(self._entry.outputs_to("")) and self._timeline.topic not in ("", ANYWHERE)
 
     def _commits_periodically(self, commit: facts.Committed) -> bool:
@@ -441,4 +483,7 @@ class _Loss:
             *(committed.time_us for committed in activity.commits[commit.partition]),
         ]
         gaps_us = sorted(end - start for start, end in pairwise(times_us))
-        return not activity.select(TxnOffsetCommitted) and gaps_us[len(gaps_us) // 2] >= _TIMER_INTERVAL_US
+        if activity.select(TxnOffsetCommitted):  # a commit in a transaction is never automatic
+            return False
+        median_gap_us = gaps_us[len(gaps_us) // 2]
+        return median_gap_us >= _TIMER_INTERVAL_US

@@ -168,12 +168,15 @@ class _WrongValue(NamedTuple):
 
 
 class _LatestChecker(_Checker):
+    """Checks that each key ends with the fields of its last input, or is gone if that input is a delete."""
+
     def __init__(self, assessment: Assessment, clause: Latest, applied: Collection[TrackedInput]) -> None:
         super().__init__(assessment, clause, list(clause.fields.values()), applied)
         self._clause = clause
         self._fields = clause.fields
 
     def findings(self) -> Iterator[ServiceFinding]:
+        """Yield a finding for each cause of wrong final values, and one for keys with several rows in a data store."""
         wrong: dict[tuple[str, bool], list[_WrongValue]] = defaultdict(list)
         repeated = []
         deletes = [entry for entry in self._checked if is_delete(self._clause, entry.record) and self.can_count(entry)]
@@ -198,20 +201,25 @@ class _LatestChecker(_Checker):
             yield ServiceFinding("value", "fail", len(repeated), summary, causes.UNKNOWN, evidence)
 
     def _problem(self, key: _Key, entries: Sequence[TrackedInput], output: ServiceRecord | None) -> _WrongValue | None:
+        """Return what is wrong with a key's final output, or None if a correct service may have left it.
+
+        The output may come from the last certain input of any partition, or from an uncertain one after it. For
+        example, if A and B were consumed and C may have been, then B and C are right, and A is a lost update.
+        """
         assessment, allowed = self._assessment, list(filter(self.can_count, entries))
         allowed = [entry for entry in allowed if entry.offsets or not entry.record.topic]  # others were never written
         allowed.sort(key=lambda entry: entry.offsets[-1:])
         # Partitions have no common order, so the last input of any of them may have been applied last.
-        last = {entry.source: entry for entry in allowed if self.is_certain(entry)}
+        last_certain = {entry.source: entry for entry in allowed if self.is_certain(entry)}
         candidates = [
             entry
-            for at, entry in enumerate(allowed)
-            if entry.source not in last or at >= allowed.index(last[entry.source])
+            for position, entry in enumerate(allowed)
+            if entry.source not in last_certain or position >= allowed.index(last_certain[entry.source])
         ]
         if any(self._matches(entry, output) for entry in candidates):
             return None
         is_untouched = output is None or any(output.value == row.value for row in self.earlier.get(key, ()))
-        if not last and is_untouched:
+        if not last_certain and is_untouched:
             return None
         actual = "no value" if output is None or output.value is None else self.quoted(output)
         evidence = f"{self.subject(key)} ends with {actual}"
@@ -220,9 +228,9 @@ class _LatestChecker(_Checker):
         ):
             cause = causes.explain_phantom(assessment.activity, assessment.verify.input_topics)
             return _WrongValue(f"{evidence}, which is from an aborted transaction.", cause)
-        if not last:
+        if not last_certain:
             return _WrongValue(f"{evidence}, but none of its inputs should lead to that.")
-        entry = max(last.values(), key=lambda entry: entry.number)
+        entry = max(last_certain.values(), key=lambda entry: entry.number)
         fields = ", ".join(f"{name} {shown(str(field_text(entry.record, name)))}" for name in self._fields)
         effect = "deletes it" if is_delete(self._clause, entry.record) else f"has {fields}"
         evidence += f", but its last input (ID {assessment.tracker.id_text(entry)}) {effect}."
@@ -241,6 +249,7 @@ class _LatestChecker(_Checker):
         )
 
     def _matches(self, entry: TrackedInput, output: ServiceRecord | None) -> bool:
+        """Whether an output, or the lack of one, is what applying an input leaves behind."""
         if is_delete(self._clause, entry.record):
             return output is None or output.value is None
         if output is None:
@@ -250,6 +259,8 @@ class _LatestChecker(_Checker):
 
 
 class _TotalChecker(_Checker):
+    """Checks that each key's final number is the sum of its certain inputs, plus any of its uncertain ones."""
+
     def __init__(self, assessment: Assessment, clause: Total, applied: Collection[TrackedInput]) -> None:
         super().__init__(assessment, clause, [clause.output], applied)
         self._clause = clause
@@ -261,6 +272,11 @@ class _TotalChecker(_Checker):
         return f"the field {self._clause.output} is not a number in {self.quoted(outputs[-1])}"
 
     def findings(self) -> Iterator[ServiceFinding]:
+        """Yield a finding for each direction in which totals are wrong: too much input, too little, or either.
+
+        A total that cannot be read goes to `undecided`. So does one of unknown direction under at-most-once, which
+        permits lost input but not repeated input.
+        """
         # Repeated and missing input have different causes, and must not cancel each other out.
         wrong: dict[int, list[tuple[str, _Key]]] = defaultdict(list)
         right: dict[_Key, Sequence[TrackedInput]] = {}
@@ -376,7 +392,7 @@ class _TotalChecker(_Checker):
         for entry in (entry for found in self.inputs.values() for entry in found if self.is_certain(entry)):
             if self.can_count(entry):
                 latest_ms[entry.source] = max(entry.record.timestamp, latest_ms.get(entry.source, 0))
-        now_ms = min(latest_ms.values(), default=0)
+        now_ms = min(latest_ms.values(), default=0)  # event time has advanced as far as in the slowest partition
         due = {key: found for key, found in self.inputs.items() if closes_at_ms(window, found[0].record) < now_ms}
         if not any(entry.sent_us > self._last_fault_us() for found in due.values() for entry in found):
             self.undecided.append("no window closed after the faults; raise `event-time`, or shorten the window")
@@ -393,6 +409,7 @@ class _TotalChecker(_Checker):
         if lowest < difference < highest:  # an uncertain input that took effect may outweigh a lost one
             return 0
         amounts = filter(None, (amount_of(self._clause, entry.record) for entry in entries))
+        # An amount with the sign of the difference may have been repeated, and one with the other sign may be lost.
         directions = {1 if amount * difference > 0 else -1 for amount in amounts}
         return sum(directions) if directions else 1
 
@@ -437,9 +454,9 @@ def amount_of(clause: Total, record: ServiceRecord) -> Decimal:
 
 def _bounds(amounts: Sequence[Decimal]) -> tuple[Decimal, Decimal]:
     """Return the lowest and the highest sum of any of some amounts."""
-    return Decimal(sum(amount for amount in amounts if amount < 0)), Decimal(
-        sum(amount for amount in amounts if amount > 0)
-    )
+    lowest = sum(amount for amount in amounts if amount < 0)
+    highest = sum(amount for amount in amounts if amount > 0)
+    return Decimal(lowest), Decimal(highest)
 
 
 def _is_reachable(difference: Decimal, extras: Sequence[Decimal], scale: Decimal) -> bool:
