@@ -117,8 +117,10 @@ def observe(plan: Plan, run: Run, kind: FailureKind | None) -> Observation:
     parts = plan.scenario.imported.parts if plan.scenario.imported else {}
     for topic in plan.cluster.topics:
         settings = settings_of(parts.get(topic.name, topic.name), topic.configs)
-        doubt = Impact(is_unknown=result.verdict == "inconclusive" or topic.name not in checked)
-        by_topic[topic.name] = [worst([doubt, *impacts[f"{topic.name}-{index}"]]) for index in range(topic.partitions)]
+        unknown = Impact(is_unknown=result.verdict == "inconclusive" or topic.name not in checked)
+        by_topic[topic.name] = [
+            worst([unknown, *impacts[f"{topic.name}-{index}"]]) for index in range(topic.partitions)
+        ]
         for replicas, impact in zip(topic.placement, by_topic[topic.name], strict=False):
             if (key := class_of(settings, replicas, hits)) is not None:
                 by_class[key] = worst([impact, by_class.get(key, UNAFFECTED)])
