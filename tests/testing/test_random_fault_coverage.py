@@ -110,3 +110,36 @@ def test_brokers_stay_up_if_one_topic_needs_all_its_replicas(topic):
 
     with pytest.raises(Inconclusive, match="no fault hit anything"):
         test()
+
+
+@pytest.mark.thorough
+def test_verify_outlasts_aiokafkas_offset_lookups_on_a_former_leader():
+    faults = [{"kill": "leader(orders-0)", "for": "600ms", "on": "send 1 of app"}]
+
+    @simulated(topics={"orders": 1}, seeds=1, faults=faults, **SMALL)
+    async def test(sim):
+        async def billing():
+            options = {"group_id": "billing", "auto_offset_reset": "earliest", "metadata_max_age_ms": 40_000}
+            async with AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, **options) as consumer:
+                async for order in consumer:
+                    sim.processed(order)
+
+        service = asyncio.create_task(sim.client("billing", billing))
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, enable_idempotence=True) as shop:
+            await asyncio.sleep(0.5)
+            await shop.send_and_wait("orders", b"tea")
+        await sim.verify(group="billing", input="orders", timeout="10s")
+        service.cancel()
+
+    with pytest.warns(PartialPass, match="retries ListOffsets"):
+        test(fencepost_seed=4)
+
+
+def test_group_that_nothing_checks_is_no_plain_pass():
+    @simulated(brokers=1, topics={"orders": 1}, seeds=1, faults="random", **SMALL)
+    async def test(sim):
+        async with clients(sim):
+            await produce(sim)
+
+    with pytest.warns(PartialPass, match="only its own assertions"):
+        test()

@@ -45,6 +45,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         self.report_paths: list[Path] = []
         self.crashed_clients: list[tuple[str, BaseException]] = []
         self.goal_with_repeated_input: Goal | None = None
+        self.has_checks = False
         self._lab = lab
         self._injected: dict[str, Broken] = {}
         self._context = copy_context()  # the lab machine's context, whose tasks outlive the test's
@@ -114,6 +115,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         With keywords it is an entry of a scenario's `expect:`: `check("led", always="all-partitions-led")`.
         """
         __tracebackhide__ = True
+        self.has_checks = True
         for entry in expectations(more if id is None else (id, *more), statement):
             if statement or not self._assert_now(entry["finally"]):
                 if entry not in self._checks:

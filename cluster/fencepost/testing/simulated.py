@@ -17,7 +17,7 @@ import fencepost.server.node.node  # noqa: F401
 from fencepost.base.trace.programs import TRACE_RECORDS
 from fencepost.runtime.collector import collection_postponed
 from fencepost.testing.random_faults.argument import FaultChoice, FaultsArgument, read_faults
-from fencepost.testing.random_faults.hits import FaultTally, spared_application
+from fencepost.testing.random_faults.hits import FaultTally, spared_application, warn_of_limits
 from fencepost.testing.random_faults.shrinking import shrunk_failure
 from fencepost.testing.sim import Sim
 from fencepost.testing.simulated_run import SimulatedRun
@@ -113,6 +113,7 @@ def _run_seed(setup: Setup, new_run: _NewRun, seed: int, choice: FaultChoice | N
         if error is not None:
             run, error = shrunk_failure(run, error, functools.partial(new_run, seed), choice)
         else:
+            warn_of_limits(player, has_checks=run.has_checks)
             error = spared_application(player, choice)
         if error is None and seed == setup.numbers()[-1]:
             error = _lack_of_hits(tally, setup.numbers(), new_run, choice)

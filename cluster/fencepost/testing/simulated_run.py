@@ -70,6 +70,11 @@ class SimulatedRun:
             self._end_test(self._timeout(error) if isinstance(error, SimTimeExhausted) else error)
         return self._failure()
 
+    @property
+    def has_checks(self) -> bool:
+        """Whether the test has called `sim.check`."""
+        return self._sim is not None and self._sim.has_checks
+
     def feeders_of_repeated_input(self) -> frozenset[str]:
         """Return the machines that fed the application, if `verify` ended the test because faults repeated an input."""
         goal = self._sim.goal_with_repeated_input if self._sim else None

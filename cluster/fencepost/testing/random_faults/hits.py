@@ -72,6 +72,20 @@ def spared_application(player: FaultPlayer, choice: FaultChoice) -> Inconclusive
     return None
 
 
+def warn_of_limits(player: FaultPlayer, *, has_checks: bool) -> None:
+    """Warn about what a run that passed does not show."""
+    __tracebackhide__ = True
+    if player.stale_metadata_s:
+        text = (
+            f"A consumer stalled for {player.stale_metadata_s} s after the faults, because aiokafka retries "
+            "ListOffsets on a former leader until its metadata expires. Lower metadata_max_age_ms to shorten that."
+        )
+        warn(text, PartialPass, stacklevel=1)
+    if player.has_unverified_group and not has_checks:
+        text = "The test calls neither sim.verify nor sim.check, so only its own assertions could notice a lost record."
+        warn(text, PartialPass, stacklevel=1)
+
+
 def hits_text(seeds: Sequence[SeedHits]) -> str:
     """Summarize the faults of some seeds, such as `5 of 6 faults hit in 2 seeds: kill 3, hold 2`."""
     fired = Counter(verb for injections in seeds for verb, _ in injections)

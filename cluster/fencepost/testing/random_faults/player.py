@@ -12,6 +12,7 @@ from typing import Any
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 
+from fencepost.base.trace.clients import RequestFailed
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.units import US_PER_SECOND
@@ -38,6 +39,9 @@ _QUIET_S = 15
 _FAULTS_S_MAX = 120
 """How long `verify` lets an application that keeps working run into faults."""
 
+_METADATA_AGE_S = 300
+"""aiokafka's default `metadata_max_age_ms`."""
+
 
 @dataclass(slots=True)
 class Injection:
@@ -60,6 +64,14 @@ class FaultPlayer:
         self._is_armed = self._is_awaited = self._is_broker_down = False
         self._last_moment_us = 0
         self._verified_group = ""
+        self._stale_lookups = 0
+        self.stale_metadata_s = 0
+        """For how long after the faults a consumer kept asking a former leader for its first offset."""
+
+    @property
+    def has_unverified_group(self) -> bool:
+        """Whether a consumer has used a group, and the test has not called `verify`."""
+        return not self._is_awaited and any(any(machine.groups) for machine in self._moments.machines.values())
 
     @property
     def has_client_machine(self) -> bool:
@@ -112,6 +124,8 @@ class FaultPlayer:
         event = traced.event
         if isinstance(event, FaultHits) and event.hits and event.step in self.injections:
             self.injections[event.step].has_hit = True
+        elif isinstance(event, RequestFailed):
+            self._stale_lookups += (event.api, event.error) == ("ListOffsets", "NOT_LEADER_OR_FOLLOWER")
         elif self._is_armed:
             self._moments.on_event(traced)
 
@@ -194,6 +208,18 @@ class FaultPlayer:
         await asyncio.gather(*self._tasks)
         for fault_id in filter(lab.active, self.injections):
             await lab.heal(fault_id)
+        await self._await_current_metadata()
+
+    async def _await_current_metadata(self) -> None:
+        """Wait while a consumer sends ListOffsets to a former leader, because that is still an effect of a fault.
+
+        aiokafka does not refresh its metadata after that error, so only its periodic refresh ends the retries.
+        """
+        seen = 0
+        while seen != self._stale_lookups and self.stale_metadata_s < _METADATA_AGE_S:
+            seen = self._stale_lookups
+            await self._lab.sleep("1s")
+            self.stale_metadata_s += seen != self._stale_lookups
 
     def _has_caught_up(self, group: object) -> bool:
         has_polled = any(machine.read for machine in self._moments.machines.values())
