@@ -26,5 +26,5 @@ For example, two machines run a producer with the client ID `shop`, and one of t
 `pod-a` means the first of these clients, and `shop` means both.
 
 The `ledger` joins all this with the brokers' logs. At the end of a run, `recorded` finds the stored record behind each
-call of a history, and `inference` reconstructs what it can for clients without one.
+call of a history, and `inference` reconstructs what it can for clients without one. `sources` chooses between them.
 """

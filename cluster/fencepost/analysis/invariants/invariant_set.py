@@ -20,6 +20,7 @@ from fencepost.analysis.outcomes.accounting.logs import Counts, LogAccounting, s
 from fencepost.analysis.outcomes.accounting.order import find_reordering
 from fencepost.analysis.outcomes.accounting.share_groups import account_for_share_groups
 from fencepost.analysis.outcomes.accounting.workloads import compare_reports, count_workloads, history_findings
+from fencepost.analysis.outcomes.activity import with_client_activity
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.checker.report import check_history
 from fencepost.analysis.outcomes.checker.trace_history import WorkloadOperations, with_clock_faults
@@ -27,7 +28,6 @@ from fencepost.analysis.outcomes.checker.versions import KeyVersions, version_or
 from fencepost.analysis.outcomes.counts import TopicRecords
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.findings import Findings
-from fencepost.analysis.outcomes.sources import with_client_activity
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.selection import Trace
 

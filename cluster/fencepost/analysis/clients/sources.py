@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from fencepost.analysis.clients import remedies
+from fencepost.analysis.clients.cursor import BeforeAbort, ReadCursor
 from fencepost.analysis.clients.inference.aborts import reported_before_abort
 from fencepost.analysis.clients.inference.final_logs import FinalLogs
 from fencepost.analysis.clients.inference.order import overtaken_records
@@ -16,40 +18,37 @@ from fencepost.analysis.clients.recorded.cursors import RecordedCursors
 from fencepost.analysis.clients.recorded.run import RecordedRun
 from fencepost.analysis.clients.recorded.sends import SentRecords
 from fencepost.analysis.logs.timeline import PartitionLog
-from fencepost.analysis.outcomes.accounting.groups import group_cursors
-from fencepost.analysis.outcomes.evidence import Evidence
 
 
-def with_client_activity(evidence: Evidence) -> Evidence:
-    """Return the evidence with its `sent`, `overtaken`, `cursors` and `before_abort`."""
-    histories, cursors = evidence.ledger.histories, group_cursors(evidence.ledger)
+class ClientActivity(NamedTuple):
+    """What the users' clients sent and how far their groups got, each from the best source."""
+
+    sent: SentRecords
+    overtaken: Sequence[Overtaken]
+    cursors: Sequence[ReadCursor]
+    before_abort: Mapping[ReadCursor, BeforeAbort]
+
+
+def client_activity(run: RecordedRun, observed: Sequence[LedgerBatch], cursors: Sequence[ReadCursor]) -> ClientActivity:
+    """Return the activity of a run. `observed` and `cursors` are the batches and the progress that the brokers saw."""
+    histories = run.ledger.histories
     if histories.instances:
-        recorded = RecordedCursors(_recorded_run(evidence))
+        recorded = RecordedCursors(run)
         cursors = [recorded.of(cursor) or cursor for cursor in cursors]
-    sent = SentRecords(histories.sends.values(), evidence.records)
-    logs = FinalLogs(evidence.ledger, evidence.observed, evidence.records, evidence.since_us)
-    overtaken = list(_overtaken(evidence, sent, logs))
+    sent = SentRecords(histories.sends.values(), run.records)
+    logs = FinalLogs(run.ledger, observed, run.records, run.since_us)
+    overtaken = list(_overtaken(run, observed, sent, logs))
     before_abort = {cursor: reported_before_abort(logs, cursor) for cursor in cursors}
-    return replace(evidence, sent=sent, overtaken=overtaken, cursors=cursors, before_abort=before_abort)
+    return ClientActivity(sent, overtaken, cursors, before_abort)
 
 
-def _recorded_run(evidence: Evidence) -> RecordedRun:
-    return RecordedRun(
-        ledger=evidence.ledger,
-        trace=evidence.trace,
-        records=evidence.records,
-        since_us=evidence.since_us,
-        time_us=evidence.time_us,
-        is_running=evidence.is_running,
-        add_inconclusive=evidence.findings.add_inconclusive,
-    )
-
-
-def _overtaken(evidence: Evidence, sent: SentRecords, logs: FinalLogs) -> Iterator[Overtaken]:
+def _overtaken(
+    run: RecordedRun, observed: Sequence[LedgerBatch], sent: SentRecords, logs: FinalLogs
+) -> Iterator[Overtaken]:
     """Yield the records that are out of order: first by the histories, then by inference for the other batches."""
-    visible = list(filter(evidence.ledger.transactions.is_visible, evidence.observed))
+    visible = list(filter(run.ledger.transactions.is_visible, observed))
     by_log: defaultdict[PartitionLog, list[LedgerBatch]] = defaultdict(list)
-    if evidence.ledger.histories.sends:
+    if run.ledger.histories.sends:
         for batch in visible:
             by_log[batch.log].append(batch)
     for batches in by_log.values():
@@ -58,6 +57,6 @@ def _overtaken(evidence: Evidence, sent: SentRecords, logs: FinalLogs) -> Iterat
     uncovered = {(batch.event.client, batch.log.key) for batch in visible if not sent.covers(batch)}
     for late in overtaken_records(logs, uncovered):
         if not (sent.covers(late.batch) and sent.covers(late.overtaker)):
-            needs_history = evidence.is_running and not late.batch.is_confirmed
+            needs_history = run.is_running and not late.batch.is_confirmed
             remedy = remedies.WATCH_PRODUCER if needs_history else remedies.READ_BACK
             yield replace(late, uncertainty=f"{late.uncertainty}. {remedy}") if late.uncertainty else late
