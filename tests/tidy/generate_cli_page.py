@@ -37,7 +37,8 @@ INTRODUCTION = """\
 A *scenario* is a YAML file with a cluster, clients, faults and checks, and a *variant* is a named change to it. Its
 *seed* determines every random choice of a simulated run, and its *backend* is the kind of cluster that runs it. A
 *report* is the HTML page of a result. A *history* is a client's own record of its calls. A *moment* is a point at which
-a lesson stops and shows a text. The *quorum* is the controllers that vote, and a [dynamic](quorum.md) one can change.
+a lesson stops and shows a text. The *quorum* is the controllers that vote, with the *Raft* protocol, and a
+[dynamic](quorum.md) one can change. A *link* is the traffic between two nodes or clients.
 
 `fencepost test` runs your service without faults (the *baseline*), and then under each *schedule* of faults. It checks
 the output against a *contract*, your statement of what is correct. It replaces a name in braces, such as `{id}`, by an
