@@ -88,6 +88,13 @@ BROKEN = {
     "column for the skipped": ("undecided", each_of(KEPT, lambda n: f"{n},{skipped(n)}")),
     "complaint": ("undecided", with_letters(lambda n: {"order": n + 1, "previous": n})),
     "complaint in text": ("undecided", with_letters(lambda n: f"order {n + 1} follows a gap at {n}")),
+    "second dead letter with a gap": (
+        "undecided",
+        [
+            *each_of([n for n in KEPT if not skipped(n)], lambda n: {"order": n}),
+            *(output(f"order {n + 1} failed{gap}", topic="dead") for n in DROPPED for gap in ("", f" after {n}")),
+        ],
+    ),
     "complaints among dead letters": (
         "undecided",
         with_letters(lambda n: f"order {n} failed" if n % 20 == 2 else f"order {n + 1} follows a gap at {n}"),

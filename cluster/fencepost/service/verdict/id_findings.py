@@ -192,23 +192,25 @@ class _RouteCheck:
         location = self._location
         if self._verify.effective_contract.dead_letter_id is not None or location.is_inputs_own:
             return None
-        processed = {
-            letter: [other for other in self._quoted_inputs(letter) if self._tracker.outputs_of(other, ANYWHERE)]
-            for letter in self._records
-            if self._matched(letter)
-        }
+        is_after_other_id = location.part in ("last", "labeled")
+
+        def is_settled(entry: TrackedInput) -> bool:
+            return bool(entry.outputs if is_after_other_id else self._tracker.outputs_of(entry, ANYWHERE))
+
+        letters = filter(self._matched, self._records)
+        processed = {letter: list(filter(is_settled, self._quoted_inputs(letter))) for letter in letters}
         # A dead letter that names no such input shows where the ID is. In a text, its only ID is also the first one.
-        is_location_shown = not all(processed.values()) and location.part not in ("last", "labeled")
+        is_location_shown = not all(processed.values()) and not is_after_other_id
         if is_location_shown or not any(processed.values()):
             return None
         evidence = f"Dead letters were matched by {shown(str(location))}, but they also name"
         fix = f"set {self._verify.setting_name('dead-letter-id')} to the location of the input that failed."
         pairs = [(letter, other) for letter, others in processed.items() for other in others]
         if notices := [letter for letter, other in pairs if self._is_after_all(other, letter)]:
-            return _uncertain(f"{evidence} later inputs that have their output, as in {quoted(notices[0])}", fix)
+            return _uncertain(f"{evidence} later inputs that are done, as in {quoted(notices[0])}", fix)
         if any(self._is_later(entry, other) for letter, other in pairs for entry in self._matched(letter)):
             return None
-        evidence += f" inputs that have their output, as in {quoted(pairs[0][0])}"
+        evidence += f" inputs that are done, as in {quoted(pairs[0][0])}"
         return _assumed(evidence, "a dead letter is for the input that has no output.", fix)
 
     # --- queries -----------------------------------------------------------------------------------
