@@ -40,10 +40,7 @@ A *scenario* is a YAML file with a cluster, clients, faults and checks, and a *v
 a lesson stops and shows a text. The *quorum* is the controllers that vote, with the *Raft* protocol, and a
 [dynamic](quorum.md) one can change. A *link* is the traffic between two nodes or clients.
 
-`fencepost test` runs your service without faults (the *baseline*), and then under each *schedule* of faults. It checks
-the output against a *contract*, your statement of what is correct. It replaces a name in braces, such as `{id}`, by an
-[input's value](service-tests.md#records) or an [address](service-tests.md#placeholders). The [glossary](glossary.md)
-has the other terms."""
+A *schedule* is the faults of a run and their timing. The [glossary](glossary.md) has the other terms."""
 
 KAFKA_TOOLS = "Kafka's command-line tools, with the same flags"
 """The section whose options Kafka documents. The page lists only its commands."""
@@ -99,6 +96,11 @@ def describe(path, command, shared_rows):
     if path == "break":
         yield from ("[Faults and steps](faults.md) lists its subcommands and their options.", "")
     options = options_of(command)
+    if path == "test":
+        names = ", ".join(f"`{name}`" for option in options for name in (*option.opts, *option.secondary_opts))
+        yield "[The guide](../testing-a-service.md) and [the reference](service-tests.md) explain the main options."
+        yield from (f"`fencepost test --help` describes all of them: {names}.", "")
+        return
     yield from option_table([row(each) for each in options if row(each) not in shared_rows])
     if shared := [f"`{each.opts[0]}`" for each in options if row(each) in shared_rows]:
         yield from (f"[Shared options](#shared-options): {', '.join(shared)}.", "")

@@ -1,1 +1,7 @@
-"""The web UI: its server, and in `frontend/` its browser side, which HTML reports also embed."""
+"""The web UI: its server, and in `frontend/` its browser side, which HTML reports also embed.
+
+`analysis/views/folds/` turns trace events into state keys on the server. `ui/frontend/views/` has one ES module for
+each view, and `types.d.ts` describes their interface. List a new view in `ui/frontend/views/index.js`, and under a tab
+in `ui/frontend/app/navigation.js`. For lessons to show it, also add it to `View` in `scenario/language/keys/lesson.py`,
+and to `_FOCUS_KINDS` in `course/review.py`.
+"""
