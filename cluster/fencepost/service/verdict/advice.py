@@ -51,7 +51,10 @@ _LIBRARIES: dict[str, dict[Remedy, str]] = {
 
 
 def uses(activity: Activity, library: str) -> bool:
-    """Whether the program has connected with a library."""
+    """Whether the program has connected with a library.
+
+    A client that reports no software name is recognized by its client ID, which by default often names the library.
+    """
     names = ((connected.software or connected.client).lower() for connected in activity.events(ClientConnected))
     return any(name.startswith(library) or f"/{library}" in name for name in names)
 

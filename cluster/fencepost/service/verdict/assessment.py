@@ -26,6 +26,8 @@ class Assessment:
     """One service's inputs, outputs and activity.
 
     If `total` is set, the run sends exactly that many inputs, and outputs without an ID are compared by value.
+
+    `sees_inside` says whether the brokers' trace, with the service's fetches, writes and commits, is available.
     """
 
     verify: Verify
@@ -75,14 +77,16 @@ class Assessment:
     @property
     def output_times_us(self) -> list[int]:
         """The times of the outputs that show that the service is working."""
-        return self.unmatched_us or self.progress_us if self.has_only_values else self.progress_us
+        if self.has_only_values:
+            return self.unmatched_us or self.progress_us
+        return self.progress_us
 
     def numbers(self, output: ServiceRecord) -> tuple[int, ...]:
-        """Return the inputs that a record belongs to."""
+        """Return the inputs that a record belongs to, as positions in the tracker's `inputs`."""
         return self.matcher.numbers(output)
 
     def was_repeated(self, entry: TrackedInput) -> bool:
-        """Whether the service got an input more than once."""
+        """Whether the service may have got an input more than once: it was fetched, stored or submitted again."""
         fetches = len(self.activity.deliveries(entry.source, entry.offsets[0])) if entry.offsets else 0
         return max(fetches, entry.copies, entry.submissions) > 1
 
@@ -93,7 +97,8 @@ class Assessment:
     def has_waiting_input(self, changed_us: int, now_us: int) -> bool:
         """Whether the service has yet to process its latest input normally. The latest step was at `changed_us`."""
         tracker = self.tracker
-        if self.unresumed(changed_us):
+        is_still_dead_lettering = bool(self.unresumed(changed_us))
+        if is_still_dead_lettering:
             return True
         if self.has_only_values:
             return not self.is_drained(now_us)
@@ -101,7 +106,11 @@ class Assessment:
         return bool(given) and given[-1].output_us is None
 
     def is_consumed(self, entry: TrackedInput, *, needs_commit: bool = True) -> bool:
-        """Whether the service has committed an input or, if it makes no commits, has fetched or acknowledged it."""
+        """Whether the service has committed an input or, if it makes no commits, has fetched or acknowledged it.
+
+        Without `needs_commit`, a fetch is always enough. Where the brokers show nothing, it is enough that the input
+        was delivered to its topic or to the service.
+        """
         activity = self.activity
         if not entry.offsets or not self.sees_inside:
             return entry.copies > 0
@@ -122,7 +131,11 @@ class Assessment:
         return any(self.activity.commit_past(entry.source, entry.offsets[0]) for entry in fresh)
 
     def fresh_outputs_us(self, since_us: int) -> list[int]:
-        """Return the times of the normal outputs for input that was sent after a time."""
+        """Return the times of the normal outputs for input that was sent after a time.
+
+        Output without an ID cannot be traced to its input. It counts from the first fetch of such an input or, for a
+        service without input, once the service has written again.
+        """
         fresh = [entry for entry in self.tracker.inputs if entry.sent_us > since_us]
         if self.has_only_values:
             deliveries = (self.activity.deliveries(entry.source, entry.offsets[0]) for entry in fresh if entry.offsets)
@@ -146,8 +159,12 @@ class Assessment:
             return None
         fresh = [entry for entry in self.tracker.inputs if entry.sent_us > since_us]
         topics = map(self.verify.topic_of, self.verify.effective_contract.counted)
-        firsts_us = (min(filter(None, (entry.arrivals_us.get(name) for entry in fresh)), default=0) for name in topics)
-        return max([min(times_us), *firsts_us])
+
+        def first_arrival_us(topic: str) -> int:
+            """A destination without any such output gets 0, and so does not delay the result."""
+            return min(filter(None, (entry.arrivals_us.get(topic) for entry in fresh)), default=0)
+
+        return max([min(times_us), *map(first_arrival_us, topics)])
 
     def unresumed(self, healed_us: int) -> list[TrackedInput]:
         """Return the inputs from after the faults that were dead-lettered, in partitions that have not recovered.
@@ -156,13 +173,13 @@ class Assessment:
         hold only invalid ones, and is left out unless all partitions are like that.
         """
         tracker = self.tracker
-        diverted = [entry for entry in tracker.inputs if entry.sent_us > healed_us and tracker.dead_letters(entry)]
-        normal = list(filter(self._is_normal, tracker.inputs)) if diverted else []
+        dead_lettered = [entry for entry in tracker.inputs if entry.sent_us > healed_us and tracker.dead_letters(entry)]
+        normal = list(filter(self._is_normal, tracker.inputs)) if dead_lettered else []
         resumed: set[TopicPartition] = {entry.source for entry in normal if entry.sent_us > healed_us}
         if not resumed or not self.fresh_outputs_us(healed_us):
-            return diverted
+            return dead_lettered
         stuck = {entry.source for entry in normal} - resumed
-        return [entry for entry in diverted if entry.source in stuck]
+        return [entry for entry in dead_lettered if entry.source in stuck]
 
     def _is_normal(self, entry: TrackedInput) -> bool:
         """Whether an input was processed without being dead-lettered.
@@ -179,6 +196,8 @@ class Assessment:
         """Return a destination that has got nothing from a partition since the faults, and the inputs that it lacks.
 
         This matters only under at-most-once, which permits each single loss, but not a service that never resumes.
+
+        The destination is ANYWHERE if the partition has no output at all. If nothing was dropped, the list is empty.
         """
         verify, tracker = self.verify, self.tracker
         if verify.guarantee != "at-most-once" or self.has_only_values or verify.proposes_contract:
@@ -216,12 +235,16 @@ class Assessment:
         return any(self.changed_us.get(topic, 0) < last_us for topic in self._state_topics())
 
     def _state_topics(self) -> list[str]:
+        """Return the destinations of the contract's `latest` and `totals` clauses."""
         verify = self.verify
         clauses: list[Latest | Total] = [*verify.contract.latest, *verify.contract.totals]
         return [verify.topic_of(clause.in_) if clause.in_ else verify.main_output for clause in clauses]
 
     def _has_changed(self, topic: str, since_us: int) -> bool:
-        """Whether a destination may have got output after a time. Rows and requests have no time of their own."""
+        """Whether a destination may have got output after a time. Rows and requests have no time of their own.
+
+        For an output topic, the brokers' trace decides. Without the trace, a change cannot be ruled out.
+        """
         if topic in self.verify.output:
             batches = self.activity.batches
             return not self.sees_inside or any(
@@ -232,7 +255,10 @@ class Assessment:
         return has_fresh_id or any(time_us > since_us for time_us in times_us)
 
     def has_left_main_route(self, healed_us: int) -> bool:
-        """Whether a proposed `one-of` hides that the first destination has got nothing since the faults."""
+        """Whether a proposed `one-of` hides that the first destination has got nothing since the faults.
+
+        The proposal accepts output in any alternative, although the one that is still used may be a dead-letter topic.
+        """
         verify, main = self.verify, self.verify.destinations[0]
         is_main_optional = any(main in alternative for alternative in verify.effective_contract.one_of)
         if verify.contract.is_complete or not is_main_optional:
@@ -264,7 +290,9 @@ class Assessment:
 def assess(recording: Recording, verify: Verify) -> Assessment:
     """Match the outputs to the inputs, under the contract of `verify`. The recording stays unchanged."""
     records = RecordFormat.for_recording(verify, recording.first_id, recording.cycle)
+    # Matching fills in each input's outputs, so it works on copies.
     inputs = [replace(entry, outputs=[]) for entry in recording.inputs]
+    # A baseline has yet to learn how many outputs an input yields, and assumes one until then.
     yields = (1,) if verify.yields == "learn" else verify.yields
     round_size = 1 if recording.given_ids else records.round_size
     tracker = InputTracker(recording.first_id, yields, inputs, required=recording.required, round_size=round_size)

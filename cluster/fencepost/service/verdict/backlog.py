@@ -18,14 +18,17 @@ from fencepost.service.recording.tracker import InputTracker
 def uncommitted_topics(activity: Activity) -> set[str]:
     """Return the topics that the service writes and is assigned, but in which it has never committed."""
     written = {batch.key for batch in activity.batches}
-    assigned = {key.topic for key in written if any(cursor.owned_since_us for cursor in activity.cursors(key))}
+    assigned = {
+        partition.topic for partition in written if any(cursor.owned_since_us for cursor in activity.cursors(partition))
+    }
     return assigned - activity.committed_topics()
 
 
 def unstarted_retry_topics(tracker: InputTracker, activity: Activity) -> set[str]:
-    """Return the uncommitted topics that have IDs of inputs, of which none has all its output.
+    """Return the topics that look like retry topics in which the service has yet to make its first commit.
 
-    If no batch of a topic could be read, it may have any IDs.
+    The service writes and is assigned such a topic, and every input whose ID is in it still lacks output. If no batch
+    of a topic could be read, it may have any IDs, and so it counts too.
     """
     numbers_by_topic: dict[str, set[int]] = defaultdict(set)
     for batch in activity.sightings.batches:

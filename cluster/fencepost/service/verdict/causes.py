@@ -70,7 +70,7 @@ def client_name(client_id: str) -> str:
 def explain_lost_batch(activity: Activity, lost: LostWrite, *proof: InputFact) -> Cause:
     """Explain a write that an election dropped."""
     when = RunFacts(activity).at(lost.dropped_us or lost.write.appended_us)
-    proof = proof or (WriteDropped(when, lost.write.key, False, lost),)
+    proof = proof or (WriteDropped(when, partition=lost.write.key, has_id=False, lost=lost),)
     if lost.is_due_to_acks:
         text = f"{client_name(lost.write.event.client)} produces with {lost.explanation}"
         return because("acks", text, f"set {setting(activity, 'acks')}.", *proof)
@@ -104,6 +104,7 @@ def explain_rejection(activity: Activity, rejected: WriteRejected) -> Cause:
     if batch.acks == 0:
         return explain_no_acks(activity, batch.client, rejected)
     text = f"writes of {client_name(batch.client)} were rejected with {batch.error}"
+    # The rejected write belongs to a neighboring input. The missing records waited behind it in the producer.
     if not rejected.has_id:
         text += ", and it gave them up. These records are missing beside those, and never reached a broker."
         return because("delivery-error", text, CHECK_SENDS, rejected)
@@ -130,12 +131,17 @@ def explain_unsent(error: str, *proof: InputFact) -> Cause:
 
 
 def explain_retry(activity: Activity, repeat: Repeat, *proof: InputFact) -> Cause | None:
-    """Explain a copy by the missing acknowledgement of its original, if the ledger's decision allows that."""
+    """Explain a duplicate by the missing acknowledgement of its original, or return None if that is not the cause.
+
+    `repeat.kind` is "retry" if the producer sent the record again, and "resend" if the application did. Enabling
+    idempotence does not prevent a resend, so one through a producer without idempotence gets no cause here.
+    """
     batch = repeat.earlier
-    if not repeat.is_unacknowledged or (repeat.kind == "resend" and batch.producer_id < 0):
+    is_idempotent = batch.producer_id >= 0
+    if not repeat.is_unacknowledged or (repeat.kind == "resend" and not is_idempotent):
         return None
     text = f"{client_name(batch.client)} resent records that were stored but not acknowledged"
-    if batch.producer_id < 0:
+    if not is_idempotent:
         return because(
             "retry", f"{text}, and it is not idempotent.", f"set {setting(activity, 'idempotence')}.", *proof
         )
@@ -165,7 +171,7 @@ def explain_wrong_value(verify: Verify, activity: Activity, surplus: float, topi
         return explain_phantom(activity, verify.input_topics)
     if verify.inject == "duplicate" and surplus > 0:
         return Cause("duplicate-input", "the input held some records twice, and both counted.", "deduplicate by ID.")
-    cursors = [cursor for key in activity.partitions_read() for cursor in activity.cursors(key)]
+    cursors = [cursor for partition in activity.partitions_read() for cursor in activity.cursors(partition)]
     if surplus > 0 and any(cursor.has_redeliveries for cursor in cursors):
         text = "the values include too much input. The service fetched input again that its state already included."
         fix = "store the state and the offsets in one transaction."
@@ -173,8 +179,8 @@ def explain_wrong_value(verify: Verify, activity: Activity, surplus: float, topi
             fix += " In Kafka Streams, set processing.guarantee=exactly_once_v2."
         return because("reprocessed", text, fix, _first_redelivery(activity))
     # A lost record of another topic, such as one for events or logs, does not change these values.
-    carriers = {*topics, *verify.via, *(fetch.topic for fetch in activity.events(RecordsFetched))}
-    lost = [batch for batch in activity.lost_batches() if batch.write.event.topic in carriers]
+    contributing_topics = {*topics, *verify.via, *(fetch.topic for fetch in activity.events(RecordsFetched))}
+    lost = [batch for batch in activity.lost_batches() if batch.write.event.topic in contributing_topics]
     if surplus < 0 and lost:
         return explain_lost_batch(activity, lost[0])
     if surplus < 0 and any(cursor.was_replaced for cursor in cursors):
@@ -213,7 +219,11 @@ def explain_no_recovery(activity: Activity, doing: str = "dead-lettering") -> Ca
 
 
 def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broker_down: bool) -> Cause:
-    """Explain a period without progress."""
+    """Explain a period without progress.
+
+    A cause is named only for a single bootstrap server, a crash loop, or a known client bug. Otherwise it is unknown,
+    and the text adds the closed connections or the last error.
+    """
     launched_us, connected_us = activity.latest_us(ProgramStarted), activity.latest_us(ClientConnected)
     exits = [event for time_us, event in activity.exits() if start_us <= time_us <= end_us]
     has_not_reconnected = 0 < connected_us < min(launched_us, start_us)
@@ -258,12 +268,14 @@ def librdkafka_hang(activity: Activity) -> Cause | None:
         return None
     fix = "restart the service when it makes no progress, and see https://github.com/confluentinc/librdkafka/issues/"
     active_us = max(activity.latest_us(kind) for kind in (OffsetFetched, RecordsFetched, JoinRequested, ProgramStarted))
-    if any(
+    has_stopped_at_offset_fetch = any(
         failure.time_us > active_us and (failure.event.api, failure.event.error) == ("OffsetFetch", "NOT_COORDINATOR")
         for failure in activity.select(RequestFailed)
-    ):
+    )
+    if has_stopped_at_offset_fetch:
         text = "OffsetFetch returned NOT_COORDINATOR, and the consumer read nothing afterwards."
         return Cause("client-bug", f"{text} This matches a known bug in librdkafka.", f"{fix}5586")
+    # Find when the last transaction began. `begun_us` is 0 if there is none that the client left unfinished.
     begun_us, epoch = 0, -1
     for traced in activity.select(TransactionStateChanged):
         time_us, change = traced.time_us, traced.event
@@ -271,12 +283,13 @@ def librdkafka_hang(activity: Activity) -> Cause | None:
             begun_us, epoch = time_us, change.producer_epoch
         elif change.producer_epoch == epoch:  # the client ended it; a timeout bumps the epoch
             begun_us = 0
-    if any(
+    were_offsets_rejected = any(
         failure.time_us > begun_us
         and failure.event.api in _OFFSET_APIS
         and failure.event.error not in _COORDINATOR_ERRORS
         for failure in activity.select(RequestFailed)
-    ):
+    )
+    if were_offsets_rejected:
         return None  # it did send them, and the error reached the application
     launched_us = activity.latest_us(ProgramStarted)
     has_lost_broker = any(
@@ -302,6 +315,7 @@ def _last_progress_us(activity: Activity, exit_us: int) -> int:
 
 
 def _last_failure(activity: Activity, start_us: int, end_us: int) -> ErrorReturned | None:
+    """Return the last error response in a period, apart from those that clients also get in normal operation."""
     for failure in reversed(activity.select(RequestFailed)):
         if start_us <= failure.time_us <= end_us and failure.event.error not in _ROUTINE_ERRORS:
             return ErrorReturned(RunFacts(activity).of(failure), failure.event)
@@ -309,6 +323,7 @@ def _last_failure(activity: Activity, start_us: int, end_us: int) -> ErrorReturn
 
 
 def _refetched(activity: Activity, fetch: Traced[RecordsFetched]) -> Fetched:
+    """Return the fact that a fetch delivered its first record again."""
     run, event = RunFacts(activity), fetch.event
     process = run.process(fetch.time_us, fetch.node, event.connection)
     return Fetched(
@@ -317,10 +332,11 @@ def _refetched(activity: Activity, fetch: Traced[RecordsFetched]) -> Fetched:
 
 
 def _first_redelivery(activity: Activity) -> Fetched | None:
+    """Return the first fetch that went back to an offset which the previous fetch of its partition had reached."""
     last_offsets: dict[tuple[str, int], int] = {}
     for fetch in activity.select(RecordsFetched):
-        key = fetch.event.topic, fetch.event.partition
-        if fetch.event.first_offset <= last_offsets.get(key, -1):
+        partition = fetch.event.topic, fetch.event.partition
+        if fetch.event.first_offset <= last_offsets.get(partition, -1):
             return _refetched(activity, fetch)
-        last_offsets[key] = fetch.event.last_offset
+        last_offsets[partition] = fetch.event.last_offset
     return None

@@ -69,11 +69,14 @@ def has_malformed_input(assessment: Assessment) -> bool:
 
 
 def provoked_rejections(assessment: Assessment) -> list[WriteRejected]:
-    """Return the rejected dead letters without an input's ID, if this run provokes one."""
+    """Return the rejected dead letters without an input's ID, if this run provokes one.
+
+    Such a run sends a malformed input, which has no ID, while writes to the dead-letter topic fail.
+    """
     if not rejected_dead_letter(assessment):
         return []
     rejected = (
-        write for write in assessment.comparison.timelines.writes.unidentified if isinstance(write, WriteRejected)
+        write for write in assessment.comparison.timelines.writes.failed_without_ids if isinstance(write, WriteRejected)
     )
     return [write for write in rejected if write.partition.topic in assessment.tracker.dead_letter_topics]
 
@@ -96,8 +99,8 @@ def outputs_beside_dead_letters(assessment: Assessment) -> Iterator[ServiceFindi
     if partial := [entry for entry in with_both if tracker.incomplete(entry)]:
         yield _warning(assessment, partial, "partly processed", _PARTIAL, "a dead letter in place of the rest")
     # A service may reject the second copy of an input.
-    is_single = (entry for entry in with_both if entry.copies <= 1 and entry.injection is None)
-    if complete := [entry for entry in is_single if not tracker.incomplete(entry)]:
+    sent_once = (entry for entry in with_both if entry.copies <= 1 and entry.injection is None)
+    if complete := [entry for entry in sent_once if not tracker.incomplete(entry)]:
         yield _warning(
             assessment, complete, "both processed and dead-lettered", _ALSO_DEAD_LETTERED, "also a dead letter"
         )
@@ -106,6 +109,7 @@ def outputs_beside_dead_letters(assessment: Assessment) -> Iterator[ServiceFindi
 def _warning(
     assessment: Assessment, entries: Sequence[TrackedInput], outcome: str, cause: Cause, dead_letter: str
 ) -> ServiceFinding:
+    """Build the warning for inputs with both output and a dead letter. `outcome` and `dead_letter` are phrases."""
     tracker, first = assessment.tracker, entries[0]
     ids = tuple(tracker.first_id + entry.number for entry in entries)
     destination = tracker.outputs_of(first, ANYWHERE)[0].topic or RESULTS

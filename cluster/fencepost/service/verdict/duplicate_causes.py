@@ -24,7 +24,9 @@ def explain_duplicate(timelines: Timelines, timeline: Timeline) -> Cause:
     topics = [output.topic for output in timelines.tracker.outputs_of(timeline.entry, timeline.topic)]
     kept = [write for write in timeline.select(facts.WriteStored) if write.outcome == "kept"]
     copies = [write for write in kept if write.partition.topic in topics]
-    cause = _repeated(timelines.activity, timeline, copies) or _retried_dependency(timeline, copies)
+    cause = _explain_by_retry_or_reprocessing(timelines.activity, timeline, copies) or _explain_by_dependency_outage(
+        timeline, copies
+    )
     if cause is None:
         return causes.UNKNOWN
     if topics[0] in timelines.verify.sinks:
@@ -33,14 +35,20 @@ def explain_duplicate(timelines: Timelines, timeline: Timeline) -> Cause:
     return cause
 
 
-def _repeated(activity: Activity, timeline: Timeline, copies: list[facts.WriteStored]) -> Cause | None:
-    """Explain copies by a producer's retry, a second fetch, or a restart."""
+def _explain_by_retry_or_reprocessing(
+    activity: Activity, timeline: Timeline, copies: list[facts.WriteStored]
+) -> Cause | None:
+    """Explain an input's repeated outputs by a producer's retry, a second fetch, or a restart. Otherwise return None.
+
+    `copies` are the writes that stored those outputs, oldest first. There are none if the destination is not a topic. A
+    retry is considered first, for each pair of copies that neither reprocessing nor a second producer explains.
+    """
     first_us, last_us = (copies[0].time_us, copies[-1].time_us) if copies else (timeline.entry.sent_us, NEVER_US)
     fetches = [fetch for fetch in timeline.select(facts.Fetched, end_us=last_us) if fetch.is_again]
     # Without a second fetch, only a process that keeps its own queue, such as an outbox, repeats after a restart.
     may_have_own_queue = bool(copies) or not timeline.entry.offsets
     exits = timeline.select(facts.ProcessEnded, first_us, last_us) if may_have_own_queue else []
-    repeats_us = [fact.time_us for fact in fetches or exits]
+    repeats_us = [fact.time_us for fact in fetches or exits]  # when the service may have begun to process it again
     for original, copy in pairwise(copies):
         is_idempotent = original.write.event.producer_id >= 0
         is_reprocessed = bool(repeats_us) and (is_idempotent or repeats_us[-1] > original.time_us)
@@ -59,7 +67,10 @@ def _repeated(activity: Activity, timeline: Timeline, copies: list[facts.WriteSt
 
 
 def _has_committed_own_offset(activity: Activity, refetch: facts.Fetched, stored_us: int) -> bool:
-    """Whether a record's own offset was committed after its output, by a service that never commits all it fetched."""
+    """Whether a record's own offset was committed after its output, by a service that never commits all it fetched.
+
+    That is the sign of an off-by-one error: a commit must name the next offset to read, not the last one processed.
+    """
     commits = [commit for cursor in activity.cursors(refetch.partition) for commit in cursor.commits]
     fetched = activity.select(RecordsFetched)
     fetches = [fetch for fetch in fetched if (fetch.event.topic, fetch.event.partition) == refetch.partition]
@@ -78,7 +89,11 @@ def _is_of_other_producer(activity: Activity, original: facts.WriteStored, copy:
     return producer_id != original.write.event.producer_id and producer_id in earlier
 
 
-def _retried_dependency(timeline: Timeline, copies: list[facts.WriteStored]) -> Cause | None:
+def _explain_by_dependency_outage(timeline: Timeline, copies: list[facts.WriteStored]) -> Cause | None:
+    """Explain duplicates by a dependency that failed while the input was pending, so that the service tried again.
+
+    `copies` are the writes to Kafka that stored the duplicates. There are none if they are rows or requests.
+    """
     calls = timeline.select(facts.SinkCalled)
     last_us = max((attempt.time_us for attempt in copies or calls), default=timeline.entry.output_us or NEVER_US)
     if not (outages := timeline.select(facts.DependencyFailed, end_us=last_us)):
@@ -94,6 +109,7 @@ def _retried_dependency(timeline: Timeline, copies: list[facts.WriteStored]) -> 
 
 
 def _explain_reprocessing(activity: Activity, *, writes_to_kafka: bool) -> Cause:
+    """Return the cause for input that was fetched and output twice, with the fix that suits how the service writes."""
     text = "the service fetched them more than once, and stored their output again."
     if not writes_to_kafka:
         return Cause("reprocessed", text, "make the write idempotent, or store the offsets in the same transaction.")
@@ -118,10 +134,11 @@ def explain_second_outcome(timeline: Timeline) -> Cause:
 
 def explain_reordering(timelines: Timelines, timeline: Timeline) -> Cause:
     """Explain an output that was stored after that of a later input."""
-    retried = {batch_key(stored.write.event) for stored in timeline.select(facts.WriteStored)}
+    stored_batches = {batch_key(stored.write.event) for stored in timeline.select(facts.WriteStored)}
     for rejected in timeline.select(facts.WriteRejected):
         # Idempotence does not order a record that the application sends again in a new batch.
-        if rejected.event.producer_id < 0 and batch_key(rejected.event) in retried:
+        is_idempotent = rejected.event.producer_id >= 0
+        if not is_idempotent and batch_key(rejected.event) in stored_batches:
             client = causes.client_name(rejected.event.client)
             text = f"{client} is not idempotent, and later writes overtook one that failed."
             fix = f"set {setting(timelines.activity, 'idempotence')}, or allow one request in flight."

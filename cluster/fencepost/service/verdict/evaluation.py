@@ -14,6 +14,7 @@ Each kind of contract has its own checker:
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import cache
 
@@ -21,7 +22,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.programs.contract import RESULTS, Contract
 from fencepost.scenario.language.programs.program import Verify
 from fencepost.service.recording.recording import Recording
-from fencepost.service.recording.tracker import ANYWHERE
+from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import (
     CheckAnswer,
     Profile,
@@ -52,8 +53,8 @@ def evaluate(recording: Recording, verify: Verify, answer: CheckAnswer | None = 
 class _Evaluation:
     """The verdict on one run. The constructor settles the contract and what is missing, and `result` reports it.
 
-    `_misfit` says why a baseline fits no contract, and is otherwise empty. `_unresumed` and `_dropped` are the inputs
-    that the service still dead-lettered or dropped after the faults.
+    `_why_no_contract_fits` is empty unless the run is a baseline that fits no contract. `_still_dead_lettered` and
+    `_dropped` are the inputs that the service still dead-lettered or dropped after the faults.
     """
 
     def __init__(self, recording: Recording, verify: Verify, answer: CheckAnswer) -> None:
@@ -64,18 +65,20 @@ class _Evaluation:
         self._assessment = assess(recording, verify)
         self._activity = self._assessment.activity
         self._tracker = self._assessment.tracker
-        self._is_counted = verify.has_input and not self._assessment.has_only_values
+        self._counts_outputs_per_input = verify.has_input and not self._assessment.has_only_values
+        # The destinations in which equal outputs of one input are normal. Only a baseline can show that.
         self._equal_outputs = proposal.equal_outputs(self._assessment) if verify.is_baseline else None
-        self._contract, self._misfit = self._choose_contract()
+        self._contract, self._why_no_contract_fits = self._choose_contract()
         apply_contract(self._tracker, verify, self._contract)
         if self._tracker.rule is not None:  # no more output arrives, and every checker asks for each input
             self._tracker.rule = cache(self._tracker.rule)
         if self._equal_outputs is not None:
             self._tracker.equal_outputs = frozenset(map(verify.topic_of, self._equal_outputs))
         missing = self._classify_missing()
-        unclear, self._why_unmatched = unclear_losses(self._assessment, missing.lost)
+        # A loss is not proven if a record that could not be matched may be that input's output.
+        unclear, self._why_losses_are_unproven = unclear_losses(self._assessment, missing.lost)
         self._missing = replace(missing, lost=[entry for entry in missing.lost if entry not in unclear])
-        self._unresumed = self._assessment.unresumed(self._ending.healed_us)
+        self._still_dead_lettered = self._assessment.unresumed(self._ending.healed_us)
         self._dropped_in, self._dropped = self._assessment.dropped_for_good(self._ending.healed_us)
         self._stall = self._final_stall()
 
@@ -87,20 +90,22 @@ class _Evaluation:
         verify, ending = self._verify, self._ending
         if verify.contract.is_complete or not verify.is_baseline or not verify.has_input:
             return verify.effective_contract, ""
-        keys, misfit = proposal.dead_letter_keys(self._assessment), ""
-        if verify.proposes_contract and self._is_counted:
+        keys, why_no_contract_fits = proposal.dead_letter_keys(self._assessment), ""
+        if verify.proposes_contract and self._counts_outputs_per_input:
             may_be_late = self._assessment.missing(ending.healed_us, ending.ended_us).retry_topic
-            keys, misfit = (keys, "") if may_be_late else proposal.propose(self._assessment)
-        return Contract.model_validate(keys), misfit
+            if not may_be_late:
+                keys, why_no_contract_fits = proposal.propose(self._assessment)
+        return Contract.model_validate(keys), why_no_contract_fits
 
     def _classify_missing(self) -> MissingOutput:
         """Decide which inputs without output are lost and which are late, if outputs are counted per input."""
         ending = self._ending
-        if not self._is_counted:
+        if not self._counts_outputs_per_input:
             return MissingOutput()
-        stalled_us, has_waited = ending.progress_us if ending.stall else None, ending.has_waited_fully
+        stalled_us = ending.progress_us if ending.stall else None
+        has_waited = ending.has_waited_fully
         missing = self._assessment.missing(ending.healed_us, ending.ended_us, stalled_us, has_waited_fully=has_waited)
-        if self._misfit:  # only a guess says that the other inputs should have output
+        if self._why_no_contract_fits:  # the service may have filtered any input that it fetched
             skipped = [entry for entry in missing.lost if proposal.was_skipped(self._assessment, entry)]
             return replace(missing, lost=skipped)
         return missing
@@ -110,29 +115,30 @@ class _Evaluation:
         assessment, stall, healed_us = self._assessment, self._ending.stall, self._ending.healed_us
         if stall is None:
             return None
-        if self._unresumed:
-            may_be_normal = dead_letters.may_be_extra_output(assessment, self._unresumed)
-            return None if may_be_normal else dead_letters.not_recovered(assessment, self._unresumed, stall)
-        if not self._is_counted:
+        if self._still_dead_lettered:
+            may_be_normal = dead_letters.may_be_extra_output(assessment, self._still_dead_lettered)
+            return None if may_be_normal else dead_letters.not_recovered(assessment, self._still_dead_lettered, stall)
+        if not self._counts_outputs_per_input:
             return stall
         may_be_working = not self._activity.commits or assessment.is_consuming(self._ending.progress_us)
-        if self._misfit and may_be_working:  # without a contract, it may have nothing to output
+        if self._why_no_contract_fits and may_be_working:  # without a contract, it may have nothing to output
             return None
         if self._missing.stalled:
             stall = replace(stall, summary=f"stalled with {counted(len(self._missing.stalled), 'record')} waiting")
             return assessment.comparison.with_timelines(stall, self._missing.stalled)
+        # A run with a fixed number of inputs (`total`) has resumed only if the service has fetched all of them.
         is_drained = assessment.total is None or assessment.is_drained(self._recording.stopped_us, needs_commit=False)
         has_resumed = bool(assessment.fresh_outputs_us(healed_us)) and is_drained
-        if self._misfit or has_resumed:
+        if self._why_no_contract_fits or has_resumed:
             # Unless some output never resumed, the wait was for records that are lost, filtered or in a retry topic.
-            return self._still_dropping(stall) if self._has_given_up() else None
+            return self._not_recovered_finding(stall) if self._is_still_dropping_input() else None
         return stall
 
-    def _has_given_up(self) -> bool:
+    def _is_still_dropping_input(self) -> bool:
         """Whether the service still dropped input after the faults, and no filter or retry topic may explain that."""
-        return bool(self._dropped) and not self._misfit and not self._missing.retry_topic
+        return bool(self._dropped) and not self._why_no_contract_fits and not self._missing.retry_topic
 
-    def _still_dropping(self, stall: ServiceFinding) -> ServiceFinding:
+    def _not_recovered_finding(self, stall: ServiceFinding) -> ServiceFinding:
         """Turn a stall into the finding that the service did not recover, because it keeps dropping its input."""
         ids = tuple(self._tracker.first_id + entry.number for entry in self._dropped)
         place = "" if self._dropped_in == ANYWHERE else f" in {self._dropped_in or RESULTS}"
@@ -148,33 +154,29 @@ class _Evaluation:
         """Run every checker. The result has their findings, the first reason to be inconclusive, and measurements."""
         recording, assessment, tracker = self._recording, self._assessment, self._tracker
         checked = assessment.comparison.checked()
-        state_findings, why_state_is_unchecked = self._state()
+        state_findings, why_state_is_unchecked = self._check_final_state()
         findings = self._by_severity([*self._record_findings(), *state_findings, *self._process_findings()])
         profile = self._profile()
         if self._verify.is_baseline:
-            kinds = sorted({finding.kind for finding in findings if finding.cause.code == "unknown"})
-            profile = replace(profile, unexplained=tuple(kinds))
-        reason = (
-            self._misfit
-            or self._missing_evidence(why_state_is_unchecked)
+            # Later runs must not blame their faults for a kind of finding that also occurs without any.
+            unexplained_kinds = sorted({finding.kind for finding in findings if finding.cause.code == "unknown"})
+            profile = replace(profile, unexplained=tuple(unexplained_kinds))
+        why_pass_is_unproven = (
+            self._why_no_contract_fits
+            or self._why_evidence_is_missing(why_state_is_unchecked)
             or like_baseline.why_baseline_is_incomparable(self._verify, profile)
         )
-        if self._is_counted:
-            output_count = sum(len(tracker.outputs_of(entry, ANYWHERE)) for entry in checked)
-        else:
-            output_count = sum(output.topic not in tracker.dead_letter_topics for output in tracker.outputs)
+        why_run_proves_nothing = recording.doubt
+        output_count = self._output_count(checked)
         return ServiceResult(
             findings=findings,
             skipped=self._skip_reason(),
-            inconclusive=self._answer.error or recording.doubt or reason,
+            inconclusive=self._answer.error or why_run_proves_nothing or why_pass_is_unproven,
             inputs=sum(entry.copies for entry in checked) if self._verify.has_input else None,
             outputs=output_count,
-            filtered=sum(not (tracker.expected(entry.number) or entry.record.is_bare_tombstone) for entry in checked),
-            recovery_s=None if self._unresumed or self._has_given_up() else self._recovery_s(),
-            faults=tuple(
-                Span(label, self._seconds(start_us), self._seconds(end_us or recording.stopped_us), is_outage)
-                for label, is_outage, start_us, end_us, _ in recording.faults
-            ),
+            filtered=sum(map(self._is_filtered, checked)),
+            recovery_s=None if self._still_dead_lettered or self._is_still_dropping_input() else self._recovery_s(),
+            faults=self._fault_spans(),
             output_times_s=tuple(dict.fromkeys(map(self._seconds, assessment.output_times_us))),
             crash_times_s=tuple(self._seconds(time_us) for time_us, _ in self._activity.exits()),
             duration_s=self._seconds(recording.stopped_us),
@@ -183,7 +185,7 @@ class _Evaluation:
             was_killed=self._activity.was_killed(),
             dead_lettered=sum(bool(tracker.dead_letters(entry)) for entry in tracker.inputs),
             is_error=bool(self._answer.error),
-            destinations=assessment.comparison.outcomes() if self._is_counted else (),
+            destinations=assessment.comparison.outcomes() if self._counts_outputs_per_input else (),
             id_locations=id_findings.id_locations(assessment),
         )
 
@@ -201,12 +203,13 @@ class _Evaluation:
         healed_us, records = self._ending.healed_us, assessment.records
         found: list[ServiceFinding] = []
         if not verify.has_input:
+            # A stalled producer may yet retry any rejected write, so none of them counts as given up.
             until_us = 0 if self._ending.stall else healed_us
             found += producer_findings(verify, tracker.outputs, activity, records.id_text, until_us)
-        elif self._misfit:  # without a contract, no number of outputs is too high
+        elif self._why_no_contract_fits:  # without a contract, no number of outputs is too high
             counted_findings = assessment.comparison.findings(self._missing.lost)
             found += [finding for finding in counted_findings if finding.kind == "lost"]
-        elif self._is_counted:
+        elif self._counts_outputs_per_input:
             found += assessment.comparison.findings(self._missing.lost, expects_aggregates=assessment.total is not None)
             found += dead_letters.outputs_beside_dead_letters(assessment)
             found += id_findings.location_warnings(assessment)
@@ -215,13 +218,18 @@ class _Evaluation:
             found += assessment.comparison.uncounted_findings()
         if self._stall is None and not self._missing.late:
             found += dead_letters.lost_dead_letter(assessment)
-        compares_values = assessment.total is not None and self._stall is None
+        has_fixed_input = assessment.total is not None
+        compares_values = has_fixed_input and self._stall is None
         if compares_values and not like_baseline.why_values_are_incomparable(assessment):
             found += value_findings(verify, assessment.final_values(), activity)
         return found
 
-    def _state(self) -> tuple[list[ServiceFinding], str]:
-        """Return the findings of the checkers that need all output, and why they could not decide."""
+    def _check_final_state(self) -> tuple[list[ServiceFinding], str]:
+        """Return the findings of `latest`, `totals` and the check command, and why they could not decide.
+
+        They need all output, so they do not run after a stall. Their findings are withheld if the service may not have
+        finished with its input.
+        """
         if not self._verify.contract.checks_state or self._stall is not None:
             return [], ""
         findings, reason = check_state(self._assessment)
@@ -232,16 +240,16 @@ class _Evaluation:
         has_commits = bool(self._activity.commits) and self._verify.feed is None and not self._verify.via
         if findings and not self._ending.has_awaited_state and not has_commits:
             return [], f"the run did not wait for final values, and {findings[0].evidence.rstrip('.')}; run it again"
-        unchanged = self._unchanged_destination() if findings else ""
-        return findings, reason or self._answer.inconclusive or self._untouched_partition() or unchanged
+        unchanged = self._why_values_may_be_frozen() if findings else ""
+        return findings, reason or self._answer.inconclusive or self._why_partition_may_be_stuck() or unchanged
 
-    def _unchanged_destination(self) -> str:
+    def _why_values_may_be_frozen(self) -> str:
         """Name a destination of final values that may never have resumed. At-most-once permits each single loss."""
         if self._recording.faults and (topics := self._assessment.unchanged_states(self._ending.healed_us)):
             return f"the values in {topics[0] or RESULTS} lack input, and none of them changed after the faults"
         return ""
 
-    def _untouched_partition(self) -> str:
+    def _why_partition_may_be_stuck(self) -> str:
         """Name a partition that may be stuck. The checkers accept any outcome for input that is not committed."""
         contract, entries = self._verify.contract, self._assessment.untouched(self._ending.healed_us)
         if not entries or not self._ending.has_awaited_state:
@@ -254,7 +262,9 @@ class _Evaluation:
         """Return the findings about the service's processes: at most one stall, and all hangs and crashes."""
         ending = self._ending
         # A stall with no fault active ends the run, so it is the final one.
-        is_explained = (self._misfit or self._unresumed) and ending.earlier_stall == ending.stall
+        is_explained = (
+            self._why_no_contract_fits or self._still_dead_lettered
+        ) and ending.earlier_stall == ending.stall
         earlier = None if is_explained else ending.earlier_stall
         stalls = filter(None, [self._stall or earlier])
         return [*stalls, *ending.hangs, *crash_findings(self._verify, self._activity)]
@@ -267,7 +277,7 @@ class _Evaluation:
 
     # --- reasons for an inconclusive result --------------------------------------------------------
 
-    def _missing_evidence(self, why_state_is_unchecked: str) -> str:
+    def _why_evidence_is_missing(self, why_state_is_unchecked: str) -> str:
         """Return the first reason why the run cannot show that the service is correct, or an empty string."""
         verify, assessment, missing, outputs = self._verify, self._assessment, self._missing, self._tracker.outputs
         comparison = assessment.comparison
@@ -277,11 +287,11 @@ class _Evaluation:
             return f"{late} without output may still be in {missing.retry_topic}; {remedy}"
         if missing.late:
             return f"{counted(len(missing.late), 'record')} without output may be late or lost"
-        if self._why_unmatched:
-            return self._why_unmatched
-        if not outputs or (self._is_counted and not self._tracker.has_matches):
+        if self._why_losses_are_unproven:
+            return self._why_losses_are_unproven
+        if not outputs or (self._counts_outputs_per_input and not self._tracker.has_matches):
             return "the service has no output to check"
-        if self._is_counted and not comparison.checked():
+        if self._counts_outputs_per_input and not comparison.checked():
             return "no input had to be processed, so none was checked"
         is_baseline_without_contract = verify.backlog and not verify.contract.is_complete
         if is_baseline_without_contract and (reason := comparison.why_main_output_is_untested()):
@@ -304,18 +314,18 @@ class _Evaluation:
             return "there is no baseline whose final values could be compared"
         if verify.ordered and (reason := comparison.why_order_is_unchecked()):
             return reason
-        return self._recording.shortfall
+        return self._recording.shortfall  # why the schedule did not run as described, if it did not
 
     def _why_recovery_is_unproven(self) -> str:
         """Return why the output after the faults does not show that the service works normally, or an empty string."""
-        if self._unresumed and dead_letters.may_be_extra_output(self._assessment, self._unresumed):
-            topic = self._tracker.dead_letters(self._unresumed[0])[0].topic
+        if self._still_dead_lettered and dead_letters.may_be_extra_output(self._assessment, self._still_dead_lettered):
+            topic = self._tracker.dead_letters(self._still_dead_lettered[0])[0].topic
             return (
                 f"every input after the faults also has output in {topic}; if it holds dead letters, use --dead-letter"
             )
-        if self._unresumed:
+        if self._still_dead_lettered:
             return f"the last inputs were dead-lettered, and {self._untested_recovery()}"
-        if self._has_given_up():
+        if self._is_still_dropping_input():
             return f"the last inputs were dropped, and {self._untested_recovery()}"
         if self._recording.faults and self._assessment.has_left_main_route(self._ending.healed_us):
             main = self._verify.main_output or RESULTS
@@ -333,10 +343,11 @@ class _Evaluation:
     def _profile(self) -> Profile:
         """Return what the run shows about the service's behavior. Later runs are compared with a baseline's profile."""
         verify, assessment, tracker, profile = self._verify, self._assessment, self._tracker, self._recording.profile
+        # The recorded profile was measured while the service ran, and may say that it makes no commits.
         if self._activity.commits:  # its first commit may have been on shutdown
             capabilities = [name for name in profile.capabilities if name not in ("commits", "no-commits")]
             profile = replace(profile, capabilities=(*capabilities, "commits"))
-        profile = like_baseline.with_values(profile, assessment, is_counted=self._is_counted)
+        profile = like_baseline.with_values(profile, assessment, is_counted=self._counts_outputs_per_input)
         closed = causes.closed_connections(self._activity, 0, self._ending.ended_us)
         expected = [tracker.expected(entry.number) for entry in tracker.inputs]
         return replace(
@@ -358,8 +369,30 @@ class _Evaluation:
             contract = contract.model_copy(update={"like_baseline": names})
         return contract.to_document()
 
+    def _output_count(self, checked: Sequence[TrackedInput]) -> int:
+        """Count the outputs other than dead letters. If they are matched by ID, only those of checked inputs count."""
+        tracker = self._tracker
+        if self._counts_outputs_per_input:
+            return sum(len(tracker.outputs_of(entry, ANYWHERE)) for entry in checked)
+        return sum(output.topic not in tracker.dead_letter_topics for output in tracker.outputs)
+
+    def _is_filtered(self, entry: TrackedInput) -> bool:
+        """Whether the contract requires no output for an input. A tombstone without an ID is not counted as such."""
+        return not self._tracker.expected(entry.number) and not entry.record.is_bare_tombstone
+
+    def _fault_spans(self) -> tuple[Span, ...]:
+        """Return the period of each fault, in seconds. One that never ended lasts until the service was stopped."""
+        recording = self._recording
+        return tuple(
+            Span(label, self._seconds(start_us), self._seconds(end_us or recording.stopped_us), is_outage)
+            for label, is_outage, start_us, end_us, _ in recording.faults
+        )
+
     def _recovery_s(self) -> float | None:
-        """Return the longest time from a fault's start or end until the service was processing new input again."""
+        """Return the longest time from a fault's start or end until the service was processing new input again.
+
+        A period counts only if the service resumed before the next fault started or ended. Without one, return None.
+        """
         recording = self._recording
         starts_and_ends_us = {time_us for fault in recording.faults for time_us in (fault.start_us, fault.end_us)}
         changes_us = sorted(time_us for time_us in starts_and_ends_us if time_us is not None)
@@ -371,4 +404,5 @@ class _Evaluation:
         return round(max(delays_us) / US_PER_SECOND, 1) if delays_us else None
 
     def _seconds(self, time_us: int) -> float:
+        """Convert a time to seconds since the run began."""
         return round(max(0, time_us - self._recording.began_us) / US_PER_SECOND, 1)

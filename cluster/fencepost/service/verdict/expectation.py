@@ -19,6 +19,8 @@ def apply_contract(tracker: InputTracker, verify: Verify, contract: Contract) ->
         dict.fromkeys(verify.topic_of(name) for alternative in contract.one_of for name in alternative)
     )
     tracker.rule = Expectation(verify, contract, tracker.inputs).due if contract.counts_outputs else None
+    # Equal outputs of one input are normal where the baseline had some. Without that knowledge, they are normal only
+    # among the rows of the results command, whose topic is "": a query may print nothing but IDs.
     repeating = verify.learned.equal_outputs
     tracker.equal_outputs = frozenset([""] if repeating is None else map(verify.topic_of, repeating))
 
@@ -44,7 +46,11 @@ class Expectation:
         """For each input, those that share its `first-per` key. It is empty for an input that is ignored."""
 
     def due(self, entry: TrackedInput) -> Mapping[str, int]:
-        """Return how many outputs an input must have in each destination."""
+        """Return how many outputs an input must have in each destination.
+
+        `expect` and the chosen alternative of `one-of` give a number per destination, and `pattern` multiplies it.
+        Lists of numbers repeat over the inputs.
+        """
         pattern, peers = self._contract.pattern or [1], self._peers_of(entry)
         # An input that is ignored has no peers. It yields nothing, and neither does one that repeats a `first-per` key.
         is_first_with_key = bool(peers) and _first_of(peers) is entry

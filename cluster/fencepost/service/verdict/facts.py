@@ -40,7 +40,7 @@ def because(code: CauseCode, text: str, fix: str, *proof: InputFact | None) -> C
 
 
 def describe_status(status: int) -> str:
-    """Return `status 1` or `signal 9`."""
+    """Return `status 1` or `signal 9`. As in `subprocess`, a negative status is the signal that ended the process."""
     return f"signal {-status}" if status < 0 else f"status {status}"
 
 
@@ -165,6 +165,7 @@ class WriteStored(WriteFact, frozen=True):
     def text(self) -> str:
         acks = self.write.event.acks
         text = f"{self.subject} is stored at {self.partition}@{self.offset} on {self.write.leader}"
+        # acks=all is -1 in the protocol, and is not worth a mention.
         text += f", with acks={acks}" if acks >= 0 else ""
         endings = {"kept": "", "aborted": ", in a transaction that is aborted", "truncated": ", but does not survive"}
         return f"{text}{endings[self.outcome]}."

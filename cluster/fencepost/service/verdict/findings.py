@@ -58,7 +58,11 @@ class Comparison:
         return Timelines(self._verify, self._tracker, self._activity)
 
     def checked(self) -> list[TrackedInput]:
-        """Return the inputs to account for. Those before a topic's first fetch count only with `backlog`."""
+        """Return the inputs to account for: those that the service was given, and that the run waited for.
+
+        A service may start at the end of a topic. So an input that was sent before the topic's first fetch and skipped
+        by it is left out, with those that it may be joined to. With `backlog`, the service must process these too.
+        """
         given = [entry for entry in self._tracker.inputs[: self._tracker.required] if entry.copies]
         if self._verify.backlog:
             return given
@@ -76,6 +80,7 @@ class Comparison:
 
     def why_order_is_unchecked(self) -> str:
         """Return why the output cannot show that order was kept, or an empty string."""
+        # For each input key and destination, the partitions that got output: one item per input and partition.
         streams: dict[Hashable, list[int]] = defaultdict(list)
         for entry in self._tracker.inputs:
             for topic, partition in sorted({(output.topic, output.partition) for output in entry.outputs}):
@@ -123,7 +128,10 @@ class Comparison:
         return replace(finding, histories=tuple(self.timelines.shown(timeline, finding.cause) for timeline in found))
 
     def outcomes(self) -> tuple[DestinationOutcomes, ...]:
-        """Return what became of the checked inputs in each destination. Alternatives count as one."""
+        """Return what became of the checked inputs in each destination. Alternatives count as one.
+
+        The outcomes are in the order of the inputs, and run-length encoded as pairs of an outcome and a count.
+        """
         tracker, checked = self._tracker, self.checked()
         topics = dict.fromkeys(topic for entry in checked for topic in tracker.due(entry))
         groups = dict.fromkeys(tuple(tracker.routes) if topic in tracker.routes else (topic,) for topic in topics)
@@ -157,29 +165,34 @@ class Comparison:
         places = ((entry, destination_to_explain(self.timelines, entry)) for entry in lost)
         for group in self._by_cause(places, explain_loss):
             timeline, cause = group[0]
-            first, commit = timeline.entry, timeline.stages[-1].commit if timeline.stages else None
+            first = timeline.entry
+            commit = timeline.stages[-1].commit if timeline.stages else None
             proof = f"the service committed offset {commit.offset}" if commit else "later records were processed"
             if commit and commit.partition != first.source:
                 proof += f" of {commit.partition}, to which it had forwarded the record"
+            # The topic "" stands for the rows of the data store. An input without stages was submitted, and not
+            # fetched.
             has_row_only = bool(timeline.topic and first.outputs_to(""))
             if not timeline.stages or has_row_only:  # only a wait can show that an outbox will not retry
                 proof += (
                     f". If the service retries after a long delay, raise {self._verify.setting_name('stall-timeout')}"
                 )
             summary, severity = f"{counted(len(group), 'record')} lost", loss_severity(self._verify, cause)
-            if severity == "allowed" and cause.code == "unknown" and self._has_unidentified_weak_write():
-                severity = "warn"
-            yield self._finding("lost", severity, summary, group, evidence=f"{self._lack(timeline)}, but {proof}")
+            if severity == "allowed" and cause.code == "unknown" and self._has_acks_loss_without_ids():
+                severity = "warn"  # at-most-once permits the loss, but acks=all might have avoided it
+            yield self._finding(
+                "lost", severity, summary, group, evidence=f"{self._describe_missing_output(timeline)}, but {proof}"
+            )
 
-    def _has_unidentified_weak_write(self) -> bool:
-        """Whether `acks` lost some output, although the recording does not show whose."""
+    def _has_acks_loss_without_ids(self) -> bool:
+        """Whether a write with unknown IDs was lost because of a weak `acks` setting. It may be any input's output."""
         return any(
             write.lost.is_due_to_acks if isinstance(write, WriteDropped) else write.event.acks == 0
-            for write in self.timelines.writes.unidentified
+            for write in self.timelines.writes.failed_without_ids
             if write.partition.topic in (*self._verify.output, *self._verify.via)
         )
 
-    def _lack(self, timeline: Timeline) -> str:
+    def _describe_missing_output(self, timeline: Timeline) -> str:
         """Say what an input lacks in the destination of its timeline, as the predicate of a sentence."""
         tracker, entry, topic = self._tracker, timeline.entry, timeline.topic
         if not entry.outputs or topic == ANYWHERE:
@@ -190,6 +203,7 @@ class Comparison:
 
     def _surplus(self, entry: TrackedInput) -> dict[str, int]:
         """Return the number of duplicates in each destination that has any."""
+        # Any output for an aborted input is reported as a phantom record.
         if entry.injection == "aborted" or len(entry.outputs) <= 1:
             return {}
         tracker = self._tracker
@@ -265,14 +279,19 @@ class Comparison:
             yield self._finding("value", "fail", summary, group, evidence=evidence, count=len(group))
 
     def _unexpected(self) -> Iterator[ServiceFinding]:
-        """Report output in a destination in which the contract allows none for its input."""
+        """Report output in a destination in which the contract allows none for its input.
+
+        That is a failure if the user stated the contract. Under a proposed one, it is a warning: the baseline may not
+        have shown all that the service does. The exception is an input that was due elsewhere, under a guarantee that
+        forbids processing it twice.
+        """
         verify, tracker = self._verify, self._tracker
         found = {
             entry: topic
             for entry in tracker.inputs[: tracker.required]
             if entry.copies and entry.outputs
             for topic, count in tracker.due(entry).items()
-            if not count and tracker.outputs_of(entry, topic) and not self._replaces_first(entry)
+            if not count and tracker.outputs_of(entry, topic) and not self._stands_in_for_first_with_key(entry)
         }
         if not found:
             return
@@ -291,8 +310,12 @@ class Comparison:
         summary = counted(len(found), "unexpected output")
         yield self._finding("phantom", severity, summary, group, evidence=evidence)
 
-    def _replaces_first(self, entry: TrackedInput) -> bool:
-        """Whether an input is the only one of its `first-per` key with output, as after a dead letter or a loss."""
+    def _stands_in_for_first_with_key(self, entry: TrackedInput) -> bool:
+        """Whether an input's output stands in for that of the first input with its `first-per` key.
+
+        A later input normally yields nothing. It may if it is the only one of its key with output, as when the first
+        was dead-lettered or lost.
+        """
         tracker, contract = self._tracker, self._verify.contract
         if not contract.first_per or tracker.expected(entry.number) or is_ignored(contract, entry):
             return False
@@ -338,9 +361,8 @@ class Comparison:
         defaults to the number of inputs.
         """
         entries, cause = list(dict.fromkeys(explained.timeline.entry for explained in group)), group[0].cause
-        timelines = tuple(
-            self.timelines.shown(*explained) for explained in group[: 1 if severity == "allowed" else TIMELINES_MAX]
-        )
+        timeline_count = 1 if severity == "allowed" else TIMELINES_MAX
+        timelines = tuple(self.timelines.shown(*explained) for explained in group[:timeline_count])
         tracker, first, affected = self._tracker, entries[0], set(entries)
         ids, count = tuple(tracker.first_id + entry.number for entry in entries), count or len(entries)
         name = tracker.id_text(first)
@@ -352,21 +374,25 @@ class Comparison:
         in_partition = [entry for entry in tracker.inputs if entry.offsets and entry.source == first.source]
         cells = tuple(
             Cell(
-                tracker.first_id + entry.number,
-                entry.offsets[0],
-                tracker.expected(entry.number),
-                len(entry.outputs),
-                entry in affected,
+                id=tracker.first_id + entry.number,
+                offset=entry.offsets[0],
+                expected=tracker.expected(entry.number),
+                outputs=len(entry.outputs),
+                affected=entry in affected,
             )
             for entry in in_partition[max(0, in_partition.index(first) - _CELLS_BEFORE) :][:_CELLS]
         )
         evidence = f"{first.source} offset {first.offsets[0]} (ID {name}) {evidence}."
-        return ServiceFinding(kind, severity, count, summary, cause, evidence, ids, str(first.source), cells, timelines)
+        partition = str(first.source)
+        return ServiceFinding(
+            kind, severity, count, summary, cause, evidence, ids, partition=partition, cells=cells, histories=timelines
+        )
 
 
 def crash_findings(verify: Verify, activity: Activity) -> Iterator[ServiceFinding]:
     """Report exits that the run did not request. A producer that exits with status 0 has simply finished."""
     crashes = [(time_us, event) for time_us, event in activity.exits() if event.status or verify.has_input]
+    # These faults include an error that a client cannot retry, so only an exit before them is a crash.
     if verify.may_exit and activity.faults:
         crashes = [(time_us, event) for time_us, event in crashes if time_us < activity.faults[0].start_us]
     if crashes:

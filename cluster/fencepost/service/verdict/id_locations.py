@@ -59,13 +59,17 @@ class Location(NamedTuple):
         """Return the inputs whose IDs a record has here."""
         numbers: list[int] = []
         for name, ids, text, copied in fields:
-            if self.field not in (name, SEVERAL_FIELDS.field):
+            is_this_field = self.field in (name, SEVERAL_FIELDS.field)  # that location takes every field
+            if not is_this_field:
                 continue
             if self.label:
                 numbers += (number for number in text.labels.get(self.label, ()) if number in ids)
             else:
-                numbers += {"first": ids[:1], "last": ids[-1:], "copy": copied}.get(self.part, ids)
-        return tuple(dict.fromkeys({"first item": numbers[:1], "last item": numbers[-1:]}.get(self.part, numbers)))
+                ids_by_part = {"first": ids[:1], "last": ids[-1:], "copy": copied}
+                numbers += ids_by_part.get(self.part, ids)
+        # Each item of a JSON list is a field of its own, so these parts select among the IDs of all the fields.
+        items_by_part = {"first item": numbers[:1], "last item": numbers[-1:]}
+        return tuple(dict.fromkeys(items_by_part.get(self.part, numbers)))
 
 
 SEVERAL_FIELDS = Location("several fields")
@@ -126,8 +130,9 @@ class OutputMatcher:
         self._mentions: dict[Route, set[str]] = {}
         """The fields that have had another ID than the chosen location of the same record."""
 
-    def _holds_wrapped(self, topic: str) -> bool:
+    def _may_wrap_input(self, topic: str) -> bool:
         """Whether a topic has dead letters or retries, which may contain their input in any way."""
+        # The topic "" stands for the rows of the data store.
         is_destination = topic in ("", *self._verify.output, *self._verify.sinks)
         return topic in self._tracker.dead_letter_topics or not is_destination
 
@@ -136,7 +141,7 @@ class OutputMatcher:
         if self._verify.compare == "values":
             return {}
         if record not in self._fields:
-            found = self._finder.fields(record, is_wrapped=self._holds_wrapped(record.topic))
+            found = self._finder.fields(record, is_wrapped=self._may_wrap_input(record.topic))
             self._fields[record] = self._by_input_topic(found)
         return self._fields[record]
 
@@ -161,22 +166,31 @@ class OutputMatcher:
     def _likely_fields(self, record: ServiceRecord, fields: Sequence[IdField]) -> Sequence[IdField]:
         """Without a location, leave out the error text of a dead letter or a retry, which may quote other inputs."""
         bare = [field for field in fields if field.is_bare]
-        return bare if bare and self._holds_wrapped(record.topic) else fields
+        return bare if bare and self._may_wrap_input(record.topic) else fields
 
     def _matched_otherwise(self, record: ServiceRecord) -> tuple[int, ...]:
+        """Return the inputs of a record that has no ID in the chosen location, if another field identifies them."""
         for input_topic, fields in self.fields(record).items():
             if name := self._other_field(Route(input_topic, record.topic), fields):
                 return Location(name).numbers(fields)
         return ()
 
     def _other_field(self, route: Route, fields: Sequence[IdField]) -> str:
-        """Return the field that identifies a record without an ID in the chosen location, or an empty string."""
+        """Return the field that identifies a record without an ID in the chosen location, or an empty string.
+
+        The field must hold nothing but IDs, unless the record names only one input. A field that has merely mentioned
+        an input in another record does not qualify.
+        """
         mentions = self._mentions.get(route, ())
         is_about_one_input = len(SEVERAL_FIELDS.numbers(fields)) == 1
         clear = (field for field in fields if field.numbers and (field.is_bare or is_about_one_input))
         return next((field.name for field in clear if field.name not in mentions), "")
 
     def _by_input_topic(self, fields: Sequence[IdField]) -> dict[str, list[IdField]]:
+        """Split a record's fields by the topic of the inputs that they name.
+
+        If some topics have an ID in the record's value, those with one only in its key or headers are left out.
+        """
         inputs = self._tracker.inputs
         by_topic: dict[str, list[IdField]] = defaultdict(list)
         for field in fields:
@@ -191,7 +205,12 @@ class OutputMatcher:
     # --- choosing ----------------------------------------------------------------------------------
 
     def choose(self, now_us: int) -> None:
-        """Choose the locations that fit the tracker's outputs best, and match those outputs again."""
+        """Choose the locations that fit the tracker's outputs best, and match those outputs again.
+
+        Each route, from an input topic to a destination, starts with its likeliest location. Those with several
+        candidates then try them all. If there are several such routes, each tries twice, because its best choice can
+        depend on that of another.
+        """
         outputs: dict[Route, list[Sequence[IdField]]] = defaultdict(list)
         for record in self._tracker.outputs:
             for input_topic, fields in self.fields(record).items():
@@ -207,7 +226,11 @@ class OutputMatcher:
         self._correct_times(now_us)
 
     def _correct_times(self, now_us: int) -> None:
-        """Forget when a mere mention of an input was seen, or its output would seem to have disappeared."""
+        """Correct when each input's first output was seen, now that the locations have changed what counts as one.
+
+        The time of a mere mention is forgotten, or the input's output would seem to have disappeared. An input that has
+        only now been matched gets `now_us`.
+        """
         for record in self._tracker.outputs:
             for entry in (self._tracker.inputs[number] for number in self.mentioned(record)):
                 if not entry.outputs:
@@ -224,6 +247,13 @@ class OutputMatcher:
         guesses: Sequence[Location],
         records: Sequence[Sequence[IdField]],
     ) -> None:
+        """Try each candidate for the location of a route's IDs, and use the one under which the contract fits best.
+
+        `records` has the ID fields of each output. Normally the best of `locations` is the one that leaves the fewest
+        required inputs without output. The candidate with the fewest mismatches of all takes its place if it is a part
+        of the same text, or one of the `guesses`, which take several IDs for a batch. A choice that rests on a guess,
+        or that has an equally good rival, is noted for a warning.
+        """
         # A rare location in the output must not win by the records that are matched otherwise.
         is_dead_letter = route.destination in self._tracker.dead_letter_topics
         misfits = {
@@ -269,15 +299,19 @@ class OutputMatcher:
     def _try(
         self, route: Route, location: Location, records: Sequence[Sequence[IdField]], *, matches_otherwise: bool
     ) -> Misfit:
-        """Match all outputs with a location, and return how far they then are from the contract."""
+        """Match all outputs with a location, and return how far they then are from the contract.
+
+        With `matches_otherwise`, a record without an ID in that location may be matched by another field.
+        """
         self._use(route, location, records)
         self._tracker.match_again(self.numbers if matches_otherwise else self.located)
         unmatched = [fields for fields in records if not location.numbers(fields)]
         if matches_otherwise:
             unmatched = [fields for fields in unmatched if not self._other_field(route, fields)]
-        return self._misfit(route, len(unmatched))
+        return self._measure_misfit(route, records_without_id=len(unmatched))
 
     def _use(self, route: Route, location: Location, records: Iterable[Sequence[IdField]]) -> None:
+        """Set a route's location, and note as mentions the fields in which a record has IDs other than its own."""
         self.locations[route] = location
         self._mentions[route] = {
             field.name
@@ -303,43 +337,58 @@ class OutputMatcher:
         if not is_dead_letter and self._verify.output_id is None:  # a list may be a row with one ID and a mention
             lists = [location for location in locations if location.field.endswith("*")]
             locations |= {Location(location.field, part): None for location in lists for part in _ITEMS}
-        with_several = {name for name, fields in by_name.items() if any(field.numbers[1:] for field in fields)}
+        with_several = {name for name, fields in by_name.items() if any(len(field.numbers) > 1 for field in fields)}
         not_lists = {name for name in with_several if not _is_list(by_name[name])}
+        # For each location, the inputs that it finds in each record.
         matches = {location: tuple(map(location.numbers, records)) for location in (*locations, SEVERAL_FIELDS)}
 
         def likelihood(location: Location) -> tuple[int, bool, bool]:
+            """Prefer a location that more records have, then a copy of the input, then a field with a single ID."""
             return sum(map(bool, matches[location])), location.part == "copy", location.field not in with_several
 
         ranked = sorted(locations, key=likelihood, reverse=True)
+        # All the IDs of a field count together only if it is a list. Otherwise that is a guess.
         proven = [location for location in ranked if location.part != "all" or location.field not in not_lists]
-        are_batches = 2 * sum(len(numbers) > 1 for numbers in matches[SEVERAL_FIELDS]) > len(records)
-        may_guess = (are_batches or self._verify.output_id is not None) and not is_dead_letter
+        most_have_several_ids = 2 * sum(len(numbers) > 1 for numbers in matches[SEVERAL_FIELDS]) > len(records)
+        may_guess = (most_have_several_ids or self._verify.output_id is not None) and not is_dead_letter
         guesses = [*map(Location, sorted(not_lists)), SEVERAL_FIELDS] if may_guess else []
+        # Of the candidates that match all records alike, keep the likeliest.
         distinct: dict[tuple[tuple[int, ...], ...], Location] = {}
         for location in (*proven, *guesses):
             distinct.setdefault(matches[location], location)
         kept = list(distinct.values())
         return [location for location in kept if location in proven], [guess for guess in guesses if guess in kept]
 
-    def _misfit(self, route: Route, unlocated: int) -> Misfit:
+    def _measure_misfit(self, route: Route, records_without_id: int) -> Misfit:
+        """Count how far a route's outputs, as they are now matched, are from the contract.
+
+        A wrong location leaves inputs without output, gives others too many, or finds no ID in some records. An input
+        that the service got twice may have too many anyway, and a dead letter may lack an ID, so these do not count.
+        """
         tracker, destination = self._tracker, route.destination
+        is_dead_letter_topic = destination in tracker.dead_letter_topics
         lacking: list[int] = []
-        surplus = 0 if destination in tracker.dead_letter_topics else unlocated
+        surplus = 0 if is_dead_letter_topic else records_without_id
         for entry in tracker.inputs:
-            if not entry.copies or entry.record.topic != route.input_topic:
+            was_given = entry.copies > 0
+            if not was_given or entry.record.topic != route.input_topic:
                 continue
             due, count = tracker.due(entry), tracker.count(entry, destination)
             is_dead_lettered = bool(tracker.dead_letters(entry))
-            if destination in tracker.dead_letter_topics:
-                allowed = int(bool(tracker.incomplete(entry)) or not tracker.outputs_of(entry, ANYWHERE))
+            if is_dead_letter_topic:
+                may_have_failed = bool(tracker.incomplete(entry)) or not tracker.outputs_of(entry, ANYWHERE)
+                allowed = 1 if may_have_failed else 0
                 is_lacking = tracker.lacks_output(entry)
             elif destination in due:
                 allowed, is_lacking = due[destination], tracker.lacks_output(entry)
             else:  # the contract does not count the outputs in this destination alone
                 allowed, is_lacking = 1, not count and not is_dead_lettered
-            lacking += [entry.number] if is_lacking else []
-            surplus += count > allowed and not self._was_repeated(entry)
-        return Misfit(sum(number < tracker.required for number in lacking), len(lacking), surplus)
+            if is_lacking:
+                lacking.append(entry.number)
+            if count > allowed and not self._was_repeated(entry):
+                surplus += 1
+        overdue = sum(number < tracker.required for number in lacking)  # the run waited only for these inputs
+        return Misfit(overdue=overdue, missing=len(lacking), surplus=surplus)
 
 
 def _is_in_value(field: IdField) -> bool:
@@ -349,10 +398,9 @@ def _is_in_value(field: IdField) -> bool:
 def _is_list(fields: Sequence[IdField]) -> bool:
     """Whether a field's texts are lists of IDs. A list grows with its items, but a row always has the same columns."""
     column_counts = {field.text.column_count for field in fields}
-    is_row = (
-        len(column_counts) == 1 and 0 not in column_counts and len({len(field.text.matches) for field in fields}) > 1
-    )
-    return not is_row and all(field.is_bare for field in fields if field.numbers[1:])
+    has_fixed_columns = len(column_counts) == 1 and 0 not in column_counts  # 0: two IDs share a column
+    is_row = has_fixed_columns and len({len(field.text.matches) for field in fields}) > 1
+    return not is_row and all(field.is_bare for field in fields if len(field.numbers) > 1)
 
 
 def _locations_in(field: IdField) -> Iterator[Location]:
@@ -369,7 +417,7 @@ def _locations_in(field: IdField) -> Iterator[Location]:
 def _labeled_locations(fields: Sequence[IdField]) -> list[Location]:
     """Return the positions at which each text of a field has one ID, if some have an ID between two others."""
     texts = [field.text for field in fields if field.numbers]
-    if not any(text.matches[2:] for text in texts):
+    if not any(len(text.matches) > 2 for text in texts):
         return []
     common = (label for label in texts[0].labels if all(len(text.labels.get(label, ())) == 1 for text in texts))
     return [Location(fields[0].name, "labeled", label) for label in common]

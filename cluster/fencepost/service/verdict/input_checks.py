@@ -26,6 +26,7 @@ def check_input(verify: Verify, records: RecordFormat) -> None:
         raise LabError("Every input is a tombstone without an ID.", "Add a `template` with a value.", USAGE)
     if not contract.is_complete and not contract.require:
         return
+    # The generated input repeats in cycles. Two of them show whether a field keeps getting new values.
     inputs = [records.make(number) for number in range(2 * records.cycle)]
     names = [*contract.ignore, *contract.first_per]
     names += [name for clause in contract.latest for name in (*clause.key, *clause.fields, *clause.delete)]
@@ -44,7 +45,7 @@ def check_input(verify: Verify, records: RecordFormat) -> None:
         keys = [field_texts(record, contract.first_per) for record in kept]
         if len(set(keys)) == len(keys):
             raise LabError("No two inputs share the field of first-per.", _ENTITY_HINT, USAGE)
-        if set(keys[len(keys) // 2 :]) <= set(keys[: len(keys) // 2]):
+        if _second_half_has_nothing_new(keys):
             raise LabError("The field of first-per runs out of new values, so output would end.", _ENTITY_HINT, USAGE)
     for latest in contract.latest:
         _check_latest(latest, kept)
@@ -53,10 +54,12 @@ def check_input(verify: Verify, records: RecordFormat) -> None:
 
 
 def _check_latest(latest: Latest, inputs: Sequence[ServiceRecord]) -> None:
+    """Raise LabError if a lost update or a lost delete would not show in the final values of these inputs."""
     states = [field_texts(record, [*latest.key, *latest.fields]) for record in inputs]
-    if set(states[len(states) // 2 :]) <= set(states[: len(states) // 2]):
+    if _second_half_has_nothing_new(states):
         cause = "The key and the fields of `latest` repeat in the input, so an old row would hide a lost update."
         raise LabError(cause, "Put {entity} into the key, or {id} into one of the fields.", USAGE)
+    # For each key, whether each of its inputs is a delete. None in a key is a field that the input lacks.
     deletes: dict[tuple[str | None, ...], list[bool]] = defaultdict(list)
     for record in inputs:
         deletes[field_texts(record, latest.key)].append(is_delete(latest, record))
@@ -72,6 +75,7 @@ def _check_latest(latest: Latest, inputs: Sequence[ServiceRecord]) -> None:
 
 
 def _check_total(verify: Verify, total: Total, inputs: Sequence[ServiceRecord]) -> None:
+    """Raise LabError if the inputs would not change a total, never subtract from it, or lack times for its windows."""
     if not any(amount_of(total, record) for record in inputs):
         cause = f"No input has a number other than zero in the field {shown(total.add or str(total.subtract))}."
         raise LabError(cause, "Put {n} into that field of the `template`.", USAGE)
@@ -91,5 +95,11 @@ def _check_total(verify: Verify, total: Total, inputs: Sequence[ServiceRecord]) 
         raise LabError("A total per window needs inputs with event times.", remedy, USAGE)
 
 
+def _second_half_has_nothing_new(values: Sequence[tuple[str | None, ...]]) -> bool:
+    middle = len(values) // 2
+    return set(values[middle:]) <= set(values[:middle])
+
+
 def _subtracted_fields(total: Total) -> list[str]:
+    """Return the input fields that `subtract` names. It is either one field, or a mapping of fields to values."""
     return [total.subtract] if isinstance(total.subtract, str) else list(total.subtract or ())

@@ -39,14 +39,18 @@ def destination_to_explain(timelines: Timelines, entry: TrackedInput) -> str:
 
     def evidence(topic: str) -> tuple[bool, bool]:
         loss = _Loss(timelines, timelines.of(entry, topic))
-        return bool(loss.attempts), loss.cause("lost").code != "unknown"
+        return bool(loss.failed_attempts), loss.cause("lost").code != "unknown"
 
     topics = timelines.tracker.incomplete(entry) or [ANYWHERE]
     return max(topics, key=evidence) if len(topics) > 1 else topics[0]
 
 
 def explain_loss(timelines: Timelines, timeline: Timeline) -> Cause:
-    """Explain why an input has no output, or too little, in the destination of its timeline."""
+    """Explain why an input has no output, or too little, in the destination of its timeline.
+
+    If the cause is unknown or a dependency's error, and the service wrote the input's ID to a topic that nobody reads,
+    the fix asks whether that is a dead-letter topic.
+    """
     entry, verify = timeline.entry, timelines.verify
     has_disappeared = entry.output_us is not None and not entry.outputs
     brokers_lost_output = bool(verify.output and timelines.activity.lost_batches())
@@ -102,13 +106,16 @@ class _Loss:
 
     `cause` tries the rules in order. Each returns a cause if the facts prove it, and otherwise None. They share:
 
-        _carriers      the topics on the missing output's way
-        _failed        the input's writes to those topics that did not take effect, of which `_rejected` got an error
-        _unidentified  failed writes to those topics whose IDs are not known, if the input has none of its own
-        _stage         the part of the service that lost the input, or None if it was submitted and not fetched
-        _commit        that part's commit past the input
-        _due_us        when the service moved on: the time of that commit, or else of later output
-        _fetches       that part's fetches of the input until then, from `_first_us` to `_last_us`
+        _topics_on_way         the topics that the missing output had yet to reach
+        _failed_writes         the input's writes to those topics that did not take effect
+        _rejected_writes       those of them that got an error
+        _failures_without_ids  failed writes to those topics whose IDs are not known, if the input has none of its own
+        _stage                 the part of the service that lost the input, or None if it was submitted and not fetched
+        _commit                that part's commit past the input
+        _moved_on_us           the time of that commit, or else of later output
+        _fetches               that part's fetches of the input until then
+        _first_fetch_us        the time of the first of them or, without any, when the input was sent
+        _last_fetch_us         the same for the last
     """
 
     def __init__(self, timelines: Timelines, timeline: Timeline) -> None:
@@ -116,35 +123,37 @@ class _Loss:
         self._activity = timelines.activity
         self._timeline = timeline
         self._entry = entry = timeline.entry
-        self._carriers = self._find_carriers()
-        self._failed = self._failed_writes()
+        self._topics_on_way = self._find_topics_on_way()
+        self._failed_writes = self._find_failed_writes()
         self._stage = stage = self._responsible_stage()
         self._commit = stage.commit if stage else None
-        self._due_us = self._commit.time_us if self._commit else timeline.passed_us
-        self._fetches = [fetch for fetch in stage.fetches if fetch.time_us <= self._due_us] if stage else []
-        self._first_us = self._fetches[0].time_us if self._fetches else entry.sent_us
-        self._last_us = self._fetches[-1].time_us if self._fetches else entry.sent_us
-        self._unidentified = [] if self._failed else self._unidentified_failures()
-        self._rejected = [write for write in self._failed if isinstance(write, facts.WriteRejected)]
-        self.attempts: list[facts.InputFact] = [*self._failed, *self._failed_requests()]
+        self._moved_on_us = self._commit.time_us if self._commit else timeline.passed_us
+        self._fetches = [fetch for fetch in stage.fetches if fetch.time_us <= self._moved_on_us] if stage else []
+        self._first_fetch_us = self._fetches[0].time_us if self._fetches else entry.sent_us
+        self._last_fetch_us = self._fetches[-1].time_us if self._fetches else entry.sent_us
+        self._failures_without_ids = [] if self._failed_writes else self._find_failures_without_ids()
+        self._rejected_writes = [write for write in self._failed_writes if isinstance(write, facts.WriteRejected)]
+        self.failed_attempts: list[facts.InputFact] = [*self._failed_writes, *self._failed_requests()]
         """The failed writes and requests with the input's ID."""
 
     def cause(self, kind: Kind) -> Cause:
         """Return the first cause that the timeline proves."""
-        if cause := self._acknowledged_early() or self._reset():
+        if cause := self._acknowledged_early() or self._started_at_latest():
             return cause
-        if self._stage is not None and not self._fetches:
+        was_never_fetched = self._stage is not None and not self._fetches
+        if was_never_fetched:
             return causes.UNKNOWN
-        if not self.attempts and kind in self._timelines.verify.learned.unexplained:
+        baseline_has_same_failure = kind in self._timelines.verify.learned.unexplained
+        if not self.failed_attempts and baseline_has_same_failure:
             return causes.ALSO_WITHOUT_FAULTS
         rules = (
             self._dropped_by_brokers,
             self._dropped_without_ids,
             self._skipped_without_ids,
             self._aborted,
-            self._redelivered,
+            self._skipped_on_redelivery,
             self._process_ended,
-            self._given_up,
+            self._producer_gave_up,
             self._rejected_without_ids,
             self._leader_down,
             self._dependency_failed,
@@ -152,7 +161,7 @@ class _Loss:
         )
         return next((cause for rule in rules if (cause := rule())), causes.UNKNOWN)
 
-    def _find_carriers(self) -> set[str]:
+    def _find_topics_on_way(self) -> set[str]:
         """Return the topics that the missing output had yet to reach. Another destination is not on its way."""
         timelines, stored = self._timelines, self._timeline.select(facts.WriteStored)
         reached = {output.topic for output in self._entry.outputs}
@@ -160,24 +169,24 @@ class _Loss:
         on_the_way = {*timelines.verify.via, *timelines.fetched_topics, *timelines.tracker.dead_letter_topics}
         return {*timelines.alternatives(self._timeline.topic), *(on_the_way - reached)}
 
-    def _unidentified_failures(self) -> list[facts.WriteDropped | facts.WriteRejected]:
-        """Return the failed writes that may be from the last attempt, because they did not precede it."""
+    def _find_failures_without_ids(self) -> list[facts.WriteDropped | facts.WriteRejected]:
+        """Return the failed writes with unknown IDs that may be this input's: those since its last fetch."""
         return [
             failure
-            for failure in self._timelines.writes.unidentified
-            if failure.partition.topic in self._carriers
+            for failure in self._timelines.writes.failed_without_ids
+            if failure.partition.topic in self._topics_on_way
             if (failure.last_us if isinstance(failure, facts.WriteRejected) else failure.lost.write.appended_us)
-            >= self._last_us
+            >= self._last_fetch_us
         ]
 
-    def _failed_writes(self) -> list[facts.WriteFact]:
+    def _find_failed_writes(self) -> list[facts.WriteFact]:
         """Return the input's writes that did not take effect, without those whose retry did."""
         stored = self._timeline.select(facts.WriteStored)
         appended = {batch_key(write.write.event) for write in stored}
         return [
             fact
             for fact in self._timeline.facts
-            if isinstance(fact, facts.WriteFact) and fact.partition.topic in self._carriers
+            if isinstance(fact, facts.WriteFact) and fact.partition.topic in self._topics_on_way
             if not (isinstance(fact, facts.WriteStored) and fact.outcome == "kept")
             if not (isinstance(fact, facts.WriteRejected) and batch_key(fact.event) in appended)
         ]
@@ -185,9 +194,11 @@ class _Loss:
     def _responsible_stage(self) -> Stage | None:
         """Return the stage that made the first failed write, or else the last one that the input reached."""
         stages = self._timeline.stages
-        if self._failed:
+        if self._failed_writes:
             stages = [
-                stage for stage in stages if stage.fetches and stage.fetches[0].time_us <= self._failed[0].time_us
+                stage
+                for stage in stages
+                if stage.fetches and stage.fetches[0].time_us <= self._failed_writes[0].time_us
             ]
         return stages[-1] if stages else None
 
@@ -196,7 +207,7 @@ class _Loss:
     def _acknowledged_early(self) -> Cause | None:
         """The service acknowledged a submitted input while a dependency was unreachable, so it had not stored it."""
         entry, feed = self._entry, self._timelines.verify.feed
-        if self._stage is not None or self._failed or not (feed and feed.url):
+        if self._stage is not None or self._failed_writes or not (feed and feed.url):
             return None
         for outage in self._timeline.select(facts.DependencyFailed):
             if not outage.is_reachable and outage.time_us <= entry.sent_us <= entry.acknowledged_us <= outage.end_us:
@@ -207,7 +218,7 @@ class _Loss:
                 )
         return None
 
-    def _reset(self) -> Cause | None:
+    def _started_at_latest(self) -> Cause | None:
         """The consumer started at the end of the partition, past the input."""
         if self._stage is None or (reset := self._stage.reset) is None:
             return None
@@ -219,8 +230,8 @@ class _Loss:
 
     def _dropped_by_brokers(self) -> Cause | None:
         """The brokers stored the input's write and then lost it, or it failed under acks=0, which reports no errors."""
-        stored = [write for write in self._failed if isinstance(write, facts.WriteStored)]
-        for failure in self._failed:
+        stored = [write for write in self._failed_writes if isinstance(write, facts.WriteStored)]
+        for failure in self._failed_writes:
             if isinstance(failure, facts.WriteDropped):
                 appended = (write for write in stored if write.write.event == failure.lost.write.event)
                 return causes.explain_lost_batch(self._activity, failure.lost, *appended, failure)
@@ -229,13 +240,22 @@ class _Loss:
         return None
 
     def _dropped_without_ids(self) -> Cause | None:
-        """Return dropped writes without IDs as the cause if they held exactly as many records as are missing."""
-        dropped = next((failure for failure in self._unidentified if isinstance(failure, facts.WriteDropped)), None)
+        """Return dropped writes without IDs as the cause if they held exactly as many records as are missing.
+
+        If the numbers differ, the writes are named, but the cause is unknown.
+        """
+        dropped = next(
+            (failure for failure in self._failures_without_ids if isinstance(failure, facts.WriteDropped)), None
+        )
         if dropped is None:
             return None
-        tracker, topic, failures = self._timelines.tracker, self._timeline.topic, self._timelines.writes.unidentified
+        tracker, topic, failures = (
+            self._timelines.tracker,
+            self._timeline.topic,
+            self._timelines.writes.failed_without_ids,
+        )
         batches = (failure.lost.write.event for failure in failures if isinstance(failure, facts.WriteDropped))
-        records = sum(batch.count for batch in batches if batch.topic in self._carriers)
+        records = sum(batch.count for batch in batches if batch.topic in self._topics_on_way)
         lacking = (
             entry for entry in tracker.inputs[: tracker.required] if entry.copies and tracker.lacks_output(entry)
         )
@@ -245,38 +265,40 @@ class _Loss:
 
     def _skipped_without_ids(self) -> Cause | None:
         """The service skipped records in one of its own topics. That proves nothing, but rules out blaming others."""
-        if self.attempts or not (topics := self._timelines.writes.skipped_topics):
+        if self.failed_attempts or not (topics := self._timelines.writes.skipped_topics):
             return None
         text = f"unknown. The service skipped its own writes to {min(topics)} by starting at the latest offset,"
         return Cause("unknown", f"{text} but the IDs in them are not known.")
 
     def _aborted(self) -> Cause | None:
         """The service aborted a transaction between its last fetch of the input and the commit, without a rewind."""
-        aborts = self._timeline.select(facts.TransactionAborted, self._last_us, self._due_us)
+        aborts = self._timeline.select(facts.TransactionAborted, self._last_fetch_us, self._moved_on_us)
         if not aborts or self._commit is None:
             return None
         text = "the service fetched them, aborted a transaction, and then committed past them without a new fetch."
         fix = "after an abort, seek the consumer back to its committed offsets."
         return because("abort-without-rewind", text, fix, self._fetches[-1], aborts[0], self._commit)
 
-    def _redelivered(self) -> Cause | None:
+    def _skipped_on_redelivery(self) -> Cause | None:
         """The service took a redelivered input for a duplicate, although its first attempt had not finished.
 
         The first attempt must have ended in a failed write or an exit. After the last fetch there must be neither a new
         attempt, nor another fault that could explain why none is seen.
         """
-        timeline, first_us, last_us = self._timeline, self._first_us, self._last_us
-        exits = timeline.select(facts.ProcessEnded, first_us, last_us)
-        attempts = self.attempts
+        attempts = self.failed_attempts
+        exits = self._timeline.select(facts.ProcessEnded, self._first_fetch_us, self._last_fetch_us)
         attempts_us = [
             attempt.last_us if isinstance(attempt, facts.WriteRejected) else attempt.time_us for attempt in attempts
         ]
-        was_unfinished = self._is_redelivered() and bool(exits or attempts)
-        was_tried_again = any(time_us > last_us for time_us in attempts_us)
+        was_redelivered_unfinished = self._is_redelivered() and bool(exits or attempts)
+        was_tried_again = any(time_us > self._last_fetch_us for time_us in attempts_us)
+        # A new write may be among the failed ones with unknown IDs, or have expired in the producer behind another.
+        may_have_hidden_write = self._failures_without_ids or self._rejections_it_waited_behind()
         # Without an earlier attempt that shows how the service writes, the second one may have failed unseen.
-        is_blocked = self._unidentified or self._given_up_in_gap()
-        was_disturbed_again = not attempts and bool(self._exit() or self._outage() or is_blocked)
-        if not was_unfinished or was_tried_again or was_disturbed_again or self._commit is None:
+        may_have_failed_unseen = not attempts and bool(
+            self._exit_while_pending() or self._dependency_outage() or may_have_hidden_write
+        )
+        if not was_redelivered_unfinished or was_tried_again or may_have_failed_unseen or self._commit is None:
             return None
         text = "the service fetched them again, and committed them without writing their output."
         fix = "mark an input as handled only after its output is confirmed, or store both in one transaction."
@@ -288,19 +310,19 @@ class _Loss:
 
         A crash during a dependency's outage, and a write that had already failed for good, are left to later rules.
         """
-        ended, commit = self._exit(), self._commit
+        ended, commit = self._exit_while_pending(), self._commit
         if ended is None:
             return None
-        has_crashed_in_outage = not ended.event.requested and self._outage() is not None
+        has_crashed_in_outage = not ended.event.requested and self._dependency_outage() is not None
         if has_crashed_in_outage:
             return None
-        if self._stage is None:
-            error = self._rejected[-1].event.error if self._rejected else ""
-            return causes.explain_unsent(error, *self._failed[-1:], ended)
+        if self._stage is None:  # the input was submitted to the service, so it has no offset to commit
+            error = self._rejected_writes[-1].event.error if self._rejected_writes else ""
+            return causes.explain_unsent(error, *self._failed_writes[-1:], ended)
         if commit is None or self._was_rejected_for_good(commit):
             return None
-        proof = *self._failed[-1:], commit, ended
-        stops = self._timeline.select(facts.StopRequested, self._last_us, commit.time_us)
+        proof = *self._failed_writes[-1:], commit, ended
+        stops = self._timeline.select(facts.StopRequested, self._last_fetch_us, commit.time_us)
         # A process that the signal itself ends has no shutdown code, so that commit was already on its way.
         has_shutdown_code = ended.event.status != -signal.SIGTERM
         if stops and has_shutdown_code:
@@ -309,41 +331,52 @@ class _Loss:
             return because("commit-on-shutdown", text, fix, stops[0], *proof)
         text = "the service committed their offsets although their output was not stored, and then its process ended."
         fix = "wait until each write is confirmed before you commit, or before the handler returns."
-        if self._rejected:  # brokers cannot see whether the producer had given up, or was about to retry
-            text += f" Their writes had been rejected with {self._rejected[-1].event.error}."
+        if self._rejected_writes:  # brokers cannot see whether the producer had given up, or was about to retry
+            text += f" Their writes had been rejected with {self._rejected_writes[-1].event.error}."
             fix += " If one fails, retry it or exit without committing."
-        if self._has_rows():
+        if self._has_rows_in_data_store():
             text += " Their rows were stored."
             fix += " In an outbox, mark an event as sent only once it is confirmed."
-        if self._timelines.tracker.round_size > 1:
+        is_join = self._timelines.tracker.round_size > 1
+        if is_join:
             fix += " In a join, store a record that waits for its match before you commit it."
         if self._commits_periodically(commit):
             fix += f" If its commits are automatic, set {setting(self._activity, 'manual-commit')}."
         return because("commit-before-write", text, fix, *proof)
 
-    def _given_up(self) -> Cause | None:
+    def _producer_gave_up(self) -> Cause | None:
         """The producer gave up after a broker had rejected the input's write, or one behind which it waited."""
-        if not (rejected := self._rejected or self._given_up_in_gap()):
+        if not (rejected := self._rejected_writes or self._rejections_it_waited_behind()):
             return None
         cause = causes.explain_rejection(self._activity, rejected[-1])
-        if cause.code == "delivery-error" and self._has_rows():
+        if cause.code == "delivery-error" and self._has_rows_in_data_store():
             fix = "send the record also when its row already exists. In an outbox, keep it until Kafka confirms it."
             return replace(cause, text=f"{cause.text} Their rows were stored.", fix=fix)
         return cause
 
     def _rejected_without_ids(self) -> Cause | None:
         """A write failed that may have been the input's. It is named, but not as a proven cause."""
-        return causes.unproven(self._unidentified[0]) if self._unidentified else None
+        return causes.unproven(self._failures_without_ids[0]) if self._failures_without_ids else None
 
     def _leader_down(self) -> Cause | None:
-        """Explain a gap across which the leader failed: it took the input's own write, or the last before the gap."""
-        input_before, input_after = self._gap
-        own_writes = [write for write in self._failed if isinstance(write, facts.WriteStored | facts.WriteUnanswered)]
-        for last_write in own_writes or self._stored(input_before):
+        """A partition's leader went down after it had received a write, and the output continued without this input.
+
+        That write is the input's own or, if it has none, that of the nearest earlier input with output. The leader must
+        have failed before the write of the nearest later input with output.
+        """
+        input_before, input_after = self._neighbors_with_output
+        own_writes = [
+            write for write in self._failed_writes if isinstance(write, facts.WriteStored | facts.WriteUnanswered)
+        ]
+        for last_write in own_writes or self._stored_writes_of(input_before):
             partition = last_write.partition
             event = last_write.write.event if isinstance(last_write, facts.WriteStored) else last_write.event
             resumed_us = min(
-                (write.time_us for write in self._stored(input_after) if write.partition.topic == partition.topic),
+                (
+                    write.time_us
+                    for write in self._stored_writes_of(input_after)
+                    if write.partition.topic == partition.topic
+                ),
                 default=NEVER_US,
             )
             for traced in self._activity.select(NodeFaulted):
@@ -365,10 +398,10 @@ class _Loss:
             request = requests[-1].request
             text = f"{request.sink} responded to their requests with status {request.status}, and the service moved on."
             return because("dependency-error", text, _RETRY_OR_EXIT, requests[-1], self._commit)
-        if (outage := self._outage()) is None:
+        if (outage := self._dependency_outage()) is None:
             return None
         text = f"the service moved on without output for them while {outage.clause}."
-        if outage.end_us < self._last_us:
+        if outage.end_us < self._last_fetch_us:
             text = f"{outage.clause}. The service had not resumed its output yet when it moved on without theirs."
         return because("dependency-error", text, _RETRY_OR_EXIT, outage, self._commit)
 
@@ -377,11 +410,11 @@ class _Loss:
         if self._commit is None:
             return None
         # Once the consumer's connection has closed, the member that joins may be its successor.
-        if joins := self._timeline.select(facts.Rejoined, self._last_us, self._fetches[-1].closed_us):
+        if joins := self._timeline.select(facts.Rejoined, self._last_fetch_us, self._fetches[-1].closed_us):
             text = "the service had fetched them when a rebalance began, and committed past them without their output."
             fix = "when partitions are revoked, finish pending records before you commit."
             return because("dropped-on-revoke", text, fix, self._fetches[-1], joins[0], self._commit)
-        if errors := self._timeline.select(facts.ErrorReturned, self._last_us, self._due_us):
+        if errors := self._timeline.select(facts.ErrorReturned, self._last_fetch_us, self._moved_on_us):
             text = f"a commit failed with {errors[0].event.error} while they were pending, and the service moved on"
             fix = "store a record's output before you commit it, and do not drop a record because a commit failed."
             return because("skipped-on-commit-error", f"{text} without their output.", fix, errors[0], self._commit)
@@ -389,14 +422,17 @@ class _Loss:
 
     # --- conditions --------------------------------------------------------------------------------
 
-    def _exit(self) -> facts.ProcessEnded | None:
-        """Return the end of a process after the input's commit and its last write, before the destination moved on."""
-        accepted_us = self._commit.time_us if self._commit else self._last_us
-        start_us = max([accepted_us, *(rejection.time_us for rejection in self._rejected)])
+    def _exit_while_pending(self) -> facts.ProcessEnded | None:
+        """Return the end of a process after the input's commit and its last write, before the destination moved on.
+
+        Of several, the first that the run requested is preferred to a crash.
+        """
+        accepted_us = self._commit.time_us if self._commit else self._last_fetch_us
+        start_us = max([accepted_us, *(rejection.time_us for rejection in self._rejected_writes)])
         exits = self._timeline.select(facts.ProcessEnded, start_us, self._timeline.passed_us)
         return min(exits, key=lambda ended: not ended.event.requested, default=None)
 
-    def _outage(self) -> facts.DependencyFailed | None:
+    def _dependency_outage(self) -> facts.DependencyFailed | None:
         """Return the first failure of a dependency that may have affected the attempt.
 
         One that ended before the attempt still counts, because a client notices a broken connection only at its next
@@ -408,9 +444,9 @@ class _Loss:
             between = (entry for entry in inputs[: self._entry.number] if entry.sent_us > outage.end_us)
             has_resumed = any(entry.arrival_us(topic) for entry in between if entry.source == self._entry.source)
             shows_progress = any(entry.arrival_us(topic) for entry in inputs)
-            ended_before_attempt = outage.end_us < self._last_us
+            ended_before_attempt = outage.end_us < self._last_fetch_us
             is_over = ended_before_attempt and (has_resumed or not shows_progress or self._is_redelivered())
-            if outage.time_us <= self._due_us and not is_over:
+            if outage.time_us <= self._moved_on_us and not is_over:
                 return outage
         return None
 
@@ -426,15 +462,15 @@ class _Loss:
         The process then had no pending write to lose, whenever it ended.
         """
         return any(
-            write.event.error not in _RETRIABLE_ERRORS and self._last_us <= write.last_us <= commit.time_us
-            for write in self._rejected
+            write.event.error not in _RETRIABLE_ERRORS and self._last_fetch_us <= write.last_us <= commit.time_us
+            for write in self._rejected_writes
         )
 
     def _is_redelivered(self) -> bool:
         return any(fetch.is_again for fetch in self._fetches)
 
     @cached_property
-    def _gap(self) -> tuple[TrackedInput | None, TrackedInput | None]:
+    def _neighbors_with_output(self) -> tuple[TrackedInput | None, TrackedInput | None]:
         """The nearest inputs before and after this one that have output, from its own partition if that has any."""
         entry, tracker = self._entry, self._timelines.tracker
         topics = self._timelines.alternatives(self._timeline.topic)
@@ -447,22 +483,30 @@ class _Loss:
 
         return nearest(reversed(tracker.inputs[: entry.number])), nearest(tracker.inputs[entry.number + 1 :])
 
-    def _stored(self, other: TrackedInput | None) -> list[facts.WriteStored]:
+    def _stored_writes_of(self, other: TrackedInput | None) -> list[facts.WriteStored]:
         """Return another input's stored writes to the topics on the missing output's way."""
         writes = self._timelines.writes.of(other) if other else ()
         return [
             write
             for write in writes
-            if isinstance(write, facts.WriteStored) and write.partition.topic in self._carriers
+            if isinstance(write, facts.WriteStored) and write.partition.topic in self._topics_on_way
         ]
 
-    def _given_up_in_gap(self) -> list[facts.WriteRejected]:
-        """Return the rejected writes behind which the input's record waited, if it has no write of its own."""
-        before, after = self._gap
+    def _rejections_it_waited_behind(self) -> list[facts.WriteRejected]:
+        """Return the rejected writes behind which the input's record waited, if it has no write of its own.
+
+        A record that expires inside a producer reaches no broker. What held it up shows in the writes of the adjacent
+        inputs that also lack output: those between the nearest ones before and after it that have theirs.
+        """
+        before, after = self._neighbors_with_output
         others = self._timelines.tracker.inputs[before.number + 1 if before else 0 : after.number if after else None]
-        rejected = () if self._failed else self._timelines.writes.given_up(others)
-        retried_us = self._last_us if self._is_redelivered() else 0  # what blocked an earlier attempt does not count
-        return [write for write in rejected if write.partition.topic in self._carriers and write.last_us >= retried_us]
+        rejected = () if self._failed_writes else self._timelines.writes.rejected_and_never_stored(others)
+        retried_us = (
+            self._last_fetch_us if self._is_redelivered() else 0
+        )  # what blocked an earlier attempt does not count
+        return [
+            write for write in rejected if write.partition.topic in self._topics_on_way and write.last_us >= retried_us
+        ]
 
     def _had_committed_offset(self, reset: facts.StartedAtLatest) -> bool:
         """Whether the last offset that the group fetched before it started at the end was one it could have used."""
@@ -470,16 +514,17 @@ class _Loss:
         offsets = [fetched.offset for fetched in earlier if (fetched.topic, fetched.partition) == reset.partition]
         return bool(offsets) and 0 <= offsets[-1] <= reset.offset
 
-    def _has_rows(self) -> bool:
+    def _has_rows_in_data_store(self) -> bool:
         """Whether the input has rows in the data store, while the output that it lacks belongs somewhere else."""
         return bool(self._entry.outputs_to("")) and self._timeline.topic not in ("", ANYWHERE)
 
     def _commits_periodically(self, commit: facts.Committed) -> bool:
         """Whether the commits may come from a timer. Brokers cannot see a client's settings, but can rule it out."""
         activity = self._activity
+        # The intervals run from the first fetch of the partition to the first commit, and then between commits.
         fetches_us = (run.time_us for cursor in activity.cursors(commit.partition) for run in cursor.deliveries[:1])
         times_us = [
-            min(fetches_us, default=self._first_us),
+            min(fetches_us, default=self._first_fetch_us),
             *(committed.time_us for committed in activity.commits[commit.partition]),
         ]
         gaps_us = sorted(end - start for start, end in pairwise(times_us))

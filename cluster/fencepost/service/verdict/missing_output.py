@@ -45,7 +45,10 @@ def lost_or_late(
     stalled_us: int | None = None,
     has_waited_fully: bool = True,
 ) -> MissingOutput:
-    """Classify those of `inputs` that lack output, by the three conditions at the top of this module.
+    """Classify those of `inputs` that lack output as lost or late.
+
+    An input is lost if the service has moved past it, its destinations were waited for, and neither an open transaction
+    nor a retry topic may still hold its output. Output that has disappeared is lost too, unless the service stalled.
 
     The wait ended at `ended_us`. Later output counts, but later commits do not: a stalled service may commit on
     shutdown. If the wait timed out, `stalled_us` is the time of the last progress.
@@ -71,19 +74,22 @@ def lost_or_late(
         was_waited_for = has_waited_fully or all(
             tracker.has_moved_past(entry, topic) for topic in tracker.incomplete(entry)
         )
-        is_abandoned = entry in passed and was_waited_for and not retry_topic
+        was_passed_over = entry in passed and was_waited_for and not retry_topic
         has_disappeared = entry.output_us is not None and not entry.outputs and stalled_us is None
-        (lost if is_abandoned or has_disappeared else late).append(entry)
+        (lost if was_passed_over or has_disappeared else late).append(entry)
     if stalled_us is None:
-        return MissingOutput(lost, late, (), retry_topic)
+        return MissingOutput(lost=lost, late=late, retry_topic=retry_topic)
     output_after_stall = [entry for entry in inputs if entry not in missing and (entry.output_us or 0) > stalled_us]
     waiting_at_stall = (entry for entry in (*late, *output_after_stall) if tracker.expected(entry.number))
     stalled = [entry for entry in waiting_at_stall if passed_us(entry) is None]
-    return MissingOutput(lost, late, stalled, retry_topic)
+    return MissingOutput(lost=lost, late=late, stalled=stalled, retry_topic=retry_topic)
 
 
 def _passed_us(tracker: InputTracker, activity: Activity, entry: TrackedInput, ended_us: int) -> int | None:
-    """Return when the service moved past an input, by the module's first condition, or None if it has not."""
+    """Return when the service moved past an input, or None if it or one of its groups has not.
+
+    A commit shows that. If the input has no offset or the service never commits, a later input's output does.
+    """
     if entry.offsets and activity.has_group_behind(entry.source, entry.offsets[-1], ended_us):
         return None
     if not entry.offsets or not activity.commits:

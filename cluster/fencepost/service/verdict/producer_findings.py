@@ -28,7 +28,7 @@ from fencepost.service.verdict.findings import duplicate_severity, loss_severity
 from fencepost.service.verdict.run_facts import RunFacts
 
 _SERIAL = re.compile(r"[^0-9]*([0-9]{1,18})[^0-9]*")
-_WASTED_IDS = 1
+_HARMLESS_GAP_MAX = 1
 """A kill can roll back the transaction that took an ID, which leaves a gap and loses nothing."""
 
 
@@ -53,7 +53,8 @@ def _never_stored(
     otherwise consecutive IDs have a gap at the restart. The first such batch supplies the cause for all of them.
     """
     checksums = {zlib.crc32((output.key or b"") + (output.value or b"")) for output in outputs}
-    # `first_record` is the checksum of a batch's first record, so the retries of a batch share one entry.
+    # `first_record` is the checksum of a batch's first record, so the retries of a batch share one entry. It is
+    # negative if that record could not be read.
     dropped = {
         batch.first_record: (arrived_us, batch)
         for arrived_us, batch in activity.rejections()
@@ -65,7 +66,9 @@ def _never_stored(
     first_us, first = next(iter(dropped.values()))
     next_write_us = next((batch.appended_us for batch in activity.batches if batch.appended_us > first_us), until_us)
     has_ended = any(first_us < ended.time_us < next_write_us for ended in activity.select(ProgramExited))
-    is_unsent = has_ended and first.acks != 0
+    was_pending_at_exit = (
+        has_ended and first.acks != 0
+    )  # with acks=0, the producer never saw the error and had nothing pending
     first_batch_key = first.topic, first.first_record
     times_us = [
         time_us
@@ -73,16 +76,20 @@ def _never_stored(
         if (rejection.topic, rejection.first_record) == first_batch_key
     ]
     when, partition = RunFacts(activity).at(times_us[0]), TopicPartition(first.topic, first.partition)
-    rejected = WriteRejected(when, partition, True, first, len(times_us), times_us[-1])
-    cause = causes.explain_unsent(first.error, rejected) if is_unsent else causes.explain_rejection(activity, rejected)
+    rejected = WriteRejected(when, partition, has_id=True, event=first, attempts=len(times_us), last_us=times_us[-1])
+    cause = (
+        causes.explain_unsent(first.error, rejected)
+        if was_pending_at_exit
+        else causes.explain_rejection(activity, rejected)
+    )
     evidence = ""
-    if is_unsent and starts_again(stored):
+    if was_pending_at_exit and starts_again(stored):
         cause = causes.RENUMBERED
-    elif is_unsent:
+    elif was_pending_at_exit:
         gap = _gap_at_restart(stored)
-        if gap is not None and not gap:
+        if gap is not None and len(gap) == 0:
             return  # they were sent again with other content, such as a new timestamp
-        if gap is not None and len(gap) > _WASTED_IDS:
+        if gap is not None and len(gap) > _HARMLESS_GAP_MAX:
             evidence = f"the IDs are consecutive, except that {gap[0]} to {gap[-1]} are missing at the restart."
             summary = f"{counted(len(gap), 'record')} lost"
             yield ServiceFinding("lost", loss_severity(verify, cause), len(gap), summary, cause, evidence)
@@ -109,6 +116,7 @@ def _duplicates(
     verify: Verify, stored: Sequence[StoredOutput], activity: Activity, *, has_id: bool
 ) -> Iterator[ServiceFinding]:
     """Find duplicates. Equal content counts only after a missing acknowledgement, unless the user named an ID."""
+    # For each copy: its cause, its description, and whether the producer itself retried it.
     repeats: list[tuple[Cause, str, bool]] = []
     for copy in activity.copies(identities_by_batch(stored)):
         if process_of(activity, copy.first_us) != process_of(activity, copy.again_us):
@@ -117,10 +125,10 @@ def _duplicates(
             cause = (None if copy.is_in_one_batch else causes.explain_retry(activity, copy.repeat)) or causes.UNKNOWN
         repeats.append((cause, copy.description, copy.repeat.kind == "retry"))
     # Where equal content is normal, as with heartbeats, only a retry is certainly the same record.
-    is_unique = has_id or all(cause != causes.UNKNOWN for cause, _, _ in repeats)
+    content_identifies_record = has_id or all(cause != causes.UNKNOWN for cause, _, _ in repeats)
     found: dict[Cause, list[str]] = defaultdict(list)
     for cause, message, is_retry in repeats:
-        if is_unique or (cause != causes.UNKNOWN and is_retry):
+        if content_identifies_record or (cause != causes.UNKNOWN and is_retry):
             found[cause].append(message)
     for cause, messages in found.items():
         summary, severity = counted(len(messages), "duplicate"), duplicate_severity(verify, cause)

@@ -69,7 +69,10 @@ def unused_topics(assessment: Assessment) -> tuple[str, ...]:
 
 
 def dead_letter_keys(assessment: Assessment) -> dict[str, Any]:
-    """Return the stated keys. Further topics that normal input never reaches count as dead-letter topics."""
+    """Return the contract keys that the user stated, with `dead-letter` extended to the unused output topics.
+
+    A topic other than the main one, which normal input never reaches, counts as a dead-letter topic.
+    """
     verify = assessment.verify
     unused = [topic for topic in unused_topics(assessment) if topic != verify.main_output]
     topics = list(dict.fromkeys([*verify.contract.dead_letter, *unused]))
@@ -77,7 +80,11 @@ def dead_letter_keys(assessment: Assessment) -> dict[str, Any]:
 
 
 def propose(assessment: Assessment) -> Proposal:
-    """Return the contract that a baseline with IDs in its output suggests."""
+    """Return the contract that a baseline with IDs in its output suggests.
+
+    It requires the number of outputs that the typical inputs had in each destination. If no contract can say that, the
+    result has the nearest one, and its `misfit` describes the difference.
+    """
     verify, tracker, keys = assessment.verify, assessment.tracker, dead_letter_keys(assessment)
     entries = tracker.inputs[: tracker.required]
     # An input in a dead-letter topic or with repeats shows nothing about the normal number of outputs.
@@ -94,6 +101,7 @@ def propose(assessment: Assessment) -> Proposal:
         return _nearest(assessment, counts, [entry for entry in entries if entry in typical], keys)
     if reason := _unexplained_extra_output(assessment, fitted, [entry for entry in entries if entry in typical]):
         return Proposal(fitted | keys, f"{reason}\nNearest contract: {one_line(fitted | keys)}\n{_EXTRA_ADVICE}")
+    # A list of counts depends on the order of the inputs, so the contract also fixes their cycle.
     if Contract.model_validate(fitted).has_lists and assessment.records.is_cycle_shortened:
         fitted["cycle"] = assessment.records.cycle
     return Proposal(fitted | keys)
@@ -107,9 +115,9 @@ def _unexplained_extra_output(
         return ""
     for name, usual in fitted.get("expect", {}).items():
         outputs = (entry.outputs_to(assessment.verify.topic_of(name)) for entry in entries)
-        if isinstance(usual, int) and (
-            count := sum(len(set(map(assessment.tracker.content, records))) > usual for records in outputs)
-        ):
+        if not isinstance(usual, int):
+            continue  # a repeating pattern accounts for every output
+        if count := sum(len(set(map(assessment.tracker.content, records))) > usual for records in outputs):
             share = f"{count} of {counted(len(entries), 'input')}"
             return f"{share} have further, different outputs in {name} without any fault, in no fixed pattern"
     return ""
@@ -118,7 +126,8 @@ def _unexplained_extra_output(
 def _count(entry: TrackedInput, topic: str) -> int:
     """Count rows as they are, since a query may print only IDs. Equal records in a topic count as duplicates."""
     outputs = entry.outputs_to(topic)
-    return len({(output.key, output.value, output.headers) for output in outputs} if topic else outputs)
+    is_data_store = topic == ""
+    return len(outputs if is_data_store else {(output.key, output.value, output.headers) for output in outputs})
 
 
 def was_skipped(assessment: Assessment, entry: TrackedInput) -> bool:
@@ -256,10 +265,12 @@ def unchecked(verify: Verify, contract: Contract) -> list[str]:
         gaps.append(
             "values other than the baseline's counts, sums and joins" if compared else "the values in the output"
         )
-    covered = {clause.in_ or verify.destinations[0] for clause in contract.require}
-    if covered and not contract.checks_state:
+    with_required_fields = {clause.in_ or verify.destinations[0] for clause in contract.require}
+    if with_required_fields and not contract.checks_state:
         gaps += [
-            f"the fields in {name}" for name, counts in contract.expect.items() if any(counts) and name not in covered
+            f"the fields in {name}"
+            for name, counts in contract.expect.items()
+            if any(counts) and name not in with_required_fields
         ]
     if (contract.latest or contract.totals) and not contract.counts_outputs and not contract.check:
         gaps.append("values before the final ones")
@@ -270,6 +281,7 @@ def unchecked(verify: Verify, contract: Contract) -> list[str]:
     if contract.one_of:
         gaps.append("which alternative an input takes")
     if contract.counted or (contract.checks_state and not contract.counts_outputs):
+        # A clause that names no destination applies to the main one, which is the first.
         is_main_used = any(clause.in_ is None for clause in contract.latest) or any(
             clause.in_ is None for clause in contract.totals
         )

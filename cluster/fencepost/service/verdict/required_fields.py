@@ -66,6 +66,7 @@ def explain_wrong_field(timelines: Timelines, timeline: Timeline) -> Cause:
 
 
 def _outputs(verify: Verify, tracker: InputTracker, clause: Required) -> Iterator[tuple[TrackedInput, ServiceRecord]]:
+    """Yield the outputs that a `require` clause applies to, each with its input. Those of deletes are exempt."""
     topic = verify.topic_of(clause.in_) if clause.in_ else verify.main_output
     topics = tracker.routes if clause.in_ is None and topic in tracker.routes else [topic]
     for entry in tracker.inputs:
@@ -74,6 +75,7 @@ def _outputs(verify: Verify, tracker: InputTracker, clause: Required) -> Iterato
         ):
             continue
         # The service is stopped in the middle of the last inputs, and may have yet to complete their rows.
+        # A row has no topic, and counts only if the run waited for its input.
         final = (output for output in entry.outputs if output.topic or entry.number < tracker.required)
         yield from ((entry, output) for output in final if output.topic in topics)
 
@@ -96,6 +98,8 @@ def _problems(
 
 
 def _are_related(tracker: InputTracker, entry: TrackedInput, peer: TrackedInput) -> bool:
+    """Whether two inputs have the same key, or the key or value of one has the other's ID."""
+
     def refers_to(source: TrackedInput, target: TrackedInput) -> bool:
         return any(tracker.id_text(target) in (text or "") for text in field_texts(source.record, ("key", "value")))
 
@@ -104,13 +108,18 @@ def _are_related(tracker: InputTracker, entry: TrackedInput, peer: TrackedInput)
 
 
 def _problem(clause: Required, output: ServiceRecord, joined: list[TrackedInput], related: list[TrackedInput]) -> str:
+    """Describe how an output breaks a `require` clause, or return an empty string.
+
+    An `equal` field must have the value of one of the `joined` inputs. If none of them has the field, the output may
+    omit it, or take it from one of the `related` inputs.
+    """
     for name in clause.present:
-        if _value(output, name) is None:
+        if _non_null_field(output, name) is None:
             return f"without {shown(name)}"
     for source, name in clause.equal.items():
-        has_field, given = _value(output, name) is not None, _values(joined, source)
+        has_field, given = _non_null_field(output, name) is not None, _input_values(joined, source)
         if not given and has_field:
-            given = _values(related, source)
+            given = _input_values(related, source)
         if given and not any(is_same(text, field_text(output, name)) for text in given):
             return f"whose {shown(name)} should be {shown(given[0])}"
         if not given and has_field:
@@ -118,11 +127,12 @@ def _problem(clause: Required, output: ServiceRecord, joined: list[TrackedInput]
     return ""
 
 
-def _values(entries: list[TrackedInput], name: str) -> list[str]:
+def _input_values(entries: list[TrackedInput], name: str) -> list[str]:
     return [text for entry in entries if (text := field_text(entry.record, name)) is not None]
 
 
-def _value(output: ServiceRecord, name: str) -> str | None:
+def _non_null_field(output: ServiceRecord, name: str) -> str | None:
+    """Return a field of an output, or None if it is absent. A null header or column counts as absent."""
     if name.startswith("header:"):
         output = replace(output, headers=tuple(header for header in output.headers if header[1] is not None))
     text = field_text(output, name)

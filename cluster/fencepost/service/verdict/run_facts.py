@@ -78,7 +78,11 @@ class RunFacts:
 
     @cached_property
     def outages(self) -> list[DependencyFailed]:
-        """The periods in which a dependency or a sink was failing."""
+        """The periods in which a dependency or a sink was failing.
+
+        A fault on a sink's responses has the sink's name with a suffix: ERRORS for status 503, and RESPONSES for lost
+        responses. Each period lasts until the next change of the same name.
+        """
         dependencies, found = self._activity.dependencies, []
         changes = [change for change in self._activity.select(ClientFaulted) if change.event.client in dependencies]
         for index, change in enumerate(changes):
@@ -92,5 +96,5 @@ class RunFacts:
             else:
                 clause = f"{name} was not responding" if state == "paused" else f"{name} was down"
             end_us = next((later.time_us for later in changes[index + 1 :] if later.event.client == name), NEVER_US)
-            found.append(DependencyFailed(self.of(change), clause, end_us, name.endswith(RESPONSES)))
+            found.append(DependencyFailed(self.of(change), clause, end_us, is_reachable=name.endswith(RESPONSES)))
         return found

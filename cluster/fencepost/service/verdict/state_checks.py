@@ -84,7 +84,7 @@ class _Checker:
         verify = assessment.verify
         self.undecided: list[str] = []
         self._assessment = assessment
-        self._applied = applied
+        self._assumed_consumed = applied
         self._topic = verify.topic_of(clause.in_) if clause.in_ else verify.main_output
         self._key = clause.key
         self._window = clause.window if isinstance(clause, Total) else None
@@ -97,6 +97,7 @@ class _Checker:
                 window = (input_window(self._window, entry.record),) if self._window else ()
                 self.inputs[key + window].append(entry)
         self.outputs = self._by_key(assessment.tracker.outputs)
+        # The rows that the data store already had before the service started.
         self.earlier = self._by_key(assessment.earlier_results)
 
     def _by_key(self, outputs: Iterable[ServiceRecord]) -> Mapping[_Key, list[ServiceRecord]]:
@@ -143,8 +144,11 @@ class _Checker:
         return entry.injection != "aborted" and not is_ignored(self._assessment.verify.contract, entry)
 
     def is_certain(self, entry: TrackedInput) -> bool:
-        """Whether a correct service has applied an input that it may apply."""
-        is_consumed = self._assessment.is_consumed(entry) or entry in self._applied
+        """Whether a correct service must have applied an input: it is checked, consumed, and not dead-lettered.
+
+        An input for which this is false is called uncertain. It may or may not have taken effect.
+        """
+        is_consumed = self._assessment.is_consumed(entry) or entry in self._assumed_consumed
         return entry in self._checked and is_consumed and not self._assessment.tracker.dead_letters(entry)
 
     def quoted(self, output: ServiceRecord) -> str:
@@ -152,7 +156,7 @@ class _Checker:
         return shown(self._assessment.records.value_text(output), _QUOTED_MAX)
 
     def subject(self, key: _Key) -> str:
-        """Return how a message refers to a key."""
+        """Return how a message refers to a key. With windows, the last part of a key is the start of its window."""
         name = self._topic or RESULTS
         key, window = (key[:-1], f"the window from {key[-1]} of ") if self._window else (key, "")
         return window + (f"key {shown(', '.join(map(str, key)))} in {name}" if key else name)
@@ -184,7 +188,8 @@ class _LatestChecker(_Checker):
             self.undecided.append("every delete was dead-lettered, so none was checked")
         for key, entries in self.inputs.items():
             outputs = self.outputs.get(key, [])
-            if not self._topic and len(outputs) > 1:
+            is_data_store = not self._topic  # a topic keeps a key's older values too, but a table should not
+            if is_data_store and len(outputs) > 1:
                 repeated.append(key)
             elif problem := self._problem(key, entries, outputs[-1] if outputs else None):
                 wrong[problem.cause.code, problem.is_lost_update].append(problem)
@@ -280,15 +285,16 @@ class _TotalChecker(_Checker):
         # Repeated and missing input have different causes, and must not cancel each other out.
         wrong: dict[int, list[tuple[str, _Key]]] = defaultdict(list)
         right: dict[_Key, Sequence[TrackedInput]] = {}
-        for key, entries in self._due().items():
+        for key, entries in self._totals_to_check().items():
             outputs = self.outputs.get(key, [])
-            actual, (expected, extras) = self._value(outputs), self._sum(key, entries)
-            if actual is not None and _is_reachable(actual - expected, extras, abs(expected)):
+            actual = self._value(outputs)
+            expected, uncertain_amounts = self._sum(key, entries)
+            if actual is not None and _is_reachable(actual - expected, uncertain_amounts, abs(expected)):
                 right[key] = entries
                 continue
             ends = "no number" if actual is None else f"{actual:f}"
             evidence = f"{self.subject(key)} ends with {ends}, but its inputs add up to {expected:f}"
-            surplus = 0 if actual is None else self._surplus(actual - expected, entries, extras)
+            surplus = 0 if actual is None else self._direction_of_error(actual - expected, entries, uncertain_amounts)
             if actual is None and field_text(outputs[-1], self._clause.output):
                 self.undecided.append(f"the field {self._clause.output} is not a number in {self.quoted(outputs[-1])}")
             elif actual is not None and not surplus and self._assessment.verify.guarantee == "at-most-once":
@@ -304,12 +310,13 @@ class _TotalChecker(_Checker):
             finding = wrong_values(
                 verify, self._assessment.activity, len(found), surplus, evidence, topics=[self._topic]
             )
+            # If no total was written after its last input came again, the update may be lost and the state intact.
             if finding.cause.code == "state-lost" and all(
                 self._was_not_written_again(wrong_key) for _, wrong_key in found
             ):
                 timeline, cause = explain_lost_update(self._comparison.timelines, self.inputs[key][-1], self._topic)
                 finding = replace(finding, cause=cause, histories=(self._comparison.timelines.shown(timeline, cause),))
-            yield self._explained(finding, self.inputs.get(key, ()), surplus)
+            yield self._with_checked_cause(finding, self.inputs.get(key, ()), surplus)
 
     def _why_dead_letters_are_unclear(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> str:
         """Describe a total that fits only some of the dead letters. Repeated or lost input would look the same.
@@ -353,8 +360,8 @@ class _TotalChecker(_Checker):
         applied: Collection[TrackedInput] = (),
     ) -> bool:
         """Whether a total is right if some inputs did not count, and the `applied` ones did."""
-        expected, extras = self._sum(key, [entry for entry in entries if entry not in without], applied)
-        return _is_reachable((self._value(self.outputs.get(key, ())) or 0) - expected, extras, abs(expected))
+        expected, uncertain_amounts = self._sum(key, [entry for entry in entries if entry not in without], applied)
+        return _is_reachable((self._value(self.outputs.get(key, ())) or 0) - expected, uncertain_amounts, abs(expected))
 
     def _was_not_written_again(self, key: _Key) -> bool:
         """Whether no output followed the redelivery of a key's last input. Its state may still be right."""
@@ -368,8 +375,14 @@ class _TotalChecker(_Checker):
         written_us = max((batch.appended_us if batch else NEVER_US for batch in batches), default=0)
         return any(fetch.is_again and fetch.time_us > written_us for fetch in fetches)
 
-    def _explained(self, finding: ServiceFinding, entries: Sequence[TrackedInput], surplus: int) -> ServiceFinding:
-        """Check a cause against the inputs of the first wrong total, and show those that may have counted twice."""
+    def _with_checked_cause(
+        self, finding: ServiceFinding, entries: Sequence[TrackedInput], surplus: int
+    ) -> ServiceFinding:
+        """Check a cause against the inputs of the first wrong total, and show those that may have counted twice.
+
+        Reprocessing remains the cause only if one of these inputs was fetched again, or if the service also reads other
+        topics. A failure that the baseline has too is not blamed on the faults.
+        """
         if "value" in self._assessment.verify.learned.unexplained:
             return replace(finding, cause=causes.ALSO_WITHOUT_FAULTS)
         if surplus < 0 or finding.cause.code not in ("reprocessed", "unknown"):
@@ -384,7 +397,7 @@ class _TotalChecker(_Checker):
         reads_only_input = timelines.fetched_topics <= set(self._assessment.verify.input_topics)
         return replace(finding, cause=causes.UNKNOWN) if reads_only_input else finding
 
-    def _due(self) -> Mapping[_Key, Sequence[TrackedInput]]:
+    def _totals_to_check(self) -> Mapping[_Key, Sequence[TrackedInput]]:
         """Return the totals to check. A window may still be open, and one without any input must stay empty."""
         if (window := self._window) is None:
             return self.inputs
@@ -403,9 +416,11 @@ class _TotalChecker(_Checker):
     def _last_fault_us(self) -> int:
         return max((fault.end_us or fault.start_us for fault in self._assessment.activity.faults), default=-1)
 
-    def _surplus(self, difference: Decimal, entries: Sequence[TrackedInput], extras: Sequence[Decimal]) -> int:
+    def _direction_of_error(
+        self, difference: Decimal, entries: Sequence[TrackedInput], uncertain_amounts: Sequence[Decimal]
+    ) -> int:
         """Return 1 if a wrong total includes too much input, -1 if too little, and 0 if either could explain it."""
-        lowest, highest = _bounds(extras)
+        lowest, highest = _bounds(uncertain_amounts)
         if lowest < difference < highest:  # an uncertain input that took effect may outweigh a lost one
             return 0
         amounts = filter(None, (amount_of(self._clause, entry.record) for entry in entries))
@@ -416,8 +431,12 @@ class _TotalChecker(_Checker):
     def _sum(
         self, key: _Key, entries: Sequence[TrackedInput], applied: Collection[TrackedInput] = ()
     ) -> tuple[Decimal, list[Decimal]]:
-        """Return the value that the certain inputs lead to, and the amounts that may have been added to it."""
-        total, extras = self._value(self.earlier.get(key, ())) or Decimal(0), []
+        """Return the value that the certain inputs lead to, and the amounts that may have been added to it.
+
+        The sum starts from the key's value before the run, and the `applied` inputs count as certain. Of an input that
+        the service got several times, one copy is certain and the others may have counted.
+        """
+        total, uncertain_amounts = self._value(self.earlier.get(key, ())) or Decimal(0), []
         for entry in filter(self.can_count, entries):
             amount = amount_of(self._clause, entry.record)
             copies = 1 if entry.injection == "duplicate" else max(entry.copies, entry.submissions)
@@ -425,8 +444,8 @@ class _TotalChecker(_Checker):
                 continue  # it was never written
             if self.is_certain(entry) or entry in applied:
                 total, copies = total + amount, copies - 1
-            extras += [amount] * copies
-        return total, extras
+            uncertain_amounts += [amount] * copies
+        return total, uncertain_amounts
 
     def _value(self, outputs: Sequence[ServiceRecord]) -> Decimal | None:
         """Return the last of a key's values. A key without output, or with a tombstone, is at zero."""
@@ -441,7 +460,11 @@ def is_delete(clause: Latest, record: ServiceRecord) -> bool:
 
 
 def amount_of(clause: Total, record: ServiceRecord) -> Decimal:
-    """Return by how much an input changes its total. A tombstone, or a field without a number, changes nothing."""
+    """Return by how much an input changes its total. A tombstone, or a field without a number, changes nothing.
+
+    If `subtract` names a field, the amount is `add` less that field. Otherwise it is `add`, or 1 for a count, and is
+    negated for an input with one of the values that `subtract` lists.
+    """
 
     def number(name: str | None) -> Decimal:
         return as_number((name and field_text(record, name)) or "") or Decimal(0)
@@ -459,12 +482,15 @@ def _bounds(amounts: Sequence[Decimal]) -> tuple[Decimal, Decimal]:
     return Decimal(lowest), Decimal(highest)
 
 
-def _is_reachable(difference: Decimal, extras: Sequence[Decimal], scale: Decimal) -> bool:
-    """Whether some of the `extras` add up to a difference. With too many combinations, only the range is checked."""
+def _is_reachable(difference: Decimal, uncertain_amounts: Sequence[Decimal], scale: Decimal) -> bool:
+    """Whether some of the amounts add up to a difference. With too many combinations, only the range is checked.
+
+    The tolerance for rounding grows with `scale`, which is the size of the total.
+    """
     tolerance, sums = _ROUNDING + _RELATIVE_ROUNDING * scale, {Decimal(0)}
-    for amount in extras:
+    for amount in uncertain_amounts:
         sums |= {total + amount for total in sums}
         if len(sums) > _SUMS_MAX:
-            lowest, highest = _bounds(extras)
+            lowest, highest = _bounds(uncertain_amounts)
             return bool(lowest - tolerance <= difference <= highest + tolerance)
     return any(abs(difference - total) <= tolerance for total in sums)

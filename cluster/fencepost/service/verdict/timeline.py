@@ -85,7 +85,12 @@ class Timelines:
         self._interruptions = list(self._consumer_interruptions())
 
     def of(self, entry: TrackedInput, topic: str, passed_us: int | None = None) -> Timeline:
-        """Return an input's timeline. `passed_us` is for a destination whose output does not show its progress."""
+        """Return an input's timeline. `passed_us` is for a destination whose output does not show its progress.
+
+        It has a stage for the input itself, and one for each record with its ID that the service wrote in order to read
+        it again. Its facts are the input's own, and the faults from its sending until the destination had moved past
+        it.
+        """
         writes = sorted(self.writes.of(entry), key=attrgetter("time_us"))
         requests = (request for request in self.activity.sightings.requests if entry.number in request.numbers)
         stages = [self._stage(entry.source, offset) for offset in entry.offsets[:1]]
@@ -98,6 +103,7 @@ class Timelines:
             *(fact for stage in stages for fact in self._reads(stage)),
             *writes,
             *(facts.SinkCalled(self.run.at(request.time_us), request) for request in requests),
+            # The topic "" stands for the rows of the data store.
             *([facts.RowSeen(self.run.at(entry.arrivals_us[""]))] if "" in entry.arrivals_us else []),
         ]
         passed_us = passed_us or self.tracker.passed_us(entry, topic) or NEVER_US
@@ -120,7 +126,8 @@ class Timelines:
         lines = sorted(dict.fromkeys([*lines, *cause.proof]), key=attrgetter("at_s"))
         if self.verify.effective_contract.counts_outputs or not self.verify.contract.checks_state:
             lines.append(self._final_read(timeline, max(fact.time_us for fact in found)).line)
-        return InputTimeline(self.tracker.id_text(entry), tuple(lines), tuple(map(lines.index, cause.proof)))
+        proof_positions = tuple(map(lines.index, cause.proof))
+        return InputTimeline(self.tracker.id_text(entry), tuple(lines), proof_positions)
 
     def alternatives(self, topic: str) -> list[str]:
         """Return a destination together with those that may take its place."""
@@ -132,7 +139,11 @@ class Timelines:
         return list(self.tracker.routes) if topic in self.tracker.routes else [topic]
 
     def _stage(self, partition: TopicPartition, offset: int) -> Stage:
-        """Return what the service did with the record at an offset."""
+        """Return what the service did with the record at an offset.
+
+        That is its fetches, the commits past it by the fastest and the slowest group, and any reset to the latest
+        offset that skipped it.
+        """
         run, activity = self.run, self.activity
         fetches = list(self._fetches_of(partition, offset))
         commit = last_commit = None
@@ -144,17 +155,22 @@ class Timelines:
             commit = self._committed(partition, first)
             last_commit = self._committed(partition, max([first, *firsts], key=attrgetter("time_us")))
         # An earlier process may have fetched the record without committing it.
-        start_us, end_us = fetches[-1].time_us if fetches else 0, commit.time_us if commit and fetches else NEVER_US
+        start_us = fetches[-1].time_us if fetches else 0
+        end_us = commit.time_us if commit and fetches else NEVER_US
         resets = (
             facts.StartedAtLatest(run.at(reset.time_us, OffsetListed), partition, reset.offset)
             for cursor in activity.cursors(partition)
             for reset in cursor.resets_to_latest
             if reset.offset > offset and start_us <= reset.time_us <= end_us
         )
-        return Stage(partition, fetches, commit, last_commit, next(resets, None))
+        return Stage(partition, fetches, commit, last_commit, reset=next(resets, None))
 
     def _fetches_of(self, partition: TopicPartition, offset: int) -> Iterator[facts.Fetched]:
-        """Yield the fetches of a record. Each group's first one is no redelivery, but a Fetch names no group."""
+        """Yield the fetches of a record, and mark the redeliveries.
+
+        Each group's first fetch is none, but a Fetch names no group. So a fetch is a redelivery if there are more
+        fetches than groups, a process has ended since the first, or its connection had fetched the record before.
+        """
         run, readers = self.run, max(1, len(self.activity.cursors(partition)))
         found = [
             fetch for fetch in self._fetches[partition] if fetch.event.first_offset <= offset <= fetch.event.last_offset
@@ -178,6 +194,7 @@ class Timelines:
         return partition.topic in self._backlog_topics
 
     def _arrival(self, entry: TrackedInput) -> facts.InputFact:
+        """Return how an input entered the run: through a topic or, if it has none, by submission to the service."""
         if not entry.record.topic:
             return facts.InputSubmitted(self.run.at(entry.acknowledged_us or entry.sent_us), entry.is_acknowledged)
         return facts.InputStored(self.run.at(entry.stored_us or entry.sent_us), entry.source, tuple(entry.offsets))
@@ -211,6 +228,7 @@ class Timelines:
             yield from first.values()
 
     def _consumer_interruptions(self) -> Iterator[facts.InputFact]:
+        """Yield the events after which a consumer may drop pending records: rejoins, failed commits and aborts."""
         activity, run = self.activity, self.run
         yield from (facts.Rejoined(run.of(join), join.event.group) for join in activity.select(JoinRequested))
         for failure in activity.select(RequestFailed):
@@ -223,6 +241,7 @@ class Timelines:
                 yield facts.TransactionAborted(run.of(end))
 
     def _process_faults(self) -> Iterator[facts.InputFact]:
+        """Yield the service's exits, pauses, resumptions and graceful stops, and the faults of brokers."""
         activity, run, names = self.activity, self.run, self.activity.target_names()
         yield from run.exits
         yield from (
@@ -237,6 +256,7 @@ class Timelines:
                 yield facts.StopRequested(run.of(step))
 
     def _final_read(self, timeline: Timeline, last_us: int) -> facts.FinalRead:
+        """Return a timeline's last line: how many outputs the input ends with, and how many later inputs have any."""
         entry, topics, ended_us = timeline.entry, self.alternatives(timeline.topic), self.activity.ended_us
         own = sum(output.topic in topics for output in entry.outputs)
         later = [
@@ -244,4 +264,6 @@ class Timelines:
         ]
         checked = sum(number < self.tracker.required for number in later)  # the report's totals have only these
         when = self.run.at(last_us if ended_us == NEVER_US else max(last_us, ended_us))
-        return facts.FinalRead(when, " or ".join(topic or RESULTS for topic in topics), own, checked or len(later))
+        return facts.FinalRead(
+            when, " or ".join(topic or RESULTS for topic in topics), count=own, later=checked or len(later)
+        )

@@ -65,6 +65,7 @@ def _unclear_quotations(assessment: Assessment) -> dict[int, ServiceRecord]:
 
 
 def _decoding_remedy(assessment: Assessment, letters: Sequence[ServiceRecord]) -> str:
+    """Advise how to find the IDs in dead letters that show none. Name an encoding if one reveals an ID."""
     verify = assessment.verify
     for encoding in DECODERS:
         finder = FieldFinder(assessment.id_scheme, assessment.tracker.inputs, encoding)

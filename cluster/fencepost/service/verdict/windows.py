@@ -21,7 +21,10 @@ def input_window(window: Window, record: ServiceRecord) -> str:
 
 
 def output_window(window: Window, output: ServiceRecord) -> str | None:
-    """Return the window that an output names, or None if its field is not a time."""
+    """Return the window that an output names, or None if its field is not a time.
+
+    A window is identified by its start, and the output's field holds either the start or the end.
+    """
     if (time_ms := _time_ms(field_text(output, window.field) or "")) is None:
         return None
     return iso_time(time_ms if window.start else time_ms - window.size_ms)
@@ -44,6 +47,7 @@ def inputs_to_close_windows(verify: Verify) -> int:
 
 
 def _time_ms(text: str) -> int | None:
+    """Parse epoch seconds, epoch milliseconds or an ISO time, which is UTC by default. Otherwise return None."""
     if (number := as_number(text)) is not None:
         time_ms = int(number * 1000 if number < _SECONDS_MAX else number)
     else:

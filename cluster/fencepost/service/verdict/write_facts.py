@@ -34,6 +34,8 @@ class WriteFacts:
         self._run = run
         self._lost = {(lost.write.event, lost.write.appended_us): lost for lost in activity.lost_batches()}
         self._rejections = activity.rejections()
+        # For each batch, the numbers of the inputs whose IDs each of its records has. The next three are by such a
+        # number.
         self._contents = {batch_key(batch.event): batch.numbers for batch in activity.sightings.batches}
         self._stored: defaultdict[int, list[tuple[Write, int]]] = defaultdict(list)
         self._rejected: defaultdict[int, list[_Rejection]] = defaultdict(list)
@@ -43,8 +45,9 @@ class WriteFacts:
                 for number in numbers:
                     self._stored[number].append((write, offset))
         for rejection in self._rejections:
-            for number in self._numbers(rejection[1]):
+            for number in self._inputs_in(rejection[1]):
                 self._rejected[number].append(rejection)
+        # A batch that reached a broker is unanswered if it was seen neither appended nor completed.
         answered = {batch_key(write.event) for write in activity.batches}
         answered |= set(map(batch_key, activity.events(ProduceCompleted)))
         for time_us, node, event, _ in activity.sightings.batches:
@@ -53,11 +56,12 @@ class WriteFacts:
                     run.at(time_us, BatchReceived, node=node),
                     TopicPartition(event.topic, event.partition),
                 )
-                for number in self._numbers(event):
-                    self._unanswered[number].append(WriteUnanswered(when, partition, True, event))
+                for number in self._inputs_in(event):
+                    self._unanswered[number].append(WriteUnanswered(when, partition, has_id=True, event=event))
 
     def of(self, entry: TrackedInput) -> list[WriteFact]:
         """Return what happened to the writes with an input's ID."""
+        # The IDs in a batch may have been unreadable when it arrived. A record that was read back identifies it too.
         read = [*entry.outputs, *entry.relayed]
         held = [
             (write, record.offset)
@@ -72,11 +76,11 @@ class WriteFacts:
         ]
 
     @cached_property
-    def unidentified(self) -> list[WriteDropped | WriteRejected]:
+    def failed_without_ids(self) -> list[WriteDropped | WriteRejected]:
         """The failed writes in which no ID is known. Any of them may belong to an input, but none is proven to."""
-        writes = (write for write in self._activity.batches if not self._numbers(write.event))
+        writes = (write for write in self._activity.batches if not self._inputs_in(write.event))
         outcomes = (fact for write in writes for fact in self._outcome(write, write.offsets.start, has_id=False))
-        rejections = (rejection for rejection in self._rejections if not self._numbers(rejection[1]))
+        rejections = (rejection for rejection in self._rejections if not self._inputs_in(rejection[1]))
         return [
             *(outcome for outcome in outcomes if isinstance(outcome, WriteDropped)),
             *self._merged(rejections, has_id=False),
@@ -88,12 +92,12 @@ class WriteFacts:
         return {
             write.event.topic
             for write in self._activity.batches
-            if not self._numbers(write.event)
+            if not self._inputs_in(write.event)
             for cursor in self._activity.cursors(write.key)
             if any(reset.offset > write.offsets.start for reset in cursor.resets_to_latest)
         }
 
-    def given_up(self, entries: Iterable[TrackedInput]) -> list[WriteRejected]:
+    def rejected_and_never_stored(self, entries: Iterable[TrackedInput]) -> list[WriteRejected]:
         """Return the rejected writes of some other inputs, to topics in which those were never stored."""
         rejections = {
             rejection: None
@@ -103,25 +107,25 @@ class WriteFacts:
         }
         return self._merged(sorted(rejections, key=itemgetter(0)), has_id=False)
 
-    def _numbers(self, event: BatchReceived | ProduceAppended | ProduceCompleted) -> list[int]:
+    def _inputs_in(self, event: BatchReceived | ProduceAppended | ProduceCompleted) -> list[int]:
+        """Return the inputs whose IDs a batch has. There are none if it could not be read."""
         return list(dict.fromkeys(number for record in self._contents.get(batch_key(event), ()) for number in record))
 
     def _outcome(self, write: Write, offset: int, *, has_id: bool) -> Iterator[WriteFact]:
-        outcome, when = (
-            self._activity.outcome(write),
-            self._run.at(write.appended_us, ProduceAppended, node=write.leader),
-        )
-        stored = WriteStored(when, write.key, has_id, write, offset, "kept")
-        yield (
-            stored
-            if outcome.may_be_visible
-            else replace(stored, outcome="aborted" if outcome.survives else "truncated")
-        )
+        """Yield the fact that a batch was stored, with its outcome, and another if an election then dropped it."""
+        outcome = self._activity.outcome(write)
+        when = self._run.at(write.appended_us, ProduceAppended, node=write.leader)
+        stored = WriteStored(when, write.key, has_id, write, offset, outcome="kept")
+        if outcome.may_be_visible:
+            yield stored
+        else:
+            yield replace(stored, outcome="aborted" if outcome.survives else "truncated")
         if lost := self._lost.get((write.event, write.appended_us)):
             when = self._run.at(lost.dropped_us or write.appended_us, PartitionRoleChanged, node=lost.new_leader)
             yield WriteDropped(when, write.key, has_id, lost)
 
     def _merged(self, rejections: Iterable[_Rejection], *, has_id: bool) -> list[WriteRejected]:
+        """Return one fact for all the rejections that share a partition, an error, and a process of the service."""
         groups: defaultdict[tuple[TopicPartition, str, int], list[_Rejection]] = defaultdict(list)
         for time_us, event in rejections:
             partition = TopicPartition(event.topic, event.partition)
@@ -130,5 +134,5 @@ class WriteFacts:
         for (partition, _, _), found in groups.items():
             (first_us, first), (last_us, last) = found[0], found[-1]
             when = self._run.at(first_us + first.latency_us, ProduceCompleted)
-            merged.append(WriteRejected(when, partition, has_id, last, len(found), last_us))
+            merged.append(WriteRejected(when, partition, has_id, event=last, attempts=len(found), last_us=last_us))
         return merged

@@ -21,15 +21,24 @@ _NOTHING_TO_COMPARE: dict[BaselineCheck, str] = {
 
 
 def with_values(profile: Profile, assessment: Assessment, *, is_counted: bool) -> Profile:
-    """Add the values of a run to its profile. `is_counted`: its outputs are matched to inputs by ID."""
+    """Add to a run's profile the values that later runs are compared with.
+
+    A run with a fixed number of inputs has final values. A baseline also has running totals and the contents of its
+    outputs, if `is_counted` says that those are matched to inputs by ID.
+    """
     verify, tracker = assessment.verify, assessment.tracker
     if assessment.total is not None:
-        final = Aggregates(tracker.first_id, assessment.total, assessment.final_values(), assessment.has_only_values)
+        final = Aggregates(
+            first_id=tracker.first_id,
+            inputs=assessment.total,
+            final_values=assessment.final_values(),
+            is_all_output=assessment.has_only_values,
+        )
         profile = replace(profile, aggregates=final)
     if is_counted and verify.is_baseline:
-        totals, has_other = TotalLearner(verify, tracker, assessment.records).learn()
+        totals, has_unchecked_total = TotalLearner(verify, tracker, assessment.records).learn()
         outputs = learn_contents(verify, tracker, assessment.records)
-        profile = replace(profile, totals=totals, contents=outputs, has_unchecked_total=has_other)
+        profile = replace(profile, totals=totals, contents=outputs, has_unchecked_total=has_unchecked_total)
     return profile
 
 
@@ -66,11 +75,13 @@ def why_baseline_is_incomparable(verify: Verify, profile: Profile) -> str:
 def why_values_are_incomparable(assessment: Assessment) -> str:
     """Return why the final values cannot be compared with the baseline's, or an empty string."""
     learned, inputs = assessment.verify.learned, assessment.tracker.inputs
+    # Each input must have been stored exactly once, apart from those that the run duplicates or omits on purpose.
     is_repeated = any(len(entry.offsets) > 1 and entry.injection is None for entry in inputs)
     if is_repeated or sum(bool(entry.offsets) for entry in inputs) != (assessment.total or 0) - learned.omitted:
         return "Fencepost could not write the same input as in the baseline"
     if not assessment.final_values() and not learned.final_values:
         return "the service has no final values to compare"
+    # The user did not ask for a comparison of values. It was chosen only because no output has an ID.
     is_guessed = assessment.verify.compare == "auto" and assessment.verify.main_output and assessment.has_only_values
     if is_guessed and not has_updates(assessment.tracker.unmatched):  # a duplicate would go unnoticed
         return f"the output carries no input's ID, and no key was updated. {ID_HINT}"

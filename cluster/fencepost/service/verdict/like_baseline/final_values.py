@@ -54,7 +54,11 @@ def value_findings(verify: Verify, actual: Mapping[str, str], activity: Activity
 def compare_values(
     verify: Verify, expected: Mapping[str, str], actual: Mapping[str, str], activity: Activity
 ) -> list[ServiceFinding]:
-    """Return a finding for the values that differ, if any do."""
+    """Return a finding for the values that differ, if any do.
+
+    The net difference of their numbers shows whether they include too much input or too little, which decides the
+    cause.
+    """
     if actual == expected:
         return []
     names = sorted(name for name in {**expected, **actual} if expected.get(name) != actual.get(name))

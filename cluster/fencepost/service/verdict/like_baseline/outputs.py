@@ -54,7 +54,12 @@ def learn_contents(verify: Verify, tracker: InputTracker, records: RecordFormat)
 def content_findings(
     verify: Verify, tracker: InputTracker, records: RecordFormat, activity: Activity, healed_us: int
 ) -> list[ServiceFinding]:
-    """Compare each input's last output with the baseline's."""
+    """Compare each input's last output with the baseline's.
+
+    Output may vary for harmless reasons. So a difference is reported only for a join, or for numbers that show a
+    repeated input. It is a warning if it lasts beyond the faults or affects the first input, and also if the number may
+    be a row version, which at-least-once delivery lets grow.
+    """
     pattern = verify.learned.contents
     if not pattern or not verify.compares("outputs"):
         return []

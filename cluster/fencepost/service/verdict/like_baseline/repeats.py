@@ -22,14 +22,18 @@ def unreliable_aggregates_reason(first: Aggregates, again: ServiceResult, contro
     if differences := [finding for finding in again.findings if finding.kind == "value"]:
         return f"two runs without faults differ: {differences[0].evidence.rstrip('.')}"
     if control and control.profile.aggregates and control.profile.aggregates.final_values == first.final_values:
-        return f"the final values stay the same when input is missing, so they cannot show a loss. {ID_HINT}"[:-1]
+        hint = ID_HINT.removesuffix(".")  # a reason has no final period
+        return f"the final values stay the same when input is missing, so they cannot show a loss. {hint}"
     return ""
 
 
 def with_confirmed_aggregates(
     baseline: ServiceResult, repeats: Sequence[ServiceResult], stated: Contract
 ) -> tuple[ServiceResult, str]:
-    """Return the baseline without final values that its repeats show to be unreliable, and a note if it had some."""
+    """Return the baseline without final values that its repeats show to be unreliable, and a note if it had some.
+
+    The baseline becomes inconclusive instead if those values are all of its output, or the user asked to compare them.
+    """
     profile = baseline.profile
     if profile.aggregates is None or not (reason := unreliable_aggregates_reason(profile.aggregates, *repeats)):
         return baseline, ""

@@ -12,6 +12,7 @@ import itertools
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
@@ -30,18 +31,29 @@ _ROUNDING = 0.015
 
 @dataclass(slots=True)
 class _Group:
-    """The inputs that add to one total, such as the payments of one account. `least` and `most` bound their sum."""
+    """The inputs that add to one total, such as the payments of one account.
 
-    least: float = 0
-    most: float = 0
+    `sum_min` and `sum_max` bound their sum.
+    """
+
+    sum_min: float = 0
+    sum_max: float = 0
     values: dict[float, ServiceRecord] = field(default_factory=dict)
     """Each value that the total was seen to have, with an output that shows it."""
 
     starts: list[float] = field(default_factory=list)
     """What the total was before an input: each value that was seen, less the amount of its input."""
 
-    later: list[float | None] = field(default_factory=list)
+    starts_after_faults: list[float | None] = field(default_factory=list)
     """The same for each input that was sent after the faults, or None if its output has no value."""
+
+
+class _WrongTotal(NamedTuple):
+    """A group's highest value, the output that shows it, and the nearest value that would be correct."""
+
+    output: ServiceRecord
+    actual: float
+    expected: float
 
 
 def total_findings(
@@ -69,42 +81,59 @@ class _TotalCheck:
         self._tolerance = min((amount for _, amount in total.inputs if amount), default=0) / 2
 
     def findings(self, activity: Activity, healed_us: int) -> Iterator[ServiceFinding]:
-        """Yield one finding if the highest value of any group is outside the range that its inputs can add up to."""
+        """Yield one finding if the highest value of any group is outside the range that its inputs can add up to.
+
+        A group is the inputs that add to one total, such as the payments of one account. That the number is a total
+        was only inferred from the baseline, so the finding is a warning if this run suggests that it is none.
+        """
         groups = self._groups(healed_us)
+        if not (wrong := self._wrong_totals(groups)):
+            return
+        output, actual, expected = wrong[0]
+        text = shown(self._records.value_text(output), _QUOTED_MAX)
+        # A field is named by its label and its position among the numbers with that label, as in `balance#0`.
+        label = self._total.field.partition("#")[0]
+        evidence = f"{label or 'a total'} peaks at {actual:.12g} in {text}, but its inputs add up to {expected:.12g}."
+        surplus = sum(total.actual - total.expected for total in wrong)
+        finding = wrong_values(self._verify, activity, len(wrong), surplus, f"{evidence} {IDS_HINT}")
+        # A number that is too low may be meant to start again. That is plausible if no failure explains it, or if it
+        # covers whole partitions, as a process's own statistics do.
+        may_reset_by_design = surplus < 0 and (finding.cause.code == "unknown" or self._covers_whole_partitions())
+        may_be_no_total = may_reset_by_design or self._keeps_deviating(groups)
+        yield replace(finding, severity="warn") if may_be_no_total else finding
+
+    def _wrong_totals(self, groups: list[_Group]) -> list[_WrongTotal]:
+        """Return the highest value of each group in which the inputs cannot add up to that value."""
         # A data store that outlives a schedule continues every total from its earlier value.
-        starts_at_zero = any(group.least and min(group.starts) <= self._tolerance for group in groups)
+        starts_at_zero = any(group.sum_min and min(group.starts) <= self._tolerance for group in groups)
         wrong = []
         for group in groups:
             start = 0 if starts_at_zero else min(group.starts)
             actual = max(group.values)
-            expected = min(max(actual, start + group.least), start + group.most)  # the nearest correct value
-            if abs(actual - expected) > self._tolerance:
-                wrong.append((group.values[actual], actual, expected))
-        if not wrong:
-            return
-        output, actual, expected = wrong[0]
-        text, label = shown(self._records.value_text(output), _QUOTED_MAX), self._total.field.partition("#")[0]
-        evidence = f"{label or 'a total'} peaks at {actual:.12g} in {text}, but its inputs add up to {expected:.12g}."
-        surplus = sum(actual - expected for _, actual, expected in wrong)
-        finding = wrong_values(self._verify, activity, len(wrong), surplus, f"{evidence} {IDS_HINT}")
-        may_drop = surplus < 0 and (finding.cause.code == "unknown" or self._covers_whole_partitions())
-        yield replace(finding, severity="warn") if may_drop or self._keeps_deviating(groups) else finding
+            nearest_correct = min(max(actual, start + group.sum_min), start + group.sum_max)
+            if abs(actual - nearest_correct) > self._tolerance:
+                wrong.append(_WrongTotal(output=group.values[actual], actual=actual, expected=nearest_correct))
+        return wrong
 
     def _groups(self, healed_us: int) -> list[_Group]:
-        """Assign each input to the group that it had in the baseline. Return the groups whose total was seen."""
+        """Assign each input to the group that it had in the baseline. Return the groups whose total was seen.
+
+        An input must be in its group's sum if its output has a value, or if it was sent after the faults and has any
+        output. It may be in the sum as often as a correct service may have counted it.
+        """
         groups: dict[int, _Group] = defaultdict(_Group)
         for entry, (group_number, amount) in zip(self._tracker.inputs, itertools.cycle(self._total.inputs)):
             group, outputs = groups[group_number], entry.outputs_in(self._verify.main_output)
             values = {value: output for output in outputs if (value := self._value(output)) is not None}
             has_output_after_faults = bool(outputs) and entry.sent_us > healed_us
-            group.least += amount if values or has_output_after_faults else 0
-            group.most += amount * self._most_counts(entry)
+            group.sum_min += amount if values or has_output_after_faults else 0
+            group.sum_max += amount * self._most_counts(entry)
             group.values |= values
             # A row may have been rewritten since it was first seen.
             first = self._value(entry.first_output) if values and entry.first_output else None
             group.starts += [value - amount for value in (*values, first) if value is not None]
             if has_output_after_faults and amount:
-                group.later.append(max(values) - amount if values else None)
+                group.starts_after_faults.append(max(values) - amount if values else None)
         return [group for group in groups.values() if group.values]
 
     def _most_counts(self, entry: TrackedInput) -> int:
@@ -123,7 +152,7 @@ class _TotalCheck:
         """
         input_count = continued_count = 0
         for group in groups:
-            starts = group.later[1:]
+            starts = group.starts_after_faults[1:]
             continued = {value for value in (0, *group.values) if any(_is_same(value, start) for start in starts)}
             input_count += len(starts)
             continued_count += len(continued)
@@ -138,6 +167,7 @@ class _TotalCheck:
         return all(len(groups) == 1 for groups in groups_by_partition.values())
 
     def _value(self, output: ServiceRecord) -> float | None:
+        """Return the total in an output, without its sign, or None if the output lacks that field."""
         return magnitudes(output_text(self._records, output)).get(self._total.field)
 
 

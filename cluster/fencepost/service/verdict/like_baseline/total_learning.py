@@ -46,9 +46,10 @@ class TotalLearner:
         for entry, text in self._texts.items():
             for name, number in magnitudes(text).items():
                 fields[name][entry] = number
+        # Keep the numeric fields that may be totals, each with its value in every input's last output.
         self._fields: dict[str, _Values] = {}
         for name, values in fields.items():
-            if not self._mostly(values, operator.lt):
+            if not self._holds_between_cycles(values, operator.lt):
                 continue  # a total is larger in the second cycle
             repeats_other_field = any(values.items() <= other.items() for other in self._fields.values())
             if not repeats_other_field:
@@ -59,12 +60,16 @@ class TotalLearner:
         totals = {name: total for name, values in self._fields.items() if (total := self._as_total(name, values))}
         others = (values for name, values in self._fields.items() if name not in totals)
         has_other = any(
-            self._mostly(values, lambda smaller, other: 0 < _GROWTH_MIN * smaller <= other) for values in others
+            self._holds_between_cycles(values, lambda smaller, other: 0 < _GROWTH_MIN * smaller <= other)
+            for values in others
         )
         return tuple(totals.values()), has_other or self._has_growing_rows()
 
-    def _mostly(self, values: _Values, compare: Callable[[float, float], bool]) -> bool:
-        """Whether three in four of the values in the first and the second cycle satisfy a comparison."""
+    def _holds_between_cycles(self, values: _Values, compare: Callable[[float, float], bool]) -> bool:
+        """Whether `compare` holds for three in four inputs, between their values in the first and the second cycle.
+
+        Too few inputs with a value in both cycles prove nothing.
+        """
         by_number = {entry.number: value for entry, value in values.items()}
         both = [number for number in range(self._cycle) if number in by_number and number + self._cycle in by_number]
         count = sum(compare(by_number[number], by_number[number + self._cycle]) for number in both)
@@ -88,8 +93,8 @@ class TotalLearner:
         ascending = dict(sorted(values.items(), key=operator.itemgetter(1)))
         fits = filter(None, (self._amounts(ascending, groups) for groups in self._groupings()))
         # Equal totals of several groups also fit a single group to which most inputs add nothing.
-        best = min(fits, key=_zeros, default=())
-        most_inputs_add = 2 * _zeros(best) < len(best)
+        best = min(fits, key=_count_zero_amounts, default=())
+        most_inputs_add = 2 * _count_zero_amounts(best) < len(best)
         is_like_row_number = len(set(best)) <= 1  # one group, in which every input adds the same
         return RunningTotal(name, best) if most_inputs_add and not is_like_row_number else None
 
@@ -130,6 +135,6 @@ def _is_offset(values: _Values) -> bool:
     return len(distances) == 1 and distances <= {0, 1}
 
 
-def _zeros(amounts: _Amounts) -> int:
+def _count_zero_amounts(amounts: _Amounts) -> int:
     """Return how many inputs add nothing."""
     return sum(not amount for _, amount in amounts)
