@@ -77,17 +77,30 @@ class _RouteCheck:
     # --- outputs -----------------------------------------------------------------------------------
 
     def output_warning(self) -> ServiceFinding | None:
-        """Return the warning for a destination whose outputs the contract counts, if it needs one."""
+        """Return the warning for a destination whose outputs the contract counts, if it needs one.
+
+        A rival is another location that fits as well, but by which some inputs lack output. It is reported even if the
+        user has set `output-id`, which silences the other warnings.
+        """
         if rival := self._matcher.rivals.get(self._route):
             evidence = f"Outputs in {self._name} were matched by {shown(self.location_name())}."
             evidence += f" By {shown(str(rival))}, some inputs have no output."
             return _uncertain(evidence, f"set {self._output_id} to the location that identifies the input.")
         if self._verify.output_id is not None:
             return None
-        return self._notices() or self._guessed_batches() or self._other_kinds() or self._tombstones()
+        return (
+            self._warn_of_notices()
+            or self._warn_of_guessed_batches()
+            or self._warn_of_other_kinds()
+            or self._warn_of_tombstones()
+        )
 
-    def _guessed_batches(self) -> ServiceFinding | None:
-        """Warn if an output counts for several inputs that are not in one list."""
+    def _warn_of_guessed_batches(self) -> ServiceFinding | None:
+        """Warn if an output counts for several inputs that are not in one list.
+
+        The match is uncertain if counting them all leaves surplus outputs, as mere mentions would. Otherwise it is an
+        assumption, and needs no warning if the text enumerates its IDs.
+        """
         misfit = self._matcher.guesses.get(self._route)
         fields = (field for record in self._records for field in self._fields(record))
         is_list = any(field.name == self._location.field and field.text.is_enumeration for field in fields)
@@ -101,56 +114,74 @@ class _RouteCheck:
             evidence, "an output is for every input that it names, since no ID repeats.", self._any_field_fix()
         )
 
-    def _other_kinds(self) -> ServiceFinding | None:
-        """Warn if some inputs have their output only in records without an ID in the location."""
+    def _warn_of_other_kinds(self) -> ServiceFinding | None:
+        """Warn if some inputs have their output only in records without an ID in the location.
+
+        Such a record may be an output of another kind, or a mere notice that mentions the input. The match is
+        uncertain if there is a sign of a notice: a record also counts for other inputs, has the ID only in fields
+        that elsewhere hold mentions, or names a later input. Otherwise it is reported as an assumption.
+        """
         outputs = {entry: entry.outputs_to(self._route.destination) for entry in self._checked()}
-        unlocated = {
+        matched_otherwise = {
             entry: [record for record in records if entry.number not in self._matcher.located(record)]
             for entry, records in outputs.items()
         }
-        located_counts = {entry: len(outputs[entry]) - len(unlocated[entry]) for entry in outputs if outputs[entry]}
+        located_counts = {
+            entry: len(outputs[entry]) - len(matched_otherwise[entry]) for entry in outputs if outputs[entry]
+        }
         # If every input has two kinds of output, such as a debit and a credit, none has fewer than usual.
         usual = max(counts := Counter(located_counts.values()), key=counts.__getitem__, default=1)
+        # How many outputs each input would lack if only the location counted.
         shortages = {entry: max(1, min(usual, self._due(entry))) - count for entry, count in located_counts.items()}
-        if not (dependent := [entry for entry, shortage in shortages.items() if shortage > 0 and unlocated[entry]]):
+        relying_on_others = [
+            entry for entry, shortage in shortages.items() if shortage > 0 and matched_otherwise[entry]
+        ]
+        if not relying_on_others:
             return None
+        # A field holds mentions if it names an input that has enough outputs without it.
         mention_fields = {
             field.name
             for entry, shortage in shortages.items()
             if shortage <= 0 and not self._assessment.was_repeated(entry)
-            for record in unlocated[entry]
+            for record in matched_otherwise[entry]
             for field in self._fields(record)
             if entry.number in field.numbers
         }
 
-        def is_own(entry: TrackedInput, record: ServiceRecord) -> bool:
+        def is_only_for(entry: TrackedInput, record: ServiceRecord) -> bool:
             names = {field.name for field in self._fields(record) if entry.number in field.numbers}
             return self._matched(record) == [entry] and not names <= mention_fields
 
         unproven = [
             entry
-            for entry in dependent
-            if sum(is_own(entry, record) for record in unlocated[entry]) < min(shortages[entry], len(unlocated[entry]))
+            for entry in relying_on_others
+            if sum(is_only_for(entry, record) for record in matched_otherwise[entry])
+            < min(shortages[entry], len(matched_otherwise[entry]))
         ]
-        suspects = [unlocated[entry][0] for entry in unproven] or list(filter(self._names_later_input, self._records))
-        evidence = f"The outputs in {self._name} for {counted(len(dependent), 'input')} have no ID in"
+        suspects = [matched_otherwise[entry][0] for entry in unproven] or list(
+            filter(self._names_later_input, self._records)
+        )
+        evidence = f"The outputs in {self._name} for {counted(len(relying_on_others), 'input')} have no ID in"
         evidence += f" {shown(str(self._location))}"
         if suspects:
             evidence += f", and this may be a mere notice: {quoted(suspects[0])}"
             return _uncertain(evidence, self._any_field_fix())
-        evidence += f", as in {quoted(unlocated[dependent[0]][0])}"
+        evidence += f", as in {quoted(matched_otherwise[relying_on_others[0]][0])}"
         return _assumed(
             evidence, "such a record is an output of another kind, and no mere notice.", self._any_field_fix()
         )
 
-    def _notices(self) -> ServiceFinding | None:
-        """Warn if each text with several IDs also names a later input, which has a record with no other ID."""
+    def _warn_of_notices(self) -> ServiceFinding | None:
+        """Warn if each text with several IDs also names a later input, which has a record with no other ID.
+
+        Such a text may be a notice that the service skipped an input, and not that input's output.
+        """
         if not self._location.is_part_of_text:
             return None
-        shared = [record for record in self._records if self._quoted_inputs(record)]
+        with_several_ids = [record for record in self._records if self._quoted_inputs(record)]
 
         def is_notice(record: ServiceRecord) -> bool:
-            later = (other for other in self._quoted_inputs(record) if self._is_after_all(other, record))
+            later = (other for other in self._quoted_inputs(record) if self._came_after_inputs_of(other, record))
             outputs = (output for other in later for output in other.outputs_to(record.topic))
             return not all(map(self._quoted_inputs, outputs))
 
@@ -158,13 +189,13 @@ class _RouteCheck:
             pairs = [(other, entry) for other in self._quoted_inputs(record) for entry in self._matched(record)]
             return not any(self._is_later(other, entry) or self._is_later(entry, other) for other, entry in pairs)
 
-        notices = list(filter(is_notice, shared))
-        if not notices or not all(is_notice(record) or has_unknown_order(record) for record in shared):
+        notices = list(filter(is_notice, with_several_ids))
+        if not notices or not all(is_notice(record) or has_unknown_order(record) for record in with_several_ids):
             return None
         evidence = f"Outputs in {self._name} were matched by {shown(str(self._location))}, but some also name a later"
         return _uncertain(f"{evidence} input that has its own, as in {quoted(notices[0])}", self._any_field_fix())
 
-    def _tombstones(self) -> ServiceFinding | None:
+    def _warn_of_tombstones(self) -> ServiceFinding | None:
         """Warn if some inputs with a value have only a tombstone, and no setting says that keys may be deleted."""
         verify = self._verify
         if verify.id != "auto" or verify.contract.latest or all(record.value is None for record in self._records):
@@ -188,7 +219,12 @@ class _RouteCheck:
     # --- dead letters ------------------------------------------------------------------------------
 
     def dead_letter_warning(self) -> ServiceFinding | None:
-        """Warn if the dead letters also name inputs that have their output, because they may be about those."""
+        """Warn if the dead letters also name inputs that have their output, because they may be about those.
+
+        There is no doubt if the user has stated the location, or it is the input's own key or copy. A dead letter that
+        names a later input makes the match uncertain. One that is known to name an earlier input is taken to be about
+        the last one, and needs no warning.
+        """
         location = self._location
         if self._verify.effective_contract.dead_letter_id is not None or location.is_inputs_own:
             return None
@@ -206,7 +242,7 @@ class _RouteCheck:
         evidence = f"Dead letters were matched by {shown(str(location))}, but they also name"
         fix = f"set {self._verify.setting_name('dead-letter-id')} to the location of the input that failed."
         pairs = [(letter, other) for letter, others in processed.items() for other in others]
-        if notices := [letter for letter, other in pairs if self._is_after_all(other, letter)]:
+        if notices := [letter for letter, other in pairs if self._came_after_inputs_of(other, letter)]:
             return _uncertain(f"{evidence} later inputs that are done, as in {quoted(notices[0])}", fix)
         if any(self._is_later(entry, other) for letter, other in pairs for entry in self._matched(letter)):
             return None
@@ -216,6 +252,7 @@ class _RouteCheck:
     # --- queries -----------------------------------------------------------------------------------
 
     def _fields(self, record: ServiceRecord) -> Sequence[IdField]:
+        """Return a record's fields that have IDs from this route's input topic."""
         return self._matcher.fields(record).get(self._route.input_topic, ())
 
     def _checked(self) -> list[TrackedInput]:
@@ -225,6 +262,7 @@ class _RouteCheck:
         return entry.record.topic == self._route.input_topic
 
     def _due(self, entry: TrackedInput) -> int:
+        """Return how many outputs an input should have in this destination, or else in all together, or else 1."""
         due = self._tracker.due(entry)
         return due.get(self._route.destination, due.get(ANYWHERE, 1))
 
@@ -241,9 +279,9 @@ class _RouteCheck:
         return [self._tracker.inputs[number] for number in SEVERAL_FIELDS.numbers(candidates) if number not in own]
 
     def _names_later_input(self, record: ServiceRecord) -> bool:
-        return any(self._is_after_all(other, record) for other in self._quoted_inputs(record))
+        return any(self._came_after_inputs_of(other, record) for other in self._quoted_inputs(record))
 
-    def _is_after_all(self, entry: TrackedInput, record: ServiceRecord) -> bool:
+    def _came_after_inputs_of(self, entry: TrackedInput, record: ServiceRecord) -> bool:
         """Whether the service got an input after those that a record counts for."""
         return {self._is_later(entry, own) for own in self._matched(record)} == {True}
 
@@ -261,10 +299,12 @@ class _RouteCheck:
 
 
 def _uncertain(evidence: str, fix: str) -> ServiceFinding:
+    """Return the warning for a match that the recording gives reason to doubt."""
     cause = Cause("id-location", "the outputs do not show which of their IDs identifies the input.", fix)
     return ServiceFinding("match", "warn", 1, "uncertain location of the ID", cause, evidence)
 
 
 def _assumed(evidence: str, assumption: str, fix: str) -> ServiceFinding:
+    """Return the warning for a match that nothing contradicts, but that rests on an assumption."""
     cause = Cause("assumed-match", f"the result assumes that {assumption} Otherwise some inputs are lost.", fix)
     return ServiceFinding("match", "warn", 1, "outputs matched by an assumption", cause, evidence)
