@@ -55,6 +55,7 @@ class _AcknowledgedOffsets(Struct):
     aborted_offsets: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))
 
     def unsettled_batches(self) -> list[LedgerBatch]:
+        """Return the acknowledged batches whose transactions are not known to be committed or aborted."""
         return [batch for batches in self.unsettled.values() for batch in batches]
 
 
@@ -81,8 +82,8 @@ class Acknowledgements:
 
     def lost_total(self) -> int | None:
         """Count the lost records. None if nothing was acknowledged, or a partition with such records has no leader."""
-        keys = (log.key for log in self._by_log if log.removal is None)
-        if not self._by_log or any(self._timeline.model.acting_leader(key) is None for key in keys):
+        partitions = (log.key for log in self._by_log if log.removal is None)
+        if not self._by_log or any(self._timeline.model.acting_leader(key) is None for key in partitions):
             return None
         return sum(lost.end - lost.first for log in self._by_log for lost in self._lost(log))
 
@@ -92,20 +93,23 @@ class Acknowledgements:
         return [] if log is None or log not in self._by_log else self._lost(log, elected)
 
     def _lost(self, log: PartitionLog, elected: EpochRuns | None = None) -> list[LostRange]:
-        """Return the acknowledged records that a log no longer has, or whose committed transaction it has lost."""
+        """Return the acknowledged records that a log no longer has, or whose committed transaction it has lost.
+
+        `elected` is the log of a replica that is about to lead. If it is given, that log counts as the current one.
+        """
         acked = self._by_log[log]
         missing = {
             leader: offsets - log.surviving(leader, elected) - acked.aborted_offsets[leader]
             for leader, offsets in acked.acknowledged.items()
         }
-        self._remove_other_attempts(log, missing, elected)
+        self._remove_counted_in_other_attempts(log, missing, elected)
 
         # A batch in a transaction can be lost although it is in the log, and absent without being lost yet.
         never_appended = []
-        for batch in acked.unsettled_batches():
+        for batch in acked.unsettled_batches():  # those that are not known to be committed or aborted
             first, end = batch.offsets.start, batch.offsets.stop
             is_lost = self._transactions.absence(batch, is_final=self._is_final) == "gone"
-            if batch.is_discarded:
+            if batch.is_discarded:  # its leader mistook it for a retry, so its offsets are those of another batch
                 if is_lost:
                     never_appended.append(LostRange(batch.leader.epoch, first, end))
             elif batch.leader not in missing:
@@ -117,7 +121,7 @@ class Acknowledgements:
         dropped = [LostRange(leader.epoch, gap.start, gap.stop) for leader, gaps in missing.items() for gap in gaps]
         return dropped + never_appended
 
-    def _remove_other_attempts(
+    def _remove_counted_in_other_attempts(
         self, log: PartitionLog, missing: dict[Leadership, Ranges], elected: EpochRuns | None
     ) -> None:
         """Leave out the missing records whose outcome is that of another attempt to write them."""
@@ -162,6 +166,7 @@ class Acknowledgements:
             acked.aborted.clear()
             acked.aborted_offsets.clear()
             for leader, offsets in acked.acknowledged.items():
+                # Beyond the limit, forget the older ranges, except for lost records and tracked transactions.
                 if newest_dropped := next(islice(reversed(offsets), _RANGES_KEPT, None), None):
                     needed = Ranges(*(batch.offsets for batch in acked.transactional if batch.leader is leader))
                     acked.acknowledged[leader] -= log.surviving(leader).below(newest_dropped.stop) - needed
@@ -169,8 +174,11 @@ class Acknowledgements:
         self._timeline.compact()
 
     def _settle(self, acked: _AcknowledgedOffsets, producer_id: int) -> None:
-        """Count a producer's unsettled batches that are now aborted, and stop tracking those and the committed ones."""
-        unsettled = []
+        """Count a producer's unsettled batches that are now aborted, and stop tracking those and the committed ones.
+
+        The others stay in `unsettled`: their transaction is still open, or the log has lost them.
+        """
+        still_unsettled = []
         for batch in acked.unsettled.pop(producer_id, ()):
             if self._transactions.absence(batch, is_final=self._is_final) == "aborted":
                 acked.aborted[batch] = None
@@ -178,11 +186,11 @@ class Acknowledgements:
                 if not batch.is_discarded:
                     acked.aborted_offsets[batch.leader].add(batch.offsets.start, batch.offsets.stop)
             elif not self._transactions.is_visible(batch):
-                unsettled.append(batch)
-        if unsettled:
-            acked.unsettled[producer_id] = unsettled
+                still_unsettled.append(batch)
+        if still_unsettled:
+            acked.unsettled[producer_id] = still_unsettled
 
-    def _settle_again(self, acked: _AcknowledgedOffsets) -> None:
+    def _settle_all_transactions(self, acked: _AcknowledgedOffsets) -> None:
         """Evaluate all transactional batches, because a new leader may lack any of their markers."""
         for batch in acked.aborted:
             self._count_aborted(batch, -batch.event.count)
@@ -203,15 +211,15 @@ class Acknowledgements:
         """
         event, log = batch.event, batch.log
         client = self._timeline.model.observed[event.client]
-        is_observed = self._writes.is_observed(event.client, event.topic)
-        if batch.acknowledged_us is None:
-            if is_observed:
+        is_from_users_client = self._writes.is_observed(event.client, event.topic)
+        if batch.acknowledged_us is None:  # it was withdrawn
+            if is_from_users_client:
                 self._withdraw(batch)
             return
         client.acks.mark(batch.acknowledged_us, event.count)
-        if is_observed and not batch.is_discarded:
+        if is_from_users_client and not batch.is_discarded:
             self._by_log[log].acknowledged[batch.leader].add(event.base_offset, event.base_offset + event.count)
-        if event.transactional_id and (is_observed or not batch.is_discarded):
+        if event.transactional_id and (is_from_users_client or not batch.is_discarded):
             acked = self._by_log[log]
             acked.transactional.append(batch)
             acked.unsettled.setdefault(event.producer_id, []).append(batch)
@@ -229,7 +237,7 @@ class Acknowledgements:
         self._timeline.model.observed[batch.event.client].resent += batch.event.count
         if batch.event.transactional_id:
             acked.transactional = [other for other in acked.transactional if other is not batch]
-            self._settle_again(acked)
+            self._settle_all_transactions(acked)
         self.changed[batch.log.key] = None
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
@@ -238,37 +246,46 @@ class Acknowledgements:
         if log is None or not (appenders := log.appenders(offset)):
             return
         acked, leader = self._by_log[log], appenders[-1]
-        if (
-            len(appenders) > 1
-        ):  # the offset was reused, so take the latest leader whose acknowledgement is not counted yet
+        if len(appenders) > 1:
+            # The offset was reused, so take the latest leader whose acknowledgement is not counted yet.
             unclaimed = [appender for appender in appenders if offset not in acked.acknowledged[appender]]
             batches = filter(None, (self._writes.appended_by(appender, offset) for appender in reversed(unclaimed)))
             leader = next((batch.leader for batch in batches if batch.acknowledged_us is not None), leader)
         acked.has_workload = True
         acked.acknowledged[leader].add(offset, offset + 1)
-        if leader is not log.leaders[-1]:
+        if leader is not log.leaders[-1]:  # a former leader's records may be lost already
             self.changed[log.key] = None
 
     def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
-        if event.role == "leader" and (acked := self._offsets_at(traced.node, event)):
-            self._settle_again(acked)
+        if event.role == "leader" and (acked := self._offsets_of_leader(traced.node, event)):
+            self._settle_all_transactions(acked)
 
     def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
-        if acked := self._offsets_at(traced.node, event):
+        """Evaluate a producer's batches in a partition again, because a commit or abort marker now follows them."""
+        if acked := self._offsets_of_leader(traced.node, event):
             self._settle(acked, event.producer_id)
             self.changed[partition_key(event.topic, event.partition)] = None
 
-    def _offsets_at(self, node: str, event: PartitionRoleChanged | TransactionEnded) -> _AcknowledgedOffsets | None:
+    def _offsets_of_leader(
+        self, node: str, event: PartitionRoleChanged | TransactionEnded
+    ) -> _AcknowledgedOffsets | None:
+        """Return the acknowledgements in the log that a node leads, or has led, in an event's partition."""
         leading = self._timeline.leading(node, event.topic, event.partition)
         return None if leading is None else self._by_log.get(leading[0])
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged | TransactionAcknowledged) -> None:
+        """Evaluate a producer's open batches again after its coordinator has acted on their transaction.
+
+        That matters only in a log that has changed its leader, and so may have lost them. Elsewhere, the marker
+        decides.
+        """
         for log, acked in self._by_log.items():
-            if event.producer_id in acked.unsettled and len(log.leaders) > 1:  # or else only a marker settles it
+            if event.producer_id in acked.unsettled and len(log.leaders) > 1:
                 self._settle(acked, event.producer_id)
                 self.changed[log.key] = None
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        """Evaluate the open transactions again, because they can no longer commit once the clients have stopped."""
         self._is_final = event.phase in ("read-back", "end")
         self.changed |= {log.key: None for log in self._by_log}
         if event.phase == "test":  # tests share a cluster, and one must not be blamed for the records of another

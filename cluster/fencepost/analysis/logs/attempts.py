@@ -75,12 +75,16 @@ class Attempts:
         self._by_content: _Recent[LedgerBatch] = _Recent(None if keeps_details else _CONTENTS_KEPT)
 
     def link_retry(self, attempt: Attempt) -> None:
-        """Join an attempt to the oldest one that it can be a retry of."""
+        """Join an attempt to the oldest one that it can be a retry of.
+
+        The candidates are the client's recent attempts in this partition with the same checksum or first timestamp. All
+        attempts to write the same records share one `attempts` list.
+        """
         event = attempt.event
         recent = self._by_stream[event.client, event.topic, event.partition]
         candidates: list[Attempt] = []
         # `add` returns a list that ends with this attempt. A timestamp is wrapped so that it cannot equal a checksum.
-        if event.checksum:
+        if event.checksum:  # it is 0 if the trace lacks it
             candidates += recent.add(event.checksum, attempt)[-RETRYABLE_BATCHES_MAX:-1]
         if event.first_timestamp >= 0:
             candidates += recent.add((event.first_timestamp,), attempt)[-RETRYABLE_BATCHES_MAX:-1]
@@ -90,32 +94,34 @@ class Attempts:
                 continue
             earlier_attempts = earlier.attempts or [earlier]
             if not all(may_be_retry(other, attempt) for other in earlier_attempts):
-                if match is not Match.TIMESTAMP and _is_awaited(earlier, attempt):
-                    earlier.has_twin = attempt.has_twin = True  # the client sent equal records on purpose
+                if match is not Match.TIMESTAMP and _needs_no_retry(earlier, attempt):
+                    # The client had no reason to retry, so it sent equal records on purpose.
+                    earlier.has_deliberate_duplicate = attempt.has_deliberate_duplicate = True
             elif match is Match.TIMESTAMP:  # too weak to join them
                 first, second = (earlier, attempt) if _is_later(attempt, earlier) else (attempt, earlier)
                 first.possible_retries = (*first.possible_retries, second)
-            elif not attempt.attempts:
+            elif not attempt.attempts:  # it has not joined an older candidate
                 joined = [*earlier_attempts, attempt]
                 for member in joined:
                     member.attempts = joined
 
     def repeats_acknowledged(self, event: ProduceCompleted) -> bool:
         """Whether a rejected batch is identical to a recent one that was acknowledged."""
-        equals = self._by_stream[event.client, event.topic, event.partition].get(event.checksum)
-        latest = equals[-1] if equals else None
+        same_checksum = self._by_stream[event.client, event.topic, event.partition].get(event.checksum)
+        latest = same_checksum[-1] if same_checksum else None
         return isinstance(latest, LedgerBatch) and latest.acknowledged_us is not None
 
     def link_resend(self, batch: LedgerBatch) -> None:
         """Link a batch to the earlier ones of its topic that begin with the same key and value."""
         event = batch.event
-        if event.first_record >= 0 and event.value:  # deleting a key twice duplicates nothing
-            key: Hashable = event.topic, event.first_record, event.key, event.value
-        elif event.first_record < 0 and event.checksum:
-            key = event.topic, event.checksum, event.count, event.first_timestamp
+        is_compressed = event.first_record < 0  # otherwise, this is the CRC of the first record's key and value
+        if not is_compressed and event.value:  # deleting a key twice duplicates nothing
+            content: Hashable = event.topic, event.first_record, event.key, event.value
+        elif is_compressed and event.checksum:  # its records are not traced, so only an identical batch matches
+            content = event.topic, event.checksum, event.count, event.first_timestamp
         else:
             return
-        if len(equals := self._by_content.add(key, batch)) > 1:
+        if len(equals := self._by_content.add(content, batch)) > 1:
             batch.equals = equals
 
     def compact(self) -> None:
@@ -126,21 +132,27 @@ class Attempts:
 def may_be_retry(earlier: Attempt, later: Attempt) -> bool:
     """Whether a client may have had to repeat a request: it got an error or no response, or it reconnected."""
     is_same_client = (earlier.event.client, earlier.connection.host) == (later.event.client, later.connection.host)
-    return earlier is not later and is_same_client and not _is_awaited(earlier, later)
+    return earlier is not later and is_same_client and not _needs_no_retry(earlier, later)
 
 
-def _is_awaited(earlier: Attempt, later: Attempt) -> bool:
+def _needs_no_retry(earlier: Attempt, later: Attempt) -> bool:
     """Whether a client got, or can still get, a successful response to an earlier attempt, and so would not retry it.
 
     That holds if the earlier attempt has not failed, and the later one came over the same connection.
     """
     if isinstance(earlier, Rejection) or (earlier.is_failed and earlier.acknowledged_us is None):
         return False
-    return earlier.connection is later.connection if isinstance(later, Rejection) else earlier.route == later.route
+    if isinstance(later, Rejection):
+        return earlier.connection is later.connection
+    return earlier.route == later.route  # the same connection and the same leader
 
 
 def _is_later(attempt: Attempt, other: Attempt) -> bool:
-    """Whether a client made one attempt after another. A leader that was paused handles a request after its retry."""
+    """Whether a client made one attempt after another.
+
+    Appended batches are compared by leader epoch and offset, and not by time, because a leader that was paused handles
+    a request after its retry. A rejected `attempt` always counts as the later one.
+    """
     if isinstance(attempt, Rejection) or isinstance(other, Rejection):
         return isinstance(attempt, Rejection) or attempt.arrived_us >= other.arrived_us
     return (attempt.event.leader_epoch, attempt.event.base_offset) > (other.event.leader_epoch, other.event.base_offset)
@@ -152,7 +164,7 @@ def is_final_error(rejection: Rejection) -> bool:
 
 
 def is_retried(batch: LedgerBatch) -> bool:
-    """Whether a later attempt has, or may have, a batch's records."""
+    """Whether a later attempt has a batch's records, or may have them because its timestamp matches."""
     return bool(batch.possible_retries) or any(
         _is_later(attempt, batch) for attempt in batch.attempts if attempt is not batch
     )
@@ -166,18 +178,22 @@ def is_superseded(batch: LedgerBatch) -> bool:
     return any(includes_all(batch.event, retry.event) for retry in later)
 
 
-def unanswered(retry: Attempt) -> list[LedgerBatch]:
-    """Return the earlier attempts whose responses cannot have arrived, because the client retried all their records."""
+def attempts_without_response(retry: Attempt) -> list[LedgerBatch]:
+    """Return the earlier attempts whose responses cannot have arrived, because the client retried all their records.
+
+    A retry does not prove that if the producer's history has the response, if the client sends equal records on
+    purpose, or if a leader has since acknowledged the batch again, as an idempotent duplicate.
+    """
     found = []
     for batch in appended_attempts(retry):
         was_answered_since = batch.deduplicated_us >= retry.arrived_us
-        may_be_answered = batch.is_confirmed or batch.has_twin or was_answered_since
-        if not may_be_answered and _was_given_up_for(batch, retry) and includes_all(batch.event, retry.event):
+        may_be_answered = batch.is_confirmed or batch.has_deliberate_duplicate or was_answered_since
+        if not may_be_answered and _is_followed_on_other_route(batch, retry) and includes_all(batch.event, retry.event):
             found.append(batch)
     return found
 
 
-def _was_given_up_for(batch: LedgerBatch, retry: Attempt) -> bool:
+def _is_followed_on_other_route(batch: LedgerBatch, retry: Attempt) -> bool:
     """Whether a client sent a batch before another attempt, which then went over another connection or leader."""
     if isinstance(retry, Rejection):
         if retry.led_epoch is not None and retry.led_epoch < batch.event.leader_epoch:
@@ -187,21 +203,30 @@ def _was_given_up_for(batch: LedgerBatch, retry: Attempt) -> bool:
 
 
 def counted_elsewhere(batch: LedgerBatch, survives: Callable[[LedgerBatch], bool]) -> int:
-    """Return how many of the first records of a batch that left the log get their outcome from another attempt.
+    """Return how many records of a dropped batch are not lost with it, because another attempt decides their outcome.
 
-    That is a later attempt, for whose response the client waited instead, or an earlier one that is still in the log.
+    An election has removed `batch` from the log. The count starts at its first record. `survives` tells whether an
+    attempt is still in the log.
     """
     if batch.event.transactional_id:  # its retry is appended only if the log has already lost it
         return 0
-    if any(_is_later(attempt, batch) and batch in unanswered(attempt) for attempt in batch.attempts):
+
+    # A client that retried the whole batch never saw its response, and relies on the response to the retry.
+    was_retried_without_response = any(
+        _is_later(attempt, batch) and batch in attempts_without_response(attempt) for attempt in batch.attempts
+    )
+    if was_retried_without_response:
         return batch.event.count
+
+    # The batch may itself begin with the retry of an attempt that is still in the log. If the client sends equal
+    # records on purpose, such a match may be with other records, and does not count.
     others = (attempt for attempt in appended_attempts(batch) if attempt is not batch)
-    stored = (
+    still_stored = (
         attempt
         for attempt in others
-        if survives(attempt) and not attempt.has_twin and includes_all(attempt.event, batch.event)
+        if survives(attempt) and not attempt.has_deliberate_duplicate and includes_all(attempt.event, batch.event)
     )
-    return max((attempt.event.count for attempt in stored), default=0)
+    return max((attempt.event.count for attempt in still_stored), default=0)
 
 
 def appended_attempts(attempt: Attempt) -> list[LedgerBatch]:
@@ -215,7 +240,8 @@ def original_of(batch: LedgerBatch, is_visible: Callable[[LedgerBatch], bool]) -
     A library's retry is preferred to an application's resend. Unless the batches are identical, only their first
     records are known to be equal.
     """
-    for repetitions in (appended_attempts(batch), batch.equals):  # each is in order, and includes the batch itself
+    retries, resends = appended_attempts(batch), batch.equals
+    for repetitions in (retries, resends):  # each is in order, and includes the batch itself
         original = next((other for other in repetitions if other is batch or is_visible(other)), batch)
         if original is not batch:
             is_identical = compare(original.event, batch.event) is Match.CHECKSUM

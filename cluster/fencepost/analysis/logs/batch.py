@@ -20,7 +20,7 @@ class _Linked:
     """If a client library retried these records: all of its attempts, including this one, as brokers saw them."""
     possible_retries: Sequence[Attempt] = field(default=(), repr=False)
     """The later attempts that match only by timestamp."""
-    has_twin: bool = False
+    has_deliberate_duplicate: bool = False
     """The client sent equal records in the same millisecond on one connection, so a match does not identify them."""
 
 
@@ -92,7 +92,7 @@ class LedgerBatch(_Linked):
 
     @property
     def survives(self) -> bool:
-        """Whether the batch has survived every election."""
+        """Whether the batch has survived every election. A discarded one was acknowledged, but never appended."""
         return not self.is_discarded and self.log.survives(self.leader, self.event.base_offset)
 
     @property
@@ -102,9 +102,12 @@ class LedgerBatch(_Linked):
         return max(map(self.log.still_deleted_below, filter(None, [*later, self.log.removal])), default=0)
 
     def compaction_without_key(self, offset: int) -> Deletion | None:
-        """Return the compaction that left out one of its records for having no key."""
-        found = self.log.keyless.get(offset)
-        return found if found is not None and found.time_us >= self.appended_us else None
+        """Return the compaction that removed this batch's record at an offset because it had no key.
+
+        A compaction from before the append concerned an earlier record at that offset.
+        """
+        compaction = self.log.keyless.get(offset)
+        return compaction if compaction is not None and compaction.time_us >= self.appended_us else None
 
     def is_cleaned(self, offset: int) -> bool:
         """Whether deletion or compaction, and not an election, may have removed one of its records."""

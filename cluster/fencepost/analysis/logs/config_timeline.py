@@ -33,7 +33,7 @@ class ConfigTimeline:
         self._versions: list[Mapping[_Resource, Mapping[str, str]]] = [{}]
         self._times_us = [-1]
         self._offsets = [-1]
-        self._learned: dict[str, list[_Applied]] = {}  # by node
+        self._applied_by_node: dict[str, list[_Applied]] = {}
         self._resolved: dict[tuple[str, str, int], TopicSetting] = {}
         self.handlers: Handlers = {
             NodeConfigured.kind: self._on_static,
@@ -52,7 +52,7 @@ class ConfigTimeline:
     def _on_dynamic(self, traced: Traced, event: BrokerConfigApplied | TopicConfigApplied) -> None:
         """Record that a node applied a change of configs. The first node to apply it adds a version."""
         values = configs_by_name(event.configs)
-        self._learned.setdefault(traced.node, []).append(_Applied(traced.time_us, event.metadata_offset))
+        self._applied_by_node.setdefault(traced.node, []).append(_Applied(traced.time_us, event.metadata_offset))
         resource = event.topic if isinstance(event, TopicConfigApplied) else event.broker
         if event.metadata_offset >= self._offsets[-1] and self._versions[-1].get(resource, {}) != values:
             self._versions.append({**self._versions[-1], resource: values})
@@ -68,29 +68,37 @@ class ConfigTimeline:
     def lowest(self, name: str, node: str, since_us: int, until_us: int) -> int:
         """Return the lowest value that a broker config may have had in a period."""
         return min(
-            self._broker(node, number).integer(name) for number in self._versions_during(node, since_us, until_us)
+            self._broker_configs(node, version).integer(name)
+            for version in self._versions_during(node, since_us, until_us)
         )
 
     def _versions_during(self, node: str, since_us: int, until_us: int) -> range:
-        """Return the numbers of the versions from the one that a node knew at one time to the newest at another."""
-        learned = self._learned.get(node, [])
-        applied_count = bisect_right(learned, since_us, key=lambda change: change.time_us)
-        known_offset = learned[applied_count - 1].metadata_offset if applied_count else -1
+        """Return the numbers of the versions of the configs that a node may have used in a period.
+
+        They run from the one that the node had applied at `since_us` to the newest that any node had at `until_us`.
+        Version 0 has no dynamic configs, and the metadata offset -1.
+        """
+        applied = self._applied_by_node.get(node, [])
+        applied_count = bisect_right(applied, since_us, key=lambda change: change.time_us)
+        known_offset = applied[applied_count - 1].metadata_offset if applied_count else -1
         known_version = bisect_right(self._offsets, known_offset) - 1
         newest_version = bisect_right(self._times_us, until_us) - 1
         return range(min(known_version, newest_version), newest_version + 1)
 
-    def _broker(self, node: str, number: int) -> Configs:
+    def _broker_configs(self, node: str, version_number: int) -> Configs:
         """Return a broker's configs in a version.
 
         Its dynamic ones override the cluster's defaults and its static ones.
         """
-        version = self._versions[number]
+        version = self._versions[version_number]
         own = version.get(self._node_ids.get(node, _CLUSTER_DEFAULT), {})
         return Configs({**self._static.get(node, {}), **version.get(_CLUSTER_DEFAULT, {}), **own})
 
-    def _resolve(self, topic: str, node: str, number: int) -> TopicSetting:
-        if (topic, node, number) not in self._resolved:
-            configs = self._broker(node, number).for_topic(self._versions[number].get(topic, {}))
-            self._resolved[topic, node, number] = topic_setting(configs)
-        return self._resolved[topic, node, number]
+    def _resolve(self, topic: str, node: str, version_number: int) -> TopicSetting:
+        """Return a topic's effective settings on a node, in one version of the dynamic configs."""
+        if (topic, node, version_number) not in self._resolved:
+            configs = self._broker_configs(node, version_number).for_topic(
+                self._versions[version_number].get(topic, {})
+            )
+            self._resolved[topic, node, version_number] = topic_setting(configs)
+        return self._resolved[topic, node, version_number]

@@ -25,7 +25,10 @@ class ObservedConnection(Struct, eq=False):
 
     @property
     def machine(self) -> str:
-        """The host, if it identifies a machine. One machine may connect from several IP addresses."""
+        """The name of the client's machine, or an empty string if only an IP address is known.
+
+        An address does not identify a machine, because one machine may connect from several.
+        """
         try:
             ip_address(self.host)
         except ValueError:
@@ -81,4 +84,5 @@ class Connections:
 
     def _on_disconnected(self, traced: Traced, event: ClientDisconnected) -> None:
         connection = self.get(traced.node, event.connection, event.client)
-        connection.closed_us, connection.is_closed_by_client = traced.time_us, not event.reason
+        connection.closed_us = traced.time_us
+        connection.is_closed_by_client = not event.reason  # a broker gives a reason only if it closed the connection

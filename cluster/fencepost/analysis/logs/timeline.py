@@ -40,6 +40,8 @@ from fencepost.base.trace.events import (
     Traced,
 )
 
+_ABOVE_ALL_OFFSETS = 2**63
+
 
 class Leadership(Struct, eq=False):
     """One broker leading one partition in one epoch: the log that it inherited, and what it appended and committed."""
@@ -155,7 +157,8 @@ class PartitionLog(Struct, eq=False):
                 if end == first:
                     break
                 inherited_epoch = leader.inherited.epoch_at(end - 1)
-                last_epoch = inherited_epoch if inherited_epoch >= 0 else last_epoch
+                if inherited_epoch >= 0:  # it is negative if the trace does not show it
+                    last_epoch = inherited_epoch
         if first < end and self.leaders:  # they were appended before the trace began
             found.append((self.leaders[0], range(first, end)))
         return found[::-1]
@@ -210,7 +213,9 @@ class PartitionLog(Struct, eq=False):
     def dropped_commits(self) -> Iterator[tuple[Leadership, int]]:
         """Yield the appender and the offset of the last record in each committed range that an election dropped."""
         for appender in self.leaders:
-            for offset in dict.fromkeys(min(appender.end, leader.high_watermark) - 1 for leader in self.leaders):
+            # For each leader: the last of the appender's offsets below that leader's high watermark.
+            last_committed = (min(appender.end, leader.high_watermark) - 1 for leader in self.leaders)
+            for offset in dict.fromkeys(last_committed):
                 if offset >= appender.inherited.end and self._is_dropped_after_commit(appender, offset):
                     yield appender, offset
 
@@ -258,7 +263,7 @@ class Timeline:
         self.disk_events: list[DiskEvent] = []
         self.unclean_requests: list[tuple[int, ElectionRequested]] = []
         self.clock_faults: dict[str, int] = {}
-        self._elr = [_ElrChange(-1, -1, setting.eligible_leader_replicas)]
+        self._elr_changes = [_ElrChange(time_us=-1, metadata_offset=-1, is_enabled=setting.eligible_leader_replicas)]
         self._deleted_by_follower: dict[tuple[PartitionLog, str], Deletion] = {}
         self._starts_us: dict[str, list[int]] = {}
         self._leading: dict[tuple[str, str, int], tuple[PartitionLog, Leadership]] = {}
@@ -306,8 +311,8 @@ class Timeline:
 
     def has_elr(self, since_us: int, until_us: int) -> bool:
         """Whether eligible leader replicas (KIP-966) were enabled throughout a period."""
-        first = bisect_right(self._elr, since_us, key=lambda change: change.time_us) - 1
-        return all(change.is_enabled for change in self._elr[first:] if change.time_us <= until_us)
+        first = bisect_right(self._elr_changes, since_us, key=lambda change: change.time_us) - 1
+        return all(change.is_enabled for change in self._elr_changes[first:] if change.time_us <= until_us)
 
     def unrepaired(self, log: PartitionLog, time_us: int) -> list[DiskEvent]:
         """Return the disk faults of a partition's replicas that replication had not repaired by a time.
@@ -345,10 +350,14 @@ class Timeline:
         """Count the replicas that some faults affected, and the controllers that were damaged by a time."""
         damaged = {fault.node for fault in faults if fault.is_damage}
         voters = {fault.node for fault in self.damaged_voters(time_us)}
-        return DiskFault(len({fault.node for fault in faults} - damaged), len(damaged), len(voters))
+        lost_unsynced_data = {fault.node for fault in faults} - damaged
+        return DiskFault(power_losses=len(lost_unsynced_data), damaged_disks=len(damaged), damaged_voters=len(voters))
 
     def _is_repaired(self, log: PartitionLog, fault: DiskEvent, time_us: int) -> bool:
-        """Whether a node restarted after a disk fault, and became the leader or rejoined the ISR before a time."""
+        """Whether a node restarted after a disk fault, and became the leader or rejoined the ISR before a time.
+
+        Latent damage is never repaired, because it can surface after the node has caught up.
+        """
         started_us = next((at for at in self._starts_us.get(fault.node, ()) if at >= fault.time_us), None)
         if fault.is_latent or started_us is None:
             return False
@@ -364,10 +373,10 @@ class Timeline:
                 return True
         return False
 
-    def _log(self, topic: str, partition: int, node: str) -> PartitionLog:
-        """Return the log that a node's event is about.
+    def _log_of_event(self, topic: str, partition: int, node: str) -> PartitionLog:
+        """Return the log that a node's event is about, and create it if it is new.
 
-        One that has not learned of a topic's deletion means the old log.
+        A node that has not learned of a topic's deletion still refers to the deleted log.
         """
         key = TopicPartition(topic, partition)
         logs = self.logs.setdefault(key, [])
@@ -378,24 +387,30 @@ class Timeline:
         return logs[-1]
 
     def _on_metadata(self, traced: Traced, event: PartitionMetadataApplied) -> None:
-        if self.model.metadata(TopicPartition(event.topic, event.partition)) is event:
-            log = self._log(event.topic, event.partition, traced.node)
+        """Record a version of a partition's metadata once, although every node reports that it has applied it."""
+        is_newest = self.model.metadata(TopicPartition(event.topic, event.partition)) is event
+        if is_newest:
+            log = self._log_of_event(event.topic, event.partition, traced.node)
             log.versions.append(MetadataVersion(traced.time_us, traced.node, event))
 
     def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
         if event.role == "leader":
-            self._begin(traced, event, event.log_end_offset)
+            self._add_leadership(traced, event, event.log_end_offset)
 
-    def _begin(self, traced: Traced, event: PartitionRoleChanged | BatchAppended, end: int) -> Leadership:
-        """Add a leadership whose inherited log ends at `end`. Its node's deletions now apply, and no others."""
-        log = self._log(event.topic, event.partition, traced.node)
+    def _add_leadership(self, traced: Traced, event: PartitionRoleChanged | BatchAppended, end: int) -> Leadership:
+        """Add a leadership whose inherited log ends at `end`.
+
+        Clients now see this node's log. What it deleted as a follower is gone for them, and what only earlier leaders
+        deleted is back.
+        """
+        log = self._log_of_event(event.topic, event.partition, traced.node)
         replica = None if log.removal else self.model.replica(traced.node, log.key)
         inherited = EpochRuns(end) if replica is None else replica.log.copy()
         inherited.truncate(end)
         leadership = Leadership(traced.node, event.leader_epoch, traced.time_us, inherited)
-        deletion = self._deleted_by_follower.pop((log, traced.node), None)
-        if deletion is not None and deletion.below > log.start_offset:
-            log.deletions.append(deletion)
+        deleted_as_follower = self._deleted_by_follower.pop((log, traced.node), None)
+        if deleted_as_follower is not None and deleted_as_follower.below > log.start_offset:
+            log.deletions.append(deleted_as_follower)
         insort(log.leaders, leadership, key=lambda leader: leader.epoch)
         if isinstance(event, PartitionRoleChanged) and leadership is log.leaders[-1]:
             start = event.log_start_offset
@@ -406,7 +421,7 @@ class Timeline:
     def _on_append(self, traced: Traced, event: BatchAppended) -> None:
         _, leadership = self._leading.get((traced.node, event.topic, event.partition), (None, None))
         if leadership is None or leadership.epoch != event.leader_epoch:  # tracing began after the election
-            leadership = self._begin(traced, event, event.base_offset)
+            leadership = self._add_leadership(traced, event, event.base_offset)
         leadership.end = event.last_offset + 1
         leadership.batch_ends.append(leadership.end)
         leadership.batch_times_us.append(traced.time_us)
@@ -417,10 +432,11 @@ class Timeline:
             leadership.high_watermark = event.high_watermark
 
     def _on_log_start(self, traced: Traced, event: LogStartMoved) -> None:
+        """Record that a node deleted the records below its new log start offset."""
         if event.reason != "leader":  # a follower that adopts its leader's start offset deletes nothing new
             deletion = Deletion(traced.time_us, traced.node, event.log_start_offset, event.reason)
-            log = self._log(event.topic, event.partition, traced.node)
-            if event.role == "follower":  # clients can read the records until it leads
+            log = self._log_of_event(event.topic, event.partition, traced.node)
+            if event.role == "follower":  # clients can still read the records, until this node becomes the leader
                 self._deleted_by_follower[log, traced.node] = deletion
             else:
                 log.deletions.append(deletion)
@@ -428,25 +444,36 @@ class Timeline:
     def _on_compaction(self, traced: Traced, event: CompactionBegan) -> None:
         settings = self.configs.during(event.topic, traced.node, traced.time_us, traced.time_us)
         if any(setting.is_compacted for setting in settings):
-            log = self._log(event.topic, event.partition, traced.node)
+            log = self._log_of_event(event.topic, event.partition, traced.node)
             log.compacted_below = max(log.compacted_below, event.end_offset)
 
     def _on_keyless(self, traced: Traced, event: KeylessRecordsCompacted) -> None:
+        """Record the offsets of the records that compaction removed because they had no key."""
         deletion = Deletion(traced.time_us, traced.node, event.offsets[-1] + 1, "keyless")
-        self._log(event.topic, event.partition, traced.node).keyless |= dict.fromkeys(event.offsets, deletion)
+        self._log_of_event(event.topic, event.partition, traced.node).keyless |= dict.fromkeys(event.offsets, deletion)
 
     def _on_topic_deleted(self, traced: Traced, event: TopicDeleted) -> None:
+        """Mark the logs of a deleted topic as removed, unless the topic already exists again.
+
+        Every node reports the deletion, so a late report may arrive after the topic was created again.
+        """
         for key, logs in self.logs.items():
             if key.topic == event.topic and logs[-1].removal is None and self.model.metadata(key) is None:
-                logs[-1].removal = Deletion(traced.time_us, traced.node, 2**63, "topic-deleted")
+                logs[-1].removal = Deletion(
+                    traced.time_us, traced.node, below=_ABOVE_ALL_OFFSETS, reason="topic-deleted"
+                )
 
     def _on_election_request(self, traced: Traced, event: ElectionRequested) -> None:
         if event.unclean:
             self.unclean_requests.append((traced.time_us, event))
 
     def _on_feature(self, traced: Traced, event: FeatureApplied) -> None:
-        if event.name == "eligible.leader.replicas.version" and event.metadata_offset > self._elr[-1].metadata_offset:
-            self._elr.append(_ElrChange(traced.time_us, event.metadata_offset, event.level > 0))
+        """Record that eligible leader replicas were turned on or off, when the first node applies that change."""
+        if (
+            event.name == "eligible.leader.replicas.version"
+            and event.metadata_offset > self._elr_changes[-1].metadata_offset
+        ):
+            self._elr_changes.append(_ElrChange(traced.time_us, event.metadata_offset, event.level > 0))
 
     def _on_node_started(self, traced: Traced, event: NodeStarted) -> None:
         self._starts_us.setdefault(traced.node, []).append(traced.time_us)
@@ -456,6 +483,7 @@ class Timeline:
             self.disk_events.append(DiskEvent(traced.time_us, event.target, "power-off", is_damage=False))
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
+        """Record the injected faults that may have cost a node stored data, and each node's first clock fault."""
         kind = kind_of(event.action)
         for node in event.targets:
             if kind.damages_disk or kind.loses_unsynced:

@@ -40,8 +40,8 @@ class LedgerTransactions:
     def __init__(self, timeline: Timeline) -> None:
         self._timeline = timeline
         self._markers: defaultdict[tuple[PartitionLog, int], list[Marker]] = defaultdict(list)
-        self._decided: Counter[int] = Counter()
-        """By producer ID: the number of transactions that have ended, or that a coordinator has begun to end."""
+        self._current_number: Counter[int] = Counter()
+        """By producer ID: the number of its current transaction. Earlier ones have ended, or are being ended."""
         self._prepared: dict[tuple[int, int], bool] = {}
         """By producer ID and transaction number: whether the coordinator began to commit it, or else to abort it."""
         self._commit_epochs: dict[tuple[int, int], int] = {}
@@ -60,29 +60,34 @@ class LedgerTransactions:
 
     def number(self, producer_id: int) -> int:
         """Return the number of a producer's current transaction."""
-        return self._decided[producer_id]
+        return self._current_number[producer_id]
 
     def has_restarted_since(self, batch: LedgerBatch) -> bool:
         """Whether a batch's transactional ID has been initialized again."""
         return any(at > batch.appended_us for at in self._initialized_us.get(batch.event.transactional_id, ()))
 
     def decision(self, batch: LedgerBatch) -> bool | None:
-        """Whether the coordinator committed a batch's transaction; None while it is open, True without one."""
+        """Return whether the coordinator committed a batch's transaction, or None while that is open.
+
+        A batch outside a transaction counts as committed. This is the outcome for the producer. After a data loss, it
+        can differ from what consumers get, which `is_visible` tells.
+        """
         if not batch.event.transactional_id or self._is_unwritten_commit(batch):
             return True
-        marker, prepared_commit = self.marker(batch), self._prepared_as(batch)
+        marker, prepared_commit = self.marker(batch), self._prepared_commit(batch)
         was_producer_told = (batch.event.producer_id, batch.transaction) in self._confirmed
         if was_producer_told and (not batch.survives or (prepared_commit and marker is not None)):
             return prepared_commit  # the next marker may belong to a later transaction
-        if not batch.survives and self._was_given_up(batch, marker):
+        if not batch.survives and self._was_aborted_without_marker(batch, marker):
             return False
         if marker is None:
             return None
         # An operator can abort a transaction in one partition. Its producer is not told, and may still commit it.
+        # Such a marker `is_replayed`: it was written while the coordinator had not begun to end the transaction.
         is_committed_later = marker.is_replayed and prepared_commit is True
         return marker.event.is_commit or is_committed_later or self.missed_commit_marker(batch)
 
-    def _was_given_up(self, batch: LedgerBatch, marker: Marker | None) -> bool:
+    def _was_aborted_without_marker(self, batch: LedgerBatch, marker: Marker | None) -> bool:
         """Whether the transaction of a batch that left the log was aborted without a marker in its partition.
 
         A coordinator that lost the transaction writes no marker for it. Its producer ends it by starting over.
@@ -91,7 +96,7 @@ class LedgerTransactions:
         index = bisect_right(restarts_us, batch.appended_us)
         has_restarted = index < len(restarts_us)
         if marker is None:
-            return has_restarted or self._prepared_as(batch) is False
+            return has_restarted or self._prepared_commit(batch) is False  # the coordinator began to abort it
         return has_restarted and restarts_us[index] < marker.time_us
 
     def missed_commit_marker(self, batch: LedgerBatch) -> bool:
@@ -107,16 +112,17 @@ class LedgerTransactions:
         return was_committed and marker is not None and marker.event.producer_epoch > commit_epoch
 
     def _is_unwritten_commit(self, batch: LedgerBatch) -> bool:
+        """Whether a coordinator confirmed the commit of a batch's transaction without writing any marker."""
         return (batch.event.producer_id, batch.transaction) in self._unwritten_commits
 
     def is_undecided(self, batch: LedgerBatch) -> bool:
         """Whether a batch is in a transaction that no coordinator has begun to commit or abort."""
-        return self.decision(batch) is None and self._prepared_as(batch) is None
+        return self.decision(batch) is None and self._prepared_commit(batch) is None
 
-    def _prepared_as(self, batch: LedgerBatch) -> bool | None:
-        """Whether the coordinator began to commit a batch's transaction, or else to abort it.
+    def _prepared_commit(self, batch: LedgerBatch) -> bool | None:
+        """Return True if a batch's transaction reached PrepareCommit, False for PrepareAbort, and otherwise None.
 
-        None if it did neither.
+        An end that the coordinator confirmed without passing through those states counts too.
         """
         return self._prepared.get((batch.event.producer_id, batch.transaction))
 
@@ -125,7 +131,8 @@ class LedgerTransactions:
 
         `is_final`: the clients have stopped, so that an open transaction can no longer commit.
         """
-        if self.is_visible(batch) is not False:
+        may_be_consumed = self.is_visible(batch) is not False  # None: it is in the log, and has no marker yet
+        if may_be_consumed:
             return None
         if self.decision(batch) is False:
             return "aborted"
@@ -135,10 +142,15 @@ class LedgerTransactions:
 
     def has_lost_marker(self, batch: LedgerBatch) -> bool:
         """Whether a batch is in the log without the marker that committed it. After healing, none is written again."""
-        return self.is_visible(batch) is None and bool(self.decision(batch))
+        is_stored_without_marker = self.is_visible(batch) is None
+        return is_stored_without_marker and bool(self.decision(batch))
 
     def marker(self, batch: LedgerBatch) -> Marker | None:
-        """Return the first marker that any leader wrote for a batch's producer after the batch."""
+        """Return the first marker that any leader wrote for a batch's producer after the batch.
+
+        For a batch that has left the log, replayed markers are skipped. They repeat the end of an earlier transaction,
+        or come from an operator, and so do not tell how the coordinator ended this one.
+        """
         markers = self._markers[batch.log, batch.event.producer_id]
         index = bisect_left(markers, batch.appended_us, key=_time_us)
         while index < len(markers) and markers[index].is_replayed and not batch.survives:
@@ -181,6 +193,7 @@ class LedgerTransactions:
         self._markers = defaultdict(list, {key: sorted(own, key=_time_us) for key, own in needed.items()})
 
     def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
+        """Record a marker. It is a replay if no coordinator has begun to end its producer's ongoing transaction."""
         if leading := self._timeline.leading(traced.node, event.topic, event.partition):
             log, leader = leading
             marker = Marker(traced.time_us, leader, event, is_replayed=event.producer_id in self._ongoing)
@@ -189,15 +202,15 @@ class LedgerTransactions:
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
         """Follow a coordinator's state of a transaction. A decision or a new producer begins the next number."""
         if event.state == "PrepareCommit":
-            self._commit_epochs[event.producer_id, self._decided[event.producer_id]] = event.producer_epoch
+            self._commit_epochs[event.producer_id, self._current_number[event.producer_id]] = event.producer_epoch
         if event.state in ("PrepareCommit", "PrepareAbort"):
             self._decide(event.producer_id, is_commit=event.state == "PrepareCommit")
         elif event.state == "Ongoing":
             self._ongoing.add(event.producer_id)
-        elif event.state == "Empty":
+        elif event.state == "Empty":  # a producer has initialized this transactional ID
             self._initialized_us[event.transactional_id].append(traced.time_us)
             # Earlier writes belong to no later transaction, even if the coordinator has lost or never had theirs.
-            self._decided[event.producer_id] += 1
+            self._current_number[event.producer_id] += 1
             self._ongoing.discard(event.producer_id)
 
     def _on_transaction_acknowledged(self, traced: Traced, event: TransactionAcknowledged) -> None:
@@ -209,15 +222,16 @@ class LedgerTransactions:
         coordinator = self._timeline.model.leader(partition_key(TRANSACTION_TOPIC, event.state_partition))
         if event.producer_id in self._ongoing and traced.node == coordinator:
             if event.is_commit:
-                self._unwritten_commits.add((event.producer_id, self._decided[event.producer_id]))
+                self._unwritten_commits.add((event.producer_id, self._current_number[event.producer_id]))
             self._decide(event.producer_id, is_commit=event.is_commit)
-        latest = event.producer_id, self._decided[event.producer_id] - 1
+        latest = event.producer_id, self._current_number[event.producer_id] - 1
         if self._prepared.get(latest) is event.is_commit:
             self._confirmed.add(latest)
 
     def _decide(self, producer_id: int, *, is_commit: bool) -> None:
-        self._prepared[producer_id, self._decided[producer_id]] = is_commit
-        self._decided[producer_id] += 1
+        """Record whether a producer's current transaction commits or aborts, and begin its next one."""
+        self._prepared[producer_id, self._current_number[producer_id]] = is_commit
+        self._current_number[producer_id] += 1
         self._ongoing.discard(producer_id)
 
 
@@ -225,5 +239,9 @@ _time_us = attrgetter("time_us")
 
 
 def is_carried_over(aborted: Counter[Any], committed: Counter[Any]) -> bool:
-    """Whether output that also covers new input has each aborted record. Records that are alike prove nothing."""
+    """Whether a later commit repeats all the output of an aborted transaction, along with new output.
+
+    Both arguments count records by content. If the commit has equal records, different input can evidently produce the
+    same output, so a match proves nothing.
+    """
     return aborted < committed and all(count == 1 for count in committed.values())

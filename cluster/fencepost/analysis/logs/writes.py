@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from fencepost.analysis.cluster.built_in import is_users_write
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.cluster.retries import RETRYABLE_BATCHES_MAX
-from fencepost.analysis.logs.attempts import Attempts, is_superseded, unanswered
+from fencepost.analysis.logs.attempts import Attempts, attempts_without_response, is_superseded
 from fencepost.analysis.logs.batch import Attempt, LedgerBatch, Rejection
 from fencepost.analysis.logs.connections import Connections
 from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
@@ -57,9 +57,9 @@ class Writes:
         self.rejections: list[Rejection] = []
         self.unmatched: list[tuple[int, ProduceCompleted]] = []
         """Acknowledgements whose append is not in the trace."""
-        self._by_leader: defaultdict[Leadership, list[LedgerBatch]] = defaultdict(list)
+        self._batches_by_leader: defaultdict[Leadership, list[LedgerBatch]] = defaultdict(list)
         self._attempts = Attempts(keeps_details=keeps_details)
-        self._plain: defaultdict[Leadership, Ranges] = defaultdict(Ranges)
+        self._non_transactional: defaultdict[Leadership, Ranges] = defaultdict(Ranges)
         self._transactional: defaultdict[Leadership, list[LedgerBatch]] = defaultdict(list)
         self.on_acknowledgement: Callable[[LedgerBatch], None] = lambda _: None
         """Called when a batch is first acknowledged, and when that turns out not to have reached its client."""
@@ -84,7 +84,7 @@ class Writes:
 
     def appended_by(self, leader: Leadership, offset: int) -> LedgerBatch | None:
         """Return the batch in which a leader appended an offset."""
-        batches = self._by_leader[leader]
+        batches = self._batches_by_leader[leader]
         count = bisect_right(batches, offset, key=_base_offset)
         return batches[count - 1] if count and offset in batches[count - 1].offsets else None
 
@@ -94,10 +94,10 @@ class Writes:
         first = bisect_right(batches, offsets.start, key=lambda batch: batch.offsets.stop)
         end = bisect_left(batches, offsets.stop, key=lambda batch: batch.offsets.start)
         committed = Ranges(*(batch.offsets for batch in batches[first:end] if self._transactions.is_visible(batch)))
-        plain = self._plain[leader].within(offsets.start, offsets.stop) & log.surviving(leader)
-        if log.removal is not None:  # the rest can no longer be committed
-            plain = plain.below(max(holder.high_watermark for holder in log.leaders))
-        return plain | committed.within(offsets.start, offsets.stop)
+        non_transactional = self._non_transactional[leader].within(offsets.start, offsets.stop) & log.surviving(leader)
+        if log.removal is not None:  # the topic was deleted, so the high watermark will never pass the rest
+            non_transactional = non_transactional.below(max(holder.high_watermark for holder in log.leaders))
+        return non_transactional | committed.within(offsets.start, offsets.stop)
 
     def transactional(self, leader: Leadership) -> list[LedgerBatch]:
         """Return the batches that a leader appended in transactions."""
@@ -128,21 +128,24 @@ class Writes:
             batch
             for log in logs
             for leader in log.leaders
-            for batch in self._by_leader[leader][-RETRYABLE_BATCHES_MAX:]
+            for batch in self._batches_by_leader[leader][-RETRYABLE_BATCHES_MAX:]
         )
         return (batch for batch in latest if batch.acknowledged_us is not None and not batch.is_confirmed)
 
     def compact(self, kept: Iterable[LedgerBatch]) -> None:
-        """Release what is known only about other batches than `kept` and the recent ones. Reads need all of them."""
+        """Release what is known about old batches, except for those in `kept` and those that await a response.
+
+        The batches of each log's last two leaders stay too. Reads cannot be analyzed without the released ones.
+        """
         recent = {leader for logs in self._timeline.logs.values() for leader in logs[-1].leaders[-2:]}
-        for leader in self._by_leader.keys() - recent:
-            self._by_leader[leader] = [batch for batch in self._by_leader[leader] if batch.is_pending]
-        batches = [*kept, *(batch for batches in self._by_leader.values() for batch in batches)]
+        for leader in self._batches_by_leader.keys() - recent:
+            self._batches_by_leader[leader] = [batch for batch in self._batches_by_leader[leader] if batch.is_pending]
+        batches = [*kept, *(batch for batches in self._batches_by_leader.values() for batch in batches)]
         self._transactions.compact(batches)
         for log, retried in self.retried.items():
             self.retried[log] = dict.fromkeys(list(retried)[-_RETRIES_KEPT:])
         self._transactional.clear()
-        self._plain.clear()
+        self._non_transactional.clear()
         self._connections.compact()
         self._attempts.compact()
 
@@ -158,19 +161,19 @@ class Writes:
         connection = self._connections.get(traced.node, event.connection, event.client)
         batch = LedgerBatch(event, traced.time_us, *leading, connection, self._transactions.number(event.producer_id))
         self.is_traced, self.latest = True, batch
-        own = self._by_leader[batch.leader]
-        own.append(batch)
+        leaders_batches = self._batches_by_leader[batch.leader]
+        leaders_batches.append(batch)
         if self._keeps_details:
             self.batches.append(batch)
-        elif len(own) % (4 * RETRYABLE_BATCHES_MAX) == 0:
-            self._trim(own)
+        elif len(leaders_batches) % (4 * RETRYABLE_BATCHES_MAX) == 0:  # now and then, to bound the memory
+            self._trim(leaders_batches)
         self._link_retry(batch)
-        if self.is_observed(event.client, event.topic):
+        if self.is_observed(event.client, event.topic):  # a user's client: built-in workloads never resend
             self._attempts.link_resend(batch)
         if event.transactional_id:
             self._transactional[batch.leader].append(batch)
-        elif event.client != PROBE:
-            self._plain[batch.leader].add(event.base_offset, event.base_offset + event.count)
+        elif event.client != PROBE:  # consumers are not expected to get the records of Fencepost's own probe
+            self._non_transactional[batch.leader].add(event.base_offset, event.base_offset + event.count)
 
     def _trim(self, batches: list[LedgerBatch]) -> None:
         """Keep a leader's first batches, which may be retries, and those that may still get a response or a retry."""
@@ -183,12 +186,12 @@ class Writes:
         A client that retries a former leader's batch did not get that leader's response.
         """
         self._attempts.link_retry(attempt)
-        if not attempt.attempts:
+        if not attempt.attempts:  # it is no retry
             return
         for linked in attempt.attempts:
             if isinstance(linked, LedgerBatch):
                 self.retried[linked.log][linked] = None
-        for earlier in unanswered(attempt):
+        for earlier in attempts_without_response(attempt):
             if earlier.acknowledged_us is not None and not earlier.survives:
                 self.withdraw(earlier)
 
@@ -209,17 +212,19 @@ class Writes:
             batch.is_failed |= event.acks != 0 and not event.duplicate
             return
         if event.duplicate and self._is_mistaken_for_retry(batch, event):
-            self._discard(traced, event, batch)
+            self._add_discarded_batch(traced, event, batch)
             return
         if event.duplicate:
             batch.deduplicated_us = traced.time_us
         batch.responded_us = traced.time_us
         if self.awaits_confirmation and self.awaits_confirmation(batch, event.client):
-            return
-        is_merged = not (self._keeps_details or event.duplicate or _is_whole(batch, event))
+            return  # the producer's history will show whether this response arrived
+        # Without details, the trace may merge several appends or responses into one event.
+        is_merged = not (self._keeps_details or event.duplicate or _has_same_offsets(batch, event))
         if is_merged:
             self._acknowledge_merged(traced, event, batch)
         elif batch.acknowledged_us is None and (event.duplicate or not is_superseded(batch)):
+            # A superseded batch was retried at a later leader, so its client no longer waits for this response.
             batch.acknowledged_us = traced.time_us
             self.on_acknowledgement(batch)
 
@@ -258,10 +263,11 @@ class Writes:
         """Whether a new producer reused a batch's sequence, because a coordinator that lost state repeated an epoch."""
         return event.checksum != original.event.checksum and self._transactions.has_restarted_since(original)
 
-    def _discard(self, traced: Traced, event: ProduceCompleted, original: LedgerBatch) -> None:
+    def _add_discarded_batch(self, traced: Traced, event: ProduceCompleted, original: LedgerBatch) -> None:
         """Add a new batch that a leader acknowledged without appending it, mistaking it for a retry of `original`."""
         if any(batch.event.checksum == event.checksum and batch.log is original.log for batch in self.discarded):
             return  # its own retry
+        # The trace has none of its records. A `first_record` of -1 means that the CRC of the first is unknown.
         sent = replace(original.event, client=event.client, checksum=event.checksum, key="", value="", first_record=-1)
         connection = self._connections.get(traced.node, event.connection, event.client)
         transaction, now_us = self._transactions.number(event.producer_id), traced.time_us
@@ -276,5 +282,5 @@ class Writes:
         self.on_acknowledgement(batch)
 
 
-def _is_whole(batch: LedgerBatch, response: ProduceCompleted) -> bool:
+def _has_same_offsets(batch: LedgerBatch, response: ProduceCompleted) -> bool:
     return (response.base_offset, response.count) == (batch.event.base_offset, batch.event.count)
