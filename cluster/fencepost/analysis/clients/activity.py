@@ -51,9 +51,10 @@ class Clients:
         yield from (client for client in self.histories.instances.values() if name in client.names)
 
     def errors(self) -> Iterator[Send]:
-        """Yield the sends that ended with an error. The end of the run is none, nor is an abort on purpose."""
+        """Yield the sends that ended with an error, except those that the run's end or a deliberate abort ended."""
         return (send for send in self.failures if not (send.is_cut_off or send.is_aborted_on_purpose))
 
     def _keep_failure(self, send: Send) -> None:
+        """Keep a record that its own producer reports as not acknowledged. A call without a record has the count 0."""
         if send.outcome != "acknowledged" and send.count and send.producer.source != "brokers":
             self.failures.append(send)

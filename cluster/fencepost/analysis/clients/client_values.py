@@ -43,7 +43,8 @@ def total(state: ClusterState, counter: str) -> int:
     workloads = (report for report in state.workloads.values() if not report.fills_topics)
     observed = (seen for name, seen in state.observed.items() if not (seen.is_verifier or state.reports_itself(name)))
     counted: int = sum(getattr(client, counter) for client in (*workloads, *observed))
-    # Brokers may have counted the same failures under a client ID, so they cannot be added.
+    # These are the failures of recorded producers whose client ID is not known yet. Brokers may have counted the same
+    # failures under that ID, so they cannot be added.
     unidentified = sum(errors["failed"] for errors in state.unidentified_errors.values()) if counter == "failed" else 0
     return max(counted, unidentified)
 
@@ -96,7 +97,10 @@ def errors(state: ClusterState, name: str, wanted: Collection[str]) -> int | Non
     """Count the error responses to a client that match all API and error names in `wanted`."""
     clients = _observed(state, name)
     counts = (
-        number for client in clients for key, number in client.errors.items() if all(word in key for word in wanted)
+        number
+        for client in clients
+        for api_and_error, number in client.errors.items()
+        if all(word in api_and_error for word in wanted)
     )
     return sum(counts) if clients else None
 

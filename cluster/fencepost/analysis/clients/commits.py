@@ -40,8 +40,8 @@ class GroupCursors:
         self.cursors: defaultdict[TopicPartition, dict[str, ReadCursor]] = defaultdict(dict)
         """By partition and group."""
         self.members = Members(timeline, connections, self.cursor)
-        self._by_producer: defaultdict[int, dict[tuple[str, str, int], None]] = defaultdict(dict)
-        self._committing: defaultdict[str, dict[ReadCursor, None]] = defaultdict(dict)
+        self._offsets_sent_by_producer: defaultdict[int, dict[tuple[str, str, int], None]] = defaultdict(dict)
+        self._cursors_with_commits: defaultdict[str, dict[ReadCursor, None]] = defaultdict(dict)
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             **self.members.handlers,
             TxnOffsetCommitted.kind: self._on_offset_added,
@@ -72,14 +72,14 @@ class GroupCursors:
         """Attribute a group's latest commit to an operator, and add that commit if the coordinator did not trace it."""
         cursor = self.cursor(event.group, event.topic, event.partition)
         if cursor.commits.latest is None or cursor.commits.latest.offset != event.offset:
-            self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
+            self._commit(cursor, LedgerCommit(event.offset, traced.time_us, client=""))
         assert cursor.commits.latest is not None
         cursor.commits.latest.is_by_operator = True
 
     def _commit(self, cursor: ReadCursor, commit: LedgerCommit) -> None:
         """Record a committed offset. One that an operator wrote also moves the group's position."""
         cursor.commits.latest, cursor.commits.removal, cursor.commits.loaded = commit, None, None
-        self._committing[cursor.group][cursor] = None
+        self._cursors_with_commits[cursor.group][cursor] = None
         if self._keeps_details:
             cursor.commits.since_mark.append(commit)
         log = self._log(cursor.key)
@@ -89,17 +89,26 @@ class GroupCursors:
         if commit.is_by_operator:
             previous = cursor.position
             cursor.set_position(
-                PositionChange("operator-reset", commit.time_us, "", previous, commit.offset, None, commit.time_us), log
+                PositionChange(
+                    "operator-reset",
+                    commit.time_us,
+                    client="",
+                    previous=previous,
+                    offset=commit.offset,
+                    cause_us=commit.time_us,
+                ),
+                log,
             )
 
     def _on_offset_added(self, traced: Traced, event: TxnOffsetCommitted) -> None:
-        self._by_producer[event.producer_id][event.group, event.topic, event.partition] = None
+        self._offsets_sent_by_producer[event.producer_id][event.group, event.topic, event.partition] = None
 
     def _on_offset_resolved(self, traced: Traced, event: TxnOffsetResolved) -> None:
+        """Record an offset that was sent with a transaction, once that transaction has committed."""
         if event.is_commit:
             cursor = self.cursor(event.group, event.topic, event.partition)
             cursor.commits.has_transactional = cursor.is_active = True
-            self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
+            self._commit(cursor, LedgerCommit(event.offset, traced.time_us, client=""))
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
         """Note an abort in each cursor that has received uncommitted records, because it may undo the work on them."""
@@ -107,13 +116,15 @@ class GroupCursors:
             return
         for cursors in self.cursors.values():
             for cursor in cursors.values():
-                offset = (cursor.start or 0) if cursor.commits.latest is None else cursor.commits.latest.offset
-                if cursor.latest_delivery(offset) is not None:
-                    cursor.commits.aborts.append(Abort(event.producer_id, offset, traced.time_us))
+                first_uncommitted = (
+                    (cursor.start or 0) if cursor.commits.latest is None else cursor.commits.latest.offset
+                )
+                if cursor.latest_delivery(first_uncommitted) is not None:
+                    cursor.commits.aborts.append(Abort(event.producer_id, first_uncommitted, traced.time_us))
 
     def commits_with(self, producer_id: int, cursor: ReadCursor) -> bool:
         """Whether a producer has sent a cursor's offsets with its transactions."""
-        return (cursor.group, *cursor.key) in self._by_producer[producer_id]
+        return (cursor.group, *cursor.key) in self._offsets_sent_by_producer[producer_id]
 
     def _on_removed(self, traced: Traced, event: OffsetRemoved) -> None:
         cursor = self.cursor(event.group, event.topic, event.partition)
@@ -128,13 +139,13 @@ class GroupCursors:
 
     def _on_coordinator_loaded(self, traced: Traced, event: CoordinatorLoaded) -> None:
         """Assume that a new coordinator has none of its groups' offsets, until it reports each one as loaded."""
-        if event.topic != "__consumer_offsets" or not self._committing:
+        if event.topic != "__consumer_offsets" or not self._cursors_with_commits:
             return
         partitions = sum(key.topic == event.topic for key in self._timeline.logs)
-        for group, cursors in self._committing.items():
+        for group, cursors in self._cursors_with_commits.items():
             if partitions and key_hash(group) % partitions == event.partition:
                 for cursor in cursors:
-                    cursor.commits.loaded = -1
+                    cursor.commits.loaded = -1  # no offset
 
     def _on_offset_loaded(self, traced: Traced, event: OffsetLoaded) -> None:
         if cursor := self.cursors[partition_key(event.topic, event.partition)].get(event.group):

@@ -25,29 +25,35 @@ class Confirmations:
         self._histories = clients.histories
         self._writes = writes
         self._transactions = transactions
-        self._unfinished: dict[LedgerBatch, None] = {}
+        self._awaiting_outcome: dict[LedgerBatch, None] = {}
         """The batches of the transactions whose caller has not learned their outcome."""
-        self._confirming: dict[str, set[str]] = {}
+        self._client_ids_by_host: dict[str, set[str]] = {}
         """By simulated machine: the client IDs of the producers that confirm their batches. Empty stands for any."""
         self.handlers: Handlers = {TransactionFinished.kind: self._on_finished, PhaseBegan.kind: self._on_phase}
         clients.on.opened.append(self._on_opened)
         clients.histories.match_batch = self._match_batch
 
     def _on_opened(self, client: Client) -> None:
+        """Make the batches of a simulated producer with a history wait until that history confirms them."""
         if client.host and client.role == "producer":
-            self._confirming.setdefault(client.host, set()).add(client.stated_id)
+            self._client_ids_by_host.setdefault(client.host, set()).add(client.stated_id)
             self._writes.awaits_confirmation = self._awaits_confirmation
 
     def _awaits_confirmation(self, batch: LedgerBatch, client_id: str) -> bool:
         """Whether a batch is from a simulated producer with a history, which is trusted over the broker's response."""
-        client_ids = self._confirming.get(batch.host, ())
-        return client_id in client_ids or "" in client_ids
+        client_ids = self._client_ids_by_host.get(batch.host, ())
+        return client_id in client_ids or "" in client_ids  # a history that states no client ID may have any
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        """At the end of a run, withdraw the batches of lost commits whose caller never learned the outcome.
+
+        Such a transaction was committed, but consumers cannot read its batches. That is no loss of acknowledged
+        records, because a commit that never returned has promised nothing.
+        """
         if event.phase == "test":
-            self._unfinished = {}
-        elif event.phase == "read-back":  # a commit that never returned has promised nothing
-            for batch in self._unfinished:
+            self._awaiting_outcome = {}
+        elif event.phase == "read-back":
+            for batch in self._awaiting_outcome:
                 if self._transactions.decision(batch) and not self._transactions.is_visible(batch):
                     self._writes.withdraw(batch)
 
@@ -55,7 +61,7 @@ class Confirmations:
         """Stop tracking the batches of a transaction once its caller knows the outcome."""
         if event.outcome != "unknown" and (producer := self._histories.instances.get(traced.node)):
             while producer.transaction:
-                self._unfinished.pop(producer.transaction.popitem()[0], None)
+                self._awaiting_outcome.pop(producer.transaction.popitem()[0], None)
 
     def _match_batch(self, send: Send) -> None:
         """Confirm the batch of a send that succeeded, or withdraw the acknowledgement of one that failed."""
@@ -65,7 +71,7 @@ class Confirmations:
             send.batch, send.producer.client_id = batch, batch.event.client
             self._writes.confirm(batch, send.ended_us)
             if batch.event.transactional_id:
-                send.producer.transaction[batch] = self._unfinished[batch] = None
+                send.producer.transaction[batch] = self._awaiting_outcome[batch] = None
 
     def _acknowledged_batch(self, send: Send) -> LedgerBatch | None:
         """Return the batch at a send's offset for which a broker responded last. Offsets are reused."""
@@ -76,6 +82,7 @@ class Confirmations:
         )
         at_offset = (*self._writes.at(send.partition, send.offset), *discarded)
         own = [batch for batch in at_offset if batch.responded_us >= 0 and send.producer.may_own(batch.connection)]
+        # Prefer a batch that begins with this record. `first_record` is a CRC, or -1 in a compressed batch.
         with_checksum = [batch for batch in own if 0 <= batch.event.first_record == crc_of(send.checksum)]
         return max(with_checksum or own, key=lambda batch: batch.responded_us, default=None)
 
@@ -85,6 +92,7 @@ class Confirmations:
         if producer.is_simulated or send.outcome != "unknown" or send.checksum < 0:
             return
         for batch in self._writes.unconfirmed(send.partition.topic):
+            # The trace has only the CRC of each batch's first record, so only that record can be recognized.
             if batch.event.first_record == crc_of(send.checksum) and producer.client_id in ("", batch.event.client):
                 self._writes.withdraw(batch)
                 return

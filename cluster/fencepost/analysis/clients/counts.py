@@ -22,6 +22,7 @@ class Counts:
         clients.on.delivered.append(self._on_delivered)
 
     def _on_called(self, send: Send) -> None:
+        """Count a record that a built-in workload has sent. Only those sends have a `record`."""
         if send.record is not None:
             report = self._state.client(send.producer.name)
             report.sent += 1
@@ -30,19 +31,25 @@ class Counts:
             report.fills_topics = self._state.phase == "start"
 
     def _on_ended(self, send: Send) -> None:
+        """Count the outcome and the latency of a send that a workload or a history reports."""
         producer = send.producer
         if producer.source == "workload":
             self._on_workload_send(send)
         elif producer.source == "history":
+            # Errors are kept under the producer's name until its client ID is known, and then move to that ID.
             if producer.client_id and producer.name in self._state.unidentified_errors:
                 self._errors_of(producer).update(self._state.unidentified_errors.pop(producer.name))
             if send.has_failed and send.count:
                 self._errors_of(producer)["failed" if send.is_rejected else send.outcome] += 1
-            if not send.is_abandoned:
+            if not send.is_abandoned:  # otherwise its wait was counted when its client closed or exited
+                # `late_us` is the time for which the outcome was ready before the application polled for it.
                 self._add_latency(producer, send.called_us, send.ended_us - send.late_us)
 
     def _errors_of(self, producer: Client) -> Counter[str]:
-        """A history that states no client ID gets one with its first acknowledgement."""
+        """Return the counts of a producer's failed sends: under its client ID, or its name while that is unknown.
+
+        A history that states no client ID gets one with its first acknowledgement.
+        """
         if producer.client_id:
             return self._state.observed_client(producer.client_id).send_errors
         return self._state.unidentified_errors.setdefault(producer.name, Counter())
@@ -61,10 +68,12 @@ class Counts:
             report.unknown += 1
 
     def _on_withdrawn(self, send: Send) -> None:
+        """Stop counting a failure, because the application repeats the send, as it does after a full queue."""
         errors = self._errors_of(send.producer)
         errors[send.outcome] = max(0, errors[send.outcome] - 1)  # a mark may have reset the count since the failure
 
     def _on_interrupted(self, interruption: Interruption) -> None:
+        """Count how long the pending sends of a client had waited when it closed or exited."""
         if interruption.cause != "paused":
             client = interruption.client
             for send in interruption.sends:
@@ -78,6 +87,7 @@ class Counts:
         timer.at(self._state.now_us).add(max(0, ended_us - called_us))
 
     def _on_delivered(self, delivery: Delivery) -> None:
+        """Advance a built-in consumer's position, and count the record unless it was released or rejected."""
         if delivery.stage != "processed" or delivery.consumer.source != "workload":
             return
         report, position = self._state.client(delivery.consumer.name), delivery.offsets[-1] + 1

@@ -106,7 +106,10 @@ class RecordRange(Struct):
 
     @property
     def follows_rewind(self) -> bool:
-        """Whether the group went back to these records. Otherwise they may be another reader's, with the same ID."""
+        """Whether the group went back to these records. Otherwise they may be another reader's, with the same ID.
+
+        A seek or a repeated fetch by another instance than the last, without a new assignment, may be such a reader.
+        """
         change = self.change
         if change is None or not change.offset <= self.first < change.previous:
             return False
@@ -168,7 +171,7 @@ class Commits(Struct):
     aborts: list[Abort] = field(default_factory=list)
 
     def after_mark(self) -> Commits:
-        """Return what a new test begins with."""
+        """Return what a new test begins with: the committed offset, without the commits that led to it."""
         return Commits(self.latest, self.by_log, self.removal)
 
 
@@ -237,7 +240,10 @@ class ReadCursor(Struct, eq=False):
 
     @property
     def fetched(self) -> Mapping[Leadership, Ranges]:
-        """The deliveries among which a report of processing identifies a record only by its offset."""
+        """The offsets that were fetched from each leader, or nothing if the cursor was built from histories.
+
+        Without histories, a report of processing can be matched to one of these records only by its offset.
+        """
         return {} if self.is_recorded else self.delivered
 
     @property
@@ -263,7 +269,10 @@ class ReadCursor(Struct, eq=False):
         return self.connection is not None and self.connection.is_other_instance(connection)
 
     def mark(self) -> None:
-        """Begin a new test at the current position."""
+        """Begin a new test at the current position or the committed offset, whichever is higher.
+
+        Everything that was fetched and processed before is forgotten. The position is -1 if there is none yet.
+        """
         if self.position >= 0 or self.commits.latest is not None:
             self.start = max(self.position, 0 if self.commits.latest is None else self.commits.latest.offset)
         self.marked_position, self.is_active = self.start, False
@@ -346,7 +355,10 @@ class ReadCursor(Struct, eq=False):
         self.clients |= other.clients
 
     def continue_with(self, other: ReadCursor) -> None:
-        """Add the fetches of a client that has been identified as another consumer of this group."""
+        """Add the fetches of a client that has been identified as another consumer of this group.
+
+        That consumer counts as the successor of the previous one from its first fetch on, and may be on any host.
+        """
         self.changes = sorted((*self.changes, *other.changes), key=lambda change: change.time_us)
         for run in other.deliveries:
             self.deliver(run.appender, run.first, run.end, run.time_us, run.client, committed_only=run.committed_only)

@@ -11,9 +11,9 @@ from fencepost.base.ids import TopicPartition
 def lag(state: ClusterState, name: str) -> int | None:
     """Return the committed records beyond a group's offsets; None before its first commit."""
     group = state.groups.get(name)
-    if group is None or group.committed.keys() <= (earlier := _of_earlier_tests(state, group)):
+    if group is None or group.committed.keys() <= (of_earlier_tests := _of_earlier_tests(state, group)):
         return None
-    return sum(behind for key, behind in state.group_lags(name).items() if key not in earlier)
+    return sum(behind for key, behind in state.group_lags(name).items() if key not in of_earlier_tests)
 
 
 def committed(state: ClusterState, name: str) -> int | None:
@@ -21,14 +21,16 @@ def committed(state: ClusterState, name: str) -> int | None:
     group = state.groups.get(name.removeprefix("group:"))
     if group is None:
         return None
-    earlier = _of_earlier_tests(state, group)
-    return sum(offset for key, offset in group.committed.items() if key not in earlier)
+    of_earlier_tests = _of_earlier_tests(state, group)
+    return sum(offset for key, offset in group.committed.items() if key not in of_earlier_tests)
 
 
 def _of_earlier_tests(state: ClusterState, group: ObservedGroup) -> set[TopicPartition]:
-    """Return the partitions of the topics that the group has not used, and no client has written, since the mark.
+    """Return the partitions in which a group's offsets are left over from earlier tests on the same cluster.
 
-    A test that has neither written a record nor run the group can only mean the earlier ones, as from a fixture.
+    These are in the topics that the group has not used, and no client has written, since this test began.
+    `ends_at_mark` has the ends of the logs at that time. If the test has neither written a record nor run the group, it
+    can only be asking about the earlier offsets, as from a fixture, so none is left out.
     """
     if not group.ends_at_mark:
         return set()

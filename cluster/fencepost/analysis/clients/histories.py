@@ -46,11 +46,11 @@ class Histories:
         self.match_batch: Callable[[Send], None] = lambda send: None
         """Called with each send that has ended, before the subscribers."""
         self._ranks = count()
-        self._rejected: deque[Send] = deque(maxlen=_REPEATABLE_SENDS_MAX)
+        self._recent_failures: deque[Send] = deque(maxlen=_REPEATABLE_SENDS_MAX)
         """The latest sends that never left their client."""
         self._repeated_us: dict[str, int] = {}
         """By instance: when the send was first called that its next one repeats."""
-        self._unlocated: defaultdict[tuple[str, int], dict[Send, None]] = defaultdict(dict)
+        self._without_offset: defaultdict[tuple[str, int], dict[Send, None]] = defaultdict(dict)
         """By topic and checksum: the sends that may be stored at an offset that their producer does not know."""
         self._reporters: dict[tuple[str, str], Client] = {}
         """By group and machine. A report of processing does not say which instance polled the record."""
@@ -73,7 +73,8 @@ class Histories:
 
     def first_send_of(self, batch: ProduceAppended) -> Send | None:
         """Return the send of a batch's first record, if its checksum fits exactly one that has no offset yet."""
-        candidates = self._unlocated.get((batch.topic, batch.first_record), {})
+        # `first_record` is the CRC of the key and value of the batch's first record.
+        candidates = self._without_offset.get((batch.topic, batch.first_record), {})
         if len(candidates) != 1:
             return None
         (send,) = candidates
@@ -81,9 +82,10 @@ class Histories:
         return send if is_own and send.requested_partition in (ANY_PARTITION, batch.partition) else None
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        """Forget the clients and sends of earlier tests when a new one begins."""
         if event.phase == "test":
             self.instances, self.sends, self._reporters = {}, {}, {}
-            self._unlocated.clear()
+            self._without_offset.clear()
 
     def _on_opened(self, traced: Traced, event: ClientOpened) -> None:
         if traced.node in self.instances:
@@ -127,7 +129,7 @@ class Histories:
         """Treat the start of a producer as a call without a record, because its application waits for it too."""
         if producer := self.instances.get(traced.node):
             if event.is_ready:
-                self._end_other_call(producer, traced.time_us, "acknowledged")
+                self._end_call_without_record(producer, traced.time_us, "acknowledged")
             else:
                 start = producer.pending[_START] = Send(producer, NO_TOPIC, traced.time_us, traced.time_us, count=0)
                 for notify in self._subscribers.called:
@@ -135,9 +137,9 @@ class Histories:
 
     def _on_call_failed(self, traced: Traced, event: CallFailed) -> None:
         if (client := self.instances.get(traced.node)) and client.role == "producer":
-            self._end_other_call(client, traced.time_us, "failed", event.error)
+            self._end_call_without_record(client, traced.time_us, "failed", event.error)
 
-    def _end_other_call(self, producer: Client, now_us: int, outcome: str, error: str = "") -> None:
+    def _end_call_without_record(self, producer: Client, now_us: int, outcome: str, error: str = "") -> None:
         """End a call that has no record. Only for the start of a producer is it known when the call began."""
         call = producer.pending.pop(_START, None) or Send(producer, NO_TOPIC, now_us, now_us, count=0)
         call.outcome, call.ended_us, call.error = outcome, now_us, error
@@ -145,6 +147,7 @@ class Histories:
             notify(call)
 
     def _on_called(self, traced: Traced, event: SendCalled) -> None:
+        """Add a pending send. If it repeats one that failed, as after a full queue, its wait began with that one."""
         if producer := self.instances.get(traced.node):
             called_us = self._repeated_us.pop(traced.node, traced.time_us)
             send = producer.pending[event.serial] = self.sends[traced.node, event.serial] = Send(
@@ -158,7 +161,7 @@ class Histories:
                 checksum=event.checksum,
                 timestamp=event.timestamp,
             )
-            self._index(send)
+            self._index_by_checksum(send)
             for notify in self._subscribers.called:
                 notify(send)
 
@@ -168,18 +171,19 @@ class Histories:
             send.checksum = max(send.checksum, event.checksum)
             if not send.outcome:
                 send.rank = next(self._ranks)
-                self._index(send)
+                self._index_by_checksum(send)
 
-    def _index(self, send: Send) -> None:
+    def _index_by_checksum(self, send: Send) -> None:
+        """Let `first_send_of` find a send whose offset is not known yet. A negative checksum is unknown."""
         if self._keeps_details and send.checksum >= 0:
-            self._unlocated[send.partition.topic, crc_of(send.checksum)][send] = None
+            self._without_offset[send.partition.topic, crc_of(send.checksum)][send] = None
 
     def _remove_from_index(self, send: Send) -> None:
         key = send.partition.topic, crc_of(send.checksum)
-        if key in self._unlocated:
-            self._unlocated[key].pop(send, None)
-            if not self._unlocated[key]:
-                del self._unlocated[key]
+        if key in self._without_offset:
+            self._without_offset[key].pop(send, None)
+            if not self._without_offset[key]:
+                del self._without_offset[key]
 
     def _on_ended(self, traced: Traced, event: SendEnded) -> None:
         """Give a pending send its outcome, find its batch, and notify the subscribers."""
@@ -194,11 +198,12 @@ class Histories:
             send.reported_partition = event.partition
             send.partition = partition_key(send.partition.topic, event.partition)
         self.match_batch(send)
-        if send.outcome != "unknown":
+        if send.outcome != "unknown":  # a send with an unknown outcome may still turn up in a batch
             self._remove_from_index(send)
         if send.outcome == "failed":
-            self._rejected.append(send)
+            self._recent_failures.append(send)
         elif send.producer.defers_reports:
+            # It learns an outcome only when the application polls it. That delay is not the cluster's latency.
             waited_until_us = send.producer.polled_us if send.batch is None else send.batch.responded_us
             send.late_us = max(0, send.ended_us - max(send.called_us, waited_until_us))
         if send.is_acknowledged and send.offset >= 0 and send.partition.partition >= 0:
@@ -212,9 +217,9 @@ class Histories:
 
         The next one continues its wait.
         """
-        for send in reversed(self._rejected):
+        for send in reversed(self._recent_failures):
             if (send.producer.name, send.serial) == (traced.node, event.serial):
-                self._rejected.remove(send)
+                self._recent_failures.remove(send)
                 self.sends.pop((traced.node, event.serial), None)
                 self._repeated_us[traced.node] = send.called_us
                 for notify in self._subscribers.withdrawn:
@@ -222,10 +227,12 @@ class Histories:
                 return
 
     def _on_reports_served(self, traced: Traced, event: ReportsServed) -> None:
+        """Note that the application has polled a producer for the outcomes of its sends."""
         if producer := self.instances.get(traced.node):
             producer.polled_us = traced.time_us
 
     def _on_transaction_began(self, traced: Traced, event: TransactionBegan) -> None:
+        """Note that a producer uses transactions. A history does not show how long each of their steps waited."""
         if producer := self.instances.get(traced.node):
             producer.hides_transaction_waits = True
 
@@ -235,9 +242,12 @@ class Histories:
             self._deliver(Delivery(consumer, partition, event.offsets, traced.time_us, "polled"))
 
     def _on_processed(self, traced: Traced, event: RecordProcessed) -> None:
+        """Pass on a report of processing. It names no instance, so one client stands for its group and machine."""
         reporter = self._reporters.get((event.group, event.host))
         if reporter is None:
-            reporter = Client(event.host, "history", traced.time_us, "consumer", host=event.host, group=event.group)
+            reporter = Client(
+                event.host, "history", traced.time_us, role="consumer", host=event.host, group=event.group
+            )
             self._reporters[event.group, event.host] = reporter
         partition = partition_key(event.topic, event.partition)
         self._deliver(Delivery(reporter, partition, (event.offset,), traced.time_us, "processed"))

@@ -51,13 +51,14 @@ class Members:
         """Like `assigned_us`, but the time at which the group joined if it had to wait for its first partition."""
         self.first_member_us: dict[tuple[str, str], int] = {}
         """Like `assigned_us`, but the time of that member's first assignment in any topic."""
-        self._member_us: dict[tuple[str, str], int] = {}
+        self._first_assignment_us: dict[tuple[str, str], int] = {}
         self.idle: dict[str, int] = {}
         """The groups that have joined and never had a partition, and since when."""
         self.end_us: int | None = None
         """When the run began to stop its clients."""
         self._assigned: defaultdict[str, dict[ReadCursor, None]] = defaultdict(dict)
-        self._interrupted: list[tuple[int, str]] = []
+        self._interruptions: list[tuple[int, str]] = []
+        """When each client or program was killed or stopped by a fault, or exited with an error."""
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             GroupAssigned.kind: self._on_assigned,
             ConsumerAssigned.kind: self._on_assigned,
@@ -75,10 +76,14 @@ class Members:
         if cursor.connection is None:
             return False
         names = {*cursor.clients, *self._connections.names(cursor.connection)}
-        return any(time_us >= since_us and name in names for time_us, name in self._interrupted)
+        return any(time_us >= since_us and name in names for time_us, name in self._interruptions)
 
     def is_running(self, cursor: ReadCursor) -> bool:
-        """Whether the instance that fetched last may still work on its records."""
+        """Whether the instance that fetched last may still work on its records.
+
+        It does not if it has closed its connection, unless the partition's owner is still in the group, or the end of
+        the run made it close.
+        """
         connection = cursor.connection
         if connection is None or self.was_interrupted(cursor, cursor.fetched_us):
             return False
@@ -87,7 +92,10 @@ class Members:
         return not has_closed or self.has_owner(cursor)
 
     def has_owner(self, cursor: ReadCursor) -> bool:
-        """Whether the member that the partition was last assigned to is still in the group."""
+        """Whether the member that the partition was last assigned to is still in the group.
+
+        A static member is not listed under the ID of its assignment, so any member of the group counts for it.
+        """
         group, owner = self._timeline.model.groups.get(cursor.group), cursor.ownership.owner
         if group is None or owner is None:
             return False
@@ -100,10 +108,10 @@ class Members:
         members = self._timeline.model.group(group).members
         is_static = isinstance(event, GroupAssigned) and event.member not in members
         owner = Owner(event.member, connection, is_static, now_us)
-        if not event.partitions and not self._assigned[group]:
+        if not event.partitions and not self._assigned[group]:  # the group has joined, and waits for a partition
             self.idle.setdefault(group, now_us)
         joined_us = self.idle.pop(group, now_us) if event.partitions else now_us
-        member_us = self._member_us.setdefault((group, event.member), now_us)
+        member_us = self._first_assignment_us.setdefault((group, event.member), now_us)
         for key in parse_partitions(event.partitions):
             self.first_member_us.setdefault((group, key.topic), member_us)
             self.assigned_us.setdefault((group, key.topic), now_us)
@@ -124,7 +132,7 @@ class Members:
     def _on_disconnected(self, traced: Traced, event: ClientDisconnected) -> None:
         """Mark an owner as vanished if it has closed its connections to coordinator and leader without leaving."""
         closed = self._connections.get(traced.node, event.connection, event.client)
-        if self.end_us is not None:
+        if self.end_us is not None:  # the run is stopping its clients
             return
         for cursor in (cursor for cursors in self._assigned.values() for cursor in cursors):
             assert cursor.ownership.owner is not None
@@ -135,8 +143,9 @@ class Members:
 
     def _on_faulted(self, traced: Traced, event: ClientFaulted) -> None:
         if event.state in ("killed", "stopped"):
-            self._interrupted.append((traced.time_us, event.client))
+            self._interruptions.append((traced.time_us, event.client))
 
     def _on_exited(self, traced: Traced, event: ProgramExited) -> None:
+        """Count a program as interrupted if it exited with an error, and the run had not asked it to stop."""
         if event.status and not event.requested:
-            self._interrupted.append((traced.time_us, event.instance))
+            self._interruptions.append((traced.time_us, event.instance))

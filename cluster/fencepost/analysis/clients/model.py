@@ -93,7 +93,10 @@ class Client(Struct, eq=False):
         return self.closed_us is None and self.exited_us is None
 
     def known_until_us(self, now_us: int) -> int:
-        """Return until when its pending sends have certainly waited."""
+        """Return until when its pending sends have certainly waited.
+
+        A producer that defers its reports may have outcomes ready that the application has not polled for yet.
+        """
         return self.polled_us if self.defers_reports else now_us
 
     def has_ended(self, time_us: int) -> bool:

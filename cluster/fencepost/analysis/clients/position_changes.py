@@ -25,7 +25,10 @@ def explain_offset(cursor: ReadCursor, offset: int, time_us: int) -> tuple[Chang
 def passing_event(
     cursor: ReadCursor, changes: Sequence[PositionChange], offset: int, appended_us: int
 ) -> PositionChange | LedgerCommit | None:
-    """Return the position change or commit that took a group past a record for good."""
+    """Return the position change or commit that took a group past a record for good.
+
+    The record was appended at `offset` at the time `appended_us`. A return is a later change to that offset or below.
+    """
     returns_us = [change.time_us for change in changes if change.offset <= offset and change.time_us > appended_us]
     before_append = [change for change in changes if change.time_us < appended_us]
     if before_append and not returns_us:

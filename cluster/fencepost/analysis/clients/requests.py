@@ -51,8 +51,11 @@ class Requests:
             self.clients[client_id] = Client(client_id, "brokers", now_us, client_id=client_id)
         return self.clients[client_id]
 
-    def _recorded_subject(self, client_id: str) -> str | None:
-        """Return the name of the histories that have the sends of a client ID. A library may have chosen that ID."""
+    def _name_of_histories(self, client_id: str) -> str | None:
+        """Return the name under which histories report the sends of a client ID, or None if none do.
+
+        A history that states no client ID is listed under its machine, because its library has chosen the ID.
+        """
         if client_id in self._recorded:
             return client_id
         hosts = self._state.observed[client_id].owners if client_id in self._state.observed else ()
@@ -61,28 +64,29 @@ class Requests:
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
         """Count a Produce response, and pass it on as a send if neither a workload nor a history reports that send."""
         if event.client in self._workloads.clients:
-            subject: str | None = event.client
+            reported_as: str | None = event.client
             self._workloads.on_response(traced.time_us, event)
         elif event.client in OWN_CLIENTS:
             return
         else:
-            subject = self._recorded_subject(event.client)
+            reported_as = self._name_of_histories(event.client)
         if event.acks != 0:
-            self.awaiting_acks.add(subject or event.client)
+            self.awaiting_acks.add(reported_as or event.client)
         elif event.base_offset >= 0:
-            self.arrived[subject or event.client] += event.count
-        if subject is None:
-            self._report(traced.time_us, event)
+            self.arrived[reported_as or event.client] += event.count
+        if reported_as is None:
+            self._report_as_send(traced.time_us, event)
 
-    def _report(self, now_us: int, event: ProduceCompleted) -> None:
+    def _report_as_send(self, now_us: int, event: ProduceCompleted) -> None:
+        """Tell the subscribers about one attempt to write a batch, from its arrival to its response."""
         producer, arrived_us = self._client(event.client, now_us), now_us - event.latency_us
         send = Send(producer, partition_key(event.topic, event.partition), arrived_us, arrived_us, count=event.count)
         send.ended_us, send.error = now_us, "" if event.error == "NONE" else event.error
         if event.is_acknowledged:
             send.outcome, send.offset = "acknowledged", event.base_offset
-        elif event.acks == 0:
+        elif event.acks == 0:  # its producer expects no response, and takes it for a success
             send.outcome = "acknowledged"
-        else:
+        else:  # a batch that has an offset was appended in spite of the error, and may stay in the log
             send.outcome = "failed" if event.base_offset < 0 else "unknown"
         for notify in self._subscribers.ended:
             notify(send)
@@ -99,6 +103,8 @@ class Requests:
         consumer, partition = self._client(event.client, now_us), partition_key(event.topic, event.partition)
         offsets = range(event.first_offset, event.last_offset + 1)
         if offsets:
-            delivery = Delivery(consumer, partition, offsets, now_us, "fetched", None, committed_only, share_group)
+            delivery = Delivery(
+                consumer, partition, offsets, now_us, "fetched", committed_only=committed_only, share_group=share_group
+            )
             for notify in self._subscribers.delivered:
                 notify(delivery)

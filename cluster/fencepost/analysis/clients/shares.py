@@ -87,7 +87,10 @@ class ShareCursor(Struct, eq=False):
     """A reused offset whose second report was attributed to the earlier record, and may be for the same one."""
 
     def lock(self, offsets: range, lock: _Lock) -> None:
-        """Record that a member has acquired some records, or renewed their locks."""
+        """Record that a member has acquired some records, or renewed their locks.
+
+        They also count as `unanswered` until the member acknowledges them or closes its session.
+        """
         self.locks |= dict.fromkeys(offsets, lock)
         self.records[lock.appender].unanswered |= dict.fromkeys(offsets, lock.until_us)
 
@@ -96,7 +99,11 @@ class ShareCursor(Struct, eq=False):
         return Ranges.of(at for at, lock in self.locks.items() if lock.appender is appender and lock.until_us > time_us)
 
     def passed_us(self, offset: int, appended_us: int) -> int | None:
-        """Return when the start offset was first beyond a record. It may have passed an earlier one at that offset."""
+        """Return when the group's start offset was first beyond a record, or None if it never was.
+
+        If the offset was reused, the start offset may have been beyond it already. The result is then the append's
+        time.
+        """
         first = max(bisect_left(self.starts, appended_us, key=lambda start: start.time_us) - 1, 0)
         return next((max(start.time_us, appended_us) for start in self.starts[first:] if start.offset > offset), None)
 
@@ -116,7 +123,7 @@ class LedgerShares:
         """The groups that were assigned or acquired something since the mark."""
         self.reporting: set[str] = set()
         """The groups that have reported processing since the mark."""
-        self._acquired_at: dict[tuple[str, str, int], ShareCursor] = {}
+        self._cursor_of_last_acquisition: dict[tuple[str, str, int], ShareCursor] = {}
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             ShareMemberAssigned.kind: self._on_assigned,
             SharePartitionLoaded.kind: self._on_loaded,
@@ -144,13 +151,19 @@ class LedgerShares:
         """Return the share groups that a report of processing may be from."""
         if event.group:
             return [event.group] if event.group in self.clients else []
-        return [group for group in self.clients if (group, event.topic, event.partition) in self._acquired_at]
+        return [
+            group for group in self.clients if (group, event.topic, event.partition) in self._cursor_of_last_acquisition
+        ]
 
     def process(self, group: str, event: RecordProcessed | ShareRecordProcessed, time_us: int) -> None:
-        """Record that a member has finished its latest delivery of an offset."""
+        """Record that a member has finished its latest delivery of an offset.
+
+        A report of an offset that no member has acquired is noted as `undelivered_report`, unless the group may have
+        acquired it before this test.
+        """
         self.reporting.add(group)
         self.active.add(group)
-        cursor = self._acquired_at.get((group, event.topic, event.partition))
+        cursor = self._cursor_of_last_acquisition.get((group, event.topic, event.partition))
         if cursor is None:
             log = self._timeline.current(partition_key(event.topic, event.partition))
             if log is None:
@@ -194,8 +207,11 @@ class LedgerShares:
         if cursor is None or leading is None:
             return
         log, leader = leading
-        inherited = leader.inherited.epoch_at(event.last_offset) if event.last_offset < leader.inherited.end else -1
-        last_epoch = inherited if inherited >= 0 else leader.epoch
+        # The event has no epoch of its records. The last one is inherited, or else this leader's own.
+        inherited_epoch = (
+            leader.inherited.epoch_at(event.last_offset) if event.last_offset < leader.inherited.end else -1
+        )
+        last_epoch = inherited_epoch if inherited_epoch >= 0 else leader.epoch
         for appender, offsets in log.by_appender(last_epoch, event.first_offset, event.last_offset + 1):
             yield cursor, appender, offsets
 
@@ -233,8 +249,8 @@ class LedgerShares:
     def _on_acquired(self, traced: Traced, event: ShareRecordsAcquired) -> None:
         """Lock records for a member, and note whether this delivery is their last."""
         for cursor, appender, offsets in self._by_appender(traced, event):
-            self._acquired_at[event.group, event.topic, event.partition] = cursor
-            if cursor.first_start is None:
+            self._cursor_of_last_acquisition[event.group, event.topic, event.partition] = cursor
+            if cursor.first_start is None:  # the group had begun before the trace did
                 cursor.first_start, cursor.has_begun_before_mark = 0, True
             records = cursor.records[appender]
             records.acquired.add(offsets.start, offsets.stop)
@@ -247,6 +263,7 @@ class LedgerShares:
             cursor.lock(offsets, _Lock(event.member, appender, traced.time_us + event.lock_ms * 1000))
 
     def _on_fetched(self, traced: Traced, event: ShareRecordsFetched) -> None:
+        """Record which records were sent to a member, and which of those had been sent before."""
         for cursor, appender, offsets in self._by_appender(traced, event):
             self.clients[event.group][event.client] = None
             records = cursor.records[appender]
@@ -262,7 +279,7 @@ class LedgerShares:
 
         Any but `renew` ends their locks.
         """
-        if event.is_confirmed:
+        if event.is_confirmed:  # the event repeats when the leader responds
             return
         for cursor, appender, offsets in self._by_appender(traced, event):
             records = cursor.records[appender]
@@ -281,6 +298,7 @@ class LedgerShares:
                 records.accepted.add(offsets.start, offsets.stop)
 
     def _on_session_closed(self, traced: Traced, event: ShareSessionClosed) -> None:
+        """Release the locks of a member that has closed its session. It no longer owes an acknowledgement for them."""
         if cursor := self._active_cursor(traced, event):
             for offset in [at for at, lock in cursor.locks.items() if lock.member == event.member]:
                 cursor.records[cursor.locks.pop(offset).appender].unanswered.pop(offset, None)
@@ -291,6 +309,7 @@ class LedgerShares:
             self.process(event.group, event, traced.time_us)
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        """Forget what happened to records when a run's faults or a new test begin. The latest start offset stays."""
         if event.phase not in ("faults", "test"):
             return
         self.reporting.clear()

@@ -45,7 +45,11 @@ def client_activity(run: RecordedRun, observed: Sequence[LedgerBatch], cursors: 
 def _overtaken(
     run: RecordedRun, observed: Sequence[LedgerBatch], sent: SentRecords, logs: FinalLogs
 ) -> Iterator[Overtaken]:
-    """Yield the records that are out of order: first by the histories, then by inference for the other batches."""
+    """Yield the records that are out of order: first by the histories, then by inference for the other batches.
+
+    A batch is covered if the histories give the order of all its records. An uncertain pair from inference gets advice
+    on how to decide it.
+    """
     visible = list(filter(run.ledger.transactions.is_visible, observed))
     by_log: defaultdict[PartitionLog, list[LedgerBatch]] = defaultdict(list)
     if run.ledger.histories.sends:

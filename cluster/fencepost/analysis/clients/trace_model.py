@@ -80,5 +80,5 @@ class TraceModel:
 
 
 def _unwrapped(kind: str, handler: Handler) -> Handler:
-    """Return a handler without its own test of the role, if `apply` makes that test."""
+    """Return a handler without its `LeaderOnly` wrapper, for the kinds whose followers `apply` already filters out."""
     return handler.handler if kind in _REPLICATED_KINDS and isinstance(handler, LeaderOnly) else handler

@@ -45,11 +45,11 @@ class Workloads:
         self.clients: dict[str, Client] = {}
         self._topics: dict[str, str] = {}
         self._is_run_ending = False
-        self._unlocated: dict[str, Send] = {}
+        self._without_offset: dict[str, Send] = {}
         """By value: the sends whose offset is not known. A consumer may receive a record before its producer knows."""
-        self._unanswered: defaultdict[tuple[str, TopicPartition], deque[Send]] = defaultdict(deque)
+        self._awaiting_response: defaultdict[tuple[str, TopicPartition], deque[Send]] = defaultdict(deque)
         """By workload and partition: the sends of an open transaction that no broker has responded to."""
-        self._ending: set[str] = set()
+        self._ending_transaction: set[str] = set()
         """The workloads that have asked to end their transaction."""
         self.handlers: Handlers = {
             PhaseBegan.kind: self._on_phase,
@@ -76,13 +76,14 @@ class Workloads:
 
     def on_response(self, time_us: int, response: ProduceCompleted) -> None:
         """End the wait for the records of a batch in a transaction. The workload reports only the transaction's end."""
-        unanswered = self._unanswered.get((response.client, partition_key(response.topic, response.partition)))
-        if unanswered and response.is_acknowledged:
-            for _ in range(min(response.count, len(unanswered))):
-                send = unanswered.popleft()
+        awaiting = self._awaiting_response.get((response.client, partition_key(response.topic, response.partition)))
+        if awaiting and response.is_acknowledged:
+            for _ in range(min(response.count, len(awaiting))):
+                send = awaiting.popleft()
                 for notify in self._subscribers.responded:
                     notify(send, time_us)
-                send.waiting_us = time_us if response.client in self._ending else None
+                # The send now waits only if its workload is waiting for the transaction to end.
+                send.waiting_us = time_us if response.client in self._ending_transaction else None
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         self._is_run_ending |= event.phase == "heal"
@@ -103,7 +104,10 @@ class Workloads:
                 notify(send)
 
     def _on_ended(self, traced: Traced, event: WorkloadEnded) -> None:
-        """A workload reports an outcome for each record before it exits, so any that lacks one stays pending."""
+        """End the wait of a workload's call that was still blocked, and had no record yet, when the workload exited.
+
+        A workload reports an outcome for each record before it exits, so any record that lacks one stays pending.
+        """
         client = self.client(traced.node, traced.time_us)
         blocked = [_BLOCKED_CALL] if _BLOCKED_CALL in client.pending else []
         self._subscribers.interrupt(client, traced.time_us, "exited" if event.problem else "finished", blocked)
@@ -121,33 +125,37 @@ class Workloads:
         if _BLOCKED_CALL in producer.pending:
             blocked = producer.pending.pop(_BLOCKED_CALL)
             called_us, waiting_us = blocked.called_us, now_us if blocked.waiting_us is None else blocked.waiting_us
-        send = Send(producer, partition_key(event.topic, event.partition), called_us, waiting_us, event, now_us)
+        send = Send(
+            producer, partition_key(event.topic, event.partition), called_us, waiting_us, record=event, queued_us=now_us
+        )
         producer.pending[event.value] = send
         if self._keeps_details:
-            self._unlocated[event.value] = send
+            self._without_offset[event.value] = send
         if producer.transactional_id:  # its outcome comes with the transaction's end, so only brokers show its own wait
             if self._is_seen_by_brokers(producer.name):
-                self._unanswered[producer.name, send.partition].append(send)
+                self._awaiting_response[producer.name, send.partition].append(send)
             else:
                 producer.hides_transaction_waits, send.waiting_us = True, None
         for notify in self._subscribers.called:
             notify(send)
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        """End a send that succeeded, and report its offset unless a consumer has received the record first."""
         send = self._end(traced, event, "acknowledged")
-        if event.offset >= 0 and self._unlocated.pop(event.value, None) is not None:
-            self._locate(send, event.offset)
+        if event.offset >= 0 and self._without_offset.pop(event.value, None) is not None:
+            self._report_offset(send, event.offset)
         send.offset = event.offset
         for notify in self._subscribers.ended:
             notify(send)
 
     def _on_failed(self, traced: Traced, event: RecordFailed | RecordUnknown) -> None:
+        """End a send that has failed or whose outcome is unknown. One that the run's end cut off is no failure."""
         send = self._end(traced, event, "failed" if isinstance(event, RecordFailed) else "unknown")
         send.error = event.error
         send.is_cut_off = event.error == _CANCELLED or (self._is_run_ending and event.error in CLIENT_EXITS)
         if isinstance(event, RecordFailed):
-            self._unlocated.pop(event.value, None)
-            if event.blocked_us:
+            self._without_offset.pop(event.value, None)
+            if event.blocked_us:  # the call to send it never returned, so its wait began when that call did
                 send.stage, send.blocked_us = "blocked", event.blocked_us
                 send.called_us = min(send.called_us, send.queued_us - event.blocked_us)
         for notify in self._subscribers.ended:
@@ -159,34 +167,43 @@ class Workloads:
         producer = self.clients.get(traced.node) or self.client(traced.node, now_us)
         send = producer.pending.pop(event.value, None)
         if send is None:
-            send = Send(producer, partition_key(event.topic, event.partition), now_us, None, queued_us=now_us)
+            send = Send(
+                producer,
+                partition_key(event.topic, event.partition),
+                called_us=now_us,
+                waiting_us=None,
+                queued_us=now_us,
+            )
         send.outcome, send.ended_us = outcome, now_us
         return send
 
-    def _locate(self, send: Send, offset: int) -> None:
+    def _report_offset(self, send: Send, offset: int) -> None:
         send.offset = offset
         for notify in self._subscribers.located:
             notify(send)
 
     def _on_transaction_decided(self, traced: Traced, event: TransactionDecided) -> None:
         """Restart the waits of a transaction's idle sends, because their workload now waits for its end."""
-        self._ending.add(traced.node)
+        self._ending_transaction.add(traced.node)
         for send in self.client(traced.node, traced.time_us).pending.values():
             if send.waiting_us is None:
                 send.waiting_us = traced.time_us
 
     def _on_transaction_resolved(self, traced: Traced, event: TransactionResolved) -> None:
-        """The records of a transaction end together, so in each partition the longest wait stands for all."""
+        """Give the sends of a transaction that has ended the longest wait in their partition, as they end together.
+
+        If the outcome is unknown, also note whether the workload had asked to end the transaction.
+        """
         pending = self.client(traced.node, traced.time_us).pending
         sends = [pending[value] for value in event.values if value in pending]
-        stage: SendStage = "ending-transaction" if traced.node in self._ending else "open-transaction"
-        self._ending.discard(traced.node)
+        stage: SendStage = "ending-transaction" if traced.node in self._ending_transaction else "open-transaction"
+        self._ending_transaction.discard(traced.node)
         oldest_us: dict[TopicPartition, int] = {}
         for send in sends:
             if send.waiting_us is not None:
                 oldest_us[send.partition] = min(send.waiting_us, oldest_us.get(send.partition, send.waiting_us))
         for send in sends:
-            self._unanswered.pop((traced.node, send.partition), None)
+            self._awaiting_response.pop((traced.node, send.partition), None)
             send.waiting_us = oldest_us.get(send.partition)
             if event.outcome == "unknown":
                 send.stage = stage
@@ -197,16 +214,16 @@ class Workloads:
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
         partition = partition_key(event.topic, event.partition)
-        if event.value in self._unlocated:
+        if event.value in self._without_offset:
             self._locate_by_delivery(event.value, partition, event.offset)
         consumer = self.clients.get(traced.node) or self.client(traced.node, traced.time_us)
-        delivery = Delivery(consumer, partition, (event.offset,), traced.time_us, "processed", event)
+        delivery = Delivery(consumer, partition, (event.offset,), traced.time_us, "processed", record=event)
         for notify in self._subscribers.delivered:
             notify(delivery)
 
     def _on_share_processed(self, traced: Traced, event: ShareRecordProcessed) -> None:
         partition = partition_key(event.topic, event.partition)
-        if event.value in self._unlocated:
+        if event.value in self._without_offset:
             self._locate_by_delivery(event.value, partition, event.offset)
         delivery = Delivery(
             self.client(traced.node, traced.time_us), partition, (event.offset,), traced.time_us, "processed"
@@ -216,5 +233,6 @@ class Workloads:
             notify(delivery)
 
     def _locate_by_delivery(self, value: str, partition: TopicPartition, offset: int) -> None:
-        if self._unlocated[value].partition == partition:  # an application may copy the value to another topic
-            self._locate(self._unlocated.pop(value), offset)
+        """Take a send's offset from a consumer that received its record before the producer learned that offset."""
+        if self._without_offset[value].partition == partition:  # an application may copy the value to another topic
+            self._report_offset(self._without_offset.pop(value), offset)

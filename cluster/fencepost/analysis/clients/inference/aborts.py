@@ -37,17 +37,22 @@ def _unrecorded_aborts(logs: FinalLogs, cursor: ReadCursor) -> list[Abort]:
     if not aborts:
         return []
     writers = {batch.event.producer_id for batch in logs.observed}
-    if cursor.is_recorded:
+    if cursor.is_recorded:  # a batch is confirmed by its producer's history, which then also explains the aborts
         writers -= {batch.event.producer_id for batch in logs.observed if batch.is_confirmed}
     return [abort for abort in aborts if abort.producer_id in writers]
 
 
 def _is_written_again(logs: FinalLogs, cursor: ReadCursor, abort: Abort) -> bool:
-    """Whether the producer wrote the output of an aborted transaction again before the group's next commit."""
+    """Whether the producer wrote the output of an aborted transaction again before the group's next commit.
+
+    Records are compared by topic, key and value.
+    """
     later_commits_us = (commit.time_us for commit in cursor.commits.since_mark if commit.time_us > abort.time_us)
     next_commit_us = next(later_commits_us, abort.time_us)
     batches = [batch for batch in logs.observed if batch.event.producer_id == abort.producer_id]
-    aborted_number = max((batch.transaction for batch in batches if batch.appended_us <= abort.time_us), default=-1)
+    aborted_transaction = max(
+        (batch.transaction for batch in batches if batch.appended_us <= abort.time_us), default=-1
+    )
 
     aborted: Counter[object] = Counter()
     committed: Counter[object] = Counter()
@@ -56,7 +61,7 @@ def _is_written_again(logs: FinalLogs, cursor: ReadCursor, abort: Abort) -> bool
         if logs.ledger.transactions.is_visible(batch):
             if abort.time_us < batch.appended_us <= next_commit_us:
                 committed.update(contents)
-        elif batch.transaction == aborted_number:
+        elif batch.transaction == aborted_transaction:
             aborted.update(contents)
     if not aborted:
         return False

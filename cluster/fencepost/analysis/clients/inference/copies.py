@@ -50,6 +50,9 @@ class StoredCopies:
         """Return the first copy that was stored after an attempt, unless its records had been stored before it.
 
         The kinds of evidence are tried from the strongest to the weakest.
+
+        `first_record` is the CRC of the key and value of a batch's first record, or negative if that is unknown, as in
+        a compressed batch.
         """
         event = failed.event
 

@@ -15,9 +15,8 @@ def repeating_change(cursor: ReadCursor, offset: int, time_us: int) -> PositionC
     again = refetches[-1]
     for change in reversed(cursor.changes):
         leads_to_record = change.offset <= offset and change.time_us <= again.time_us
-        is_jump = (
-            change.cause != "refetch" and change.previous >= 0
-        )  # neither a repeated request nor the first position
+        # A refetch only repeats a request, and a change without a previous position is the group's first.
+        is_jump = change.cause != "refetch" and change.previous >= 0
         if leads_to_record and is_jump:
             return change if _may_cause_repeat(cursor, change, again, offset) else None
     return None
@@ -35,7 +34,10 @@ def _may_cause_repeat(cursor: ReadCursor, change: PositionChange, again: RecordR
 
 
 def seek_after_commit(changes: Sequence[PositionChange], event: PositionChange | LedgerCommit) -> PositionChange | None:
-    """Return a seek that directly follows a commit. Empty fetches are not traced, so it may have preceded it."""
+    """Return the seek that directly follows a commit. If `event` is a position change, that is the commit behind it.
+
+    Empty fetches are not traced, so the seek may in fact have preceded that commit.
+    """
     commit_us = event.time_us if isinstance(event, LedgerCommit) else event.cause_us
     change = next((jump for jump in changes if jump.time_us > commit_us and jump.cause != "refetch"), None)
     return change if change is not None and change.cause == "seek" else None

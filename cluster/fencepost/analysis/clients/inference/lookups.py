@@ -35,7 +35,10 @@ class OffsetResponse(Struct):
 
     @property
     def lowest_reset(self) -> Listing:
-        """The lookup that a consumer followed, unless it skipped even more. The others measure the lag."""
+        """The ListOffsets response with the lowest offset, among those that followed this response.
+
+        A consumer that reset its position went at least that far. Its other lookups may only have measured the lag.
+        """
         return min(self.resets, key=lambda reset: reset.offset)
 
     def leads_to(self, offset: int) -> bool:

@@ -44,7 +44,7 @@ class _BatchSlice(Struct, frozen=True):
     is_assumed: bool
 
     @property
-    def first(self) -> Attempt:
+    def first_attempt(self) -> Attempt:
         """The first attempt to write these records."""
         return self.batch if self.repetition is None else self.repetition.earlier
 
@@ -61,11 +61,11 @@ class _Connections:
     """
 
     def __init__(self, batches: Iterable[LedgerBatch]) -> None:
-        self._timestamps: dict[ObservedConnection, int] = {}
+        self._newest_timestamps: dict[ObservedConnection, int] = {}
         """The newest timestamp that each has carried."""
         for batch in batches:
-            newest = self._timestamps.get(batch.connection, -1)
-            self._timestamps[batch.connection] = max(newest, batch.event.first_timestamp)
+            newest = self._newest_timestamps.get(batch.connection, -1)
+            self._newest_timestamps[batch.connection] = max(newest, batch.event.first_timestamp)
 
     def may_be_abandoned(self, connection: ObservedConnection, ahead: LedgerBatch) -> bool:
         """Whether the producer of a batch may have given up on a connection before it sent that batch.
@@ -76,7 +76,7 @@ class _Connections:
         had_led = any(
             leader.node == connection.node and leader.began_us <= ahead.arrived_us for leader in ahead.log.leaders
         )
-        has_newer_records = self._timestamps.get(connection, -1) > ahead.event.first_timestamp
+        has_newer_records = self._newest_timestamps.get(connection, -1) > ahead.event.first_timestamp
         return is_older and had_led and not has_newer_records
 
     def is_other_producer(self, connection: ObservedConnection, other: ObservedConnection, ahead: LedgerBatch) -> bool:
@@ -95,13 +95,17 @@ class _Attempts:
         self.first_used_us: dict[ObservedConnection, int] = {}
 
 
-def _rank(attempt: Attempt) -> tuple[int, int]:
+def _sending_order(attempt: Attempt) -> tuple[int, int]:
     """Return a sort key for the order of sending: when a broker saw an attempt, and then its timestamp."""
     return attempt.arrived_us, attempt.event.first_timestamp
 
 
 def overtaken_records(logs: FinalLogs, streams: Container[tuple[str, TopicPartition]]) -> Iterator[Overtaken]:
-    """Yield every pair of batches that is, or may be, out of order, for some client IDs and partitions."""
+    """Yield every pair of batches that is, or may be, out of order, for some client IDs and partitions.
+
+    A stream is the writes of one client ID to one partition. Its failed attempts are the rejected batches, and those
+    that an election dropped before they were acknowledged.
+    """
     by_stream: defaultdict[tuple[str, TopicPartition], _Attempts] = defaultdict(_Attempts)
     with_stored_batches: dict[tuple[str, TopicPartition], _Attempts] = {}
     for batch in logs.observed:
@@ -125,30 +129,34 @@ def overtaken_records(logs: FinalLogs, streams: Container[tuple[str, TopicPartit
 
 
 def _overtaken_in_stream(logs: FinalLogs, attempts: _Attempts) -> Iterator[Overtaken]:
-    """Yield the late records that sequence numbers show, then failed attempts, and then timestamps."""
+    """Yield the records of one client ID and partition that are stored after records that were sent later.
+
+    There are three kinds of evidence, strongest first: sequence numbers, an earlier attempt that failed, and
+    timestamps.
+    """
     batches = attempts.stored
-    yield from _by_sequence(batches)
+    yield from _overtaken_by_sequence(batches)
 
     copies = StoredCopies(batches if attempts.failed else (), logs.records)
-    copy_of = {attempt: copies.find(attempt) for attempt in sorted(attempts.failed, key=_rank)}
-    parts = _parts(batches, filter(None, copy_of.values()))
+    copy_of = {attempt: copies.find(attempt) for attempt in sorted(attempts.failed, key=_sending_order)}
+    parts = _split_by_first_attempt(batches, filter(None, copy_of.values()))
     untraced = [attempt for attempt, copy in copy_of.items() if _has_untraced_records(attempt, copy)]
     connections = _Connections(batches)
-    after_reconnection = _after_reconnection(copy_of, batches, attempts.first_used_us)
-    retried = list(_by_attempt(parts, untraced, after_reconnection, connections))
+    after_reconnection = _failed_after_reconnection(copy_of, batches, attempts.first_used_us)
+    retried = list(_overtaken_after_failure(parts, untraced, after_reconnection, connections))
     yield from retried
 
     already_found = {(pair.batch, pair.offsets) for pair in retried}
-    older = _by_timestamp(parts, attempts.first_used_us, connections, logs.ledger.repetitions)
+    older = _overtaken_by_timestamp(parts, attempts.first_used_us, connections, logs.ledger.repetitions)
     yield from (pair for pair in older if (pair.batch, pair.offsets) not in already_found)
 
 
-def _by_sequence(batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
+def _overtaken_by_sequence(batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
     """Yield each batch of an idempotent producer that is stored after one with a higher sequence number."""
     highest: dict[tuple[PartitionLog, int, int], LedgerBatch] = {}
     for batch in batches:
         event = batch.event
-        if event.producer_id < 0:
+        if event.producer_id < 0:  # it is not idempotent
             continue
         producer = batch.log, event.producer_id, event.producer_epoch
         overtaker = highest.setdefault(producer, batch)
@@ -163,7 +171,7 @@ def _has_untraced_records(failed: Attempt, copy: StoredCopy | None) -> bool:
     return failed.event.count > 1 and (copy is None or copy.repetition.kind == "resend")
 
 
-def _after_reconnection(
+def _failed_after_reconnection(
     failed: Iterable[Attempt], stored: Sequence[LedgerBatch], first_used_us: Mapping[ObservedConnection, int]
 ) -> set[Attempt]:
     """Return the failed attempts that came over a later connection, before any of its batches was stored."""
@@ -178,13 +186,13 @@ def _after_reconnection(
 
 
 class _Source(NamedTuple):
-    """Where a stored record comes from. See `_BatchSlice`."""
+    """The failed attempt that a stored record repeats, if any. `_BatchSlice` explains the fields."""
 
     repetition: Repetition | None = None
     is_assumed: bool = False
 
 
-def _parts(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> list[_BatchSlice]:
+def _split_by_first_attempt(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> list[_BatchSlice]:
     """Split stored batches into slices whose records all had the same first attempt."""
     sources = _sources(batches, copies)
     parts: list[_BatchSlice] = []
@@ -204,10 +212,13 @@ def _sources(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> di
     """Return the failed attempt behind each stored record that had one, by batch and offset.
 
     If several attempts fit, the first one counts, but one that was recognized replaces one that was only assumed.
+
+    Only a failed batch's first record is recognized by its content. An application may resend the others in any order,
+    so it is only assumed that they follow it.
     """
     sources: defaultdict[LedgerBatch, dict[int, _Source]] = defaultdict(dict)
     for copy in copies:
-        for number, (batch, offset) in enumerate(_positions(batches, copy)):
+        for number, (batch, offset) in enumerate(_stored_positions(batches, copy)):
             is_assumed = number > 0 and copy.repetition.kind == "resend"
             known = sources[batch].get(offset)
             if known is None or (known.is_assumed and not is_assumed):
@@ -215,7 +226,7 @@ def _sources(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> di
     return sources
 
 
-def _positions(batches: Sequence[LedgerBatch], copy: StoredCopy) -> Iterator[tuple[LedgerBatch, int]]:
+def _stored_positions(batches: Sequence[LedgerBatch], copy: StoredCopy) -> Iterator[tuple[LedgerBatch, int]]:
     """Yield the batch and offset of each record of a failed attempt, assuming that they follow the `copy` of its first.
 
     A retry may have split them over several batches, but those share a connection.
@@ -235,43 +246,50 @@ def _positions(batches: Sequence[LedgerBatch], copy: StoredCopy) -> Iterator[tup
             return
 
 
-def _by_attempt(
+def _overtaken_after_failure(
     parts: Sequence[_BatchSlice],
     untraced: Sequence[Attempt],
     after_reconnection: Container[Attempt],
     connections: _Connections,
 ) -> Iterator[Overtaken]:
-    """Yield the records that were first sent after a failed attempt, and are stored before its copy.
+    """Yield the retried or resent records that are stored behind records first sent after their failed attempt.
 
-    `untraced` are the attempts with unrecognizable records. A record that seems newer may be the resend of one of
-    those.
+    `untraced` are the failed attempts whose records cannot all be recognized, and `after_reconnection` those before
+    which others may have failed without reaching a broker. In both cases, a record that seems newer may be the resend
+    of an older one, so the pair is uncertain. A slice `is_assumed` if only its place in the log links it to a failed
+    batch.
     """
     for number, late in enumerate(parts):
         if late.repetition is None or late.is_assumed or _has_kept_sequence(late):
             continue
-        follows_untraced = late.is_resend and any(_rank(attempt) < _rank(late.first) for attempt in untraced)
-        follows_disconnection = late.is_resend and late.first in after_reconnection
+        follows_untraced = late.is_resend and any(
+            _sending_order(attempt) < _sending_order(late.first_attempt) for attempt in untraced
+        )
+        follows_disconnection = late.is_resend and late.first_attempt in after_reconnection
         for earlier in reversed(range(number)):
             ahead = parts[earlier]
-            if ahead.batch.appended_us < late.first.arrived_us:
+            if ahead.batch.appended_us < late.first_attempt.arrived_us:
                 break
-            was_seen_later = _rank(ahead.first) > _rank(late.first)
+            was_seen_later = _sending_order(ahead.first_attempt) > _sending_order(late.first_attempt)
             # An older record that a broker sees later is the retry of a request that was lost on the way.
-            is_older = 0 <= ahead.first.event.first_timestamp < late.first.event.first_timestamp
+            is_older = 0 <= ahead.first_attempt.event.first_timestamp < late.first_attempt.event.first_timestamp
             if ahead.batch.log is late.batch.log and was_seen_later and not is_older:
                 is_unrecognized = ahead.repetition is None or ahead.is_assumed
                 may_be_resend = (follows_untraced and is_unrecognized) or follows_disconnection
-                yield from _of_one_producer(late, ahead, connections, may_be_resend=may_be_resend)
+                yield from _overtaken_if_one_producer(late, ahead, connections, may_be_resend=may_be_resend)
 
 
 def _has_kept_sequence(part: _BatchSlice) -> bool:
-    """Whether an idempotent producer retried these records in the same epoch. Then `_by_sequence` checks them."""
-    failed, stored = part.first.event, part.batch.event
+    """Whether an idempotent producer retried these records in the same epoch.
+
+    They then keep their sequence numbers, and `_overtaken_by_sequence` checks them.
+    """
+    failed, stored = part.first_attempt.event, part.batch.event
     is_same_epoch = (failed.producer_id, failed.producer_epoch) == (stored.producer_id, stored.producer_epoch)
     return stored.producer_id >= 0 and is_same_epoch and not part.is_resend
 
 
-def _of_one_producer(
+def _overtaken_if_one_producer(
     late: _BatchSlice, ahead: _BatchSlice, connections: _Connections, *, may_be_resend: bool
 ) -> Iterator[Overtaken]:
     """Yield a pair of slices that is out of order, unless two producers sent them. Order holds only within one.
@@ -285,8 +303,10 @@ def _of_one_producer(
         overtaken = replace(overtaken, uncertainty=reason)
 
     # A resend on another connection may come from a successor, which starts again from an earlier record.
-    late_connections = {late.first.connection} if late.is_resend else {late.first.connection, late.batch.connection}
-    ahead_connections = {ahead.first.connection, ahead.batch.connection}
+    late_connections = (
+        {late.first_attempt.connection} if late.is_resend else {late.first_attempt.connection, late.batch.connection}
+    )
+    ahead_connections = {ahead.first_attempt.connection, ahead.batch.connection}
     if late_connections & ahead_connections:
         yield overtaken
         return
@@ -302,7 +322,7 @@ def _of_one_producer(
         yield replace(overtaken, uncertainty=reason)
 
 
-def _by_timestamp(
+def _overtaken_by_timestamp(
     parts: Sequence[_BatchSlice],
     first_used_us: Mapping[ObservedConnection, int],
     connections: _Connections,
@@ -318,7 +338,7 @@ def _by_timestamp(
     # The two newest parts of each connection. Listing every pair would take quadratic time.
     newest: defaultdict[ObservedConnection, list[_BatchSlice]] = defaultdict(list)
     latest_timestamp = -1
-    for part in _first_copies_without_sequence(parts):
+    for part in _distinct_without_idempotence(parts):
         batch, timestamp = part.batch, part.batch.event.first_timestamp
         if timestamp <= latest_timestamp and second_connection_us <= batch.arrived_us:
             # Only a fault holds up a request for so long that its producer moves to another connection.
@@ -333,13 +353,20 @@ def _by_timestamp(
         newest[batch.connection] = by_age[-2:]
 
 
-def _first_copies_without_sequence(parts: Sequence[_BatchSlice]) -> Iterator[_BatchSlice]:
-    """Yield the first slice of each batch without idempotence, unless an equal batch is stored before it."""
+def _distinct_without_idempotence(parts: Sequence[_BatchSlice]) -> Iterator[_BatchSlice]:
+    """Yield the first slice of each batch that has no sequence numbers, because its producer is not idempotent.
+
+    A batch is left out if it repeats one that is stored before it. Such a copy has an old timestamp, but it is a
+    duplicate, and not a late record.
+    """
     seen: set[tuple[int, int, int]] = set()
     for part in parts:
         event = part.batch.event
-        identity = event.first_timestamp, event.first_record, event.checksum if event.first_record < 0 else 0
-        if event.producer_id < 0 and identity not in seen:
+        first_record_crc = event.first_record
+        is_compressed = first_record_crc < 0  # its records are not traced, so the checksum of the batch identifies it
+        identity = event.first_timestamp, first_record_crc, event.checksum if is_compressed else 0
+        is_idempotent = event.producer_id >= 0
+        if not is_idempotent and identity not in seen:
             seen.add(identity)
             yield part
 
@@ -348,11 +375,16 @@ def _possibly_delayed(late: _BatchSlice, newer: Sequence[_BatchSlice]) -> Overta
     """Return a slice as uncertainly overtaken by the last of some newer ones."""
     place, ahead = f"{late.batch.log.key}@{late.offsets[0]}", newer[-1]
     reason = f"{place} may have been sent before @{ahead.offsets[0]}, in a lost or delayed request"
-    return Overtaken(late.batch, late.offsets, ahead.batch, ahead.offsets, reason, has_other_overtakers=len(newer) > 1)
+    return Overtaken(
+        late.batch, late.offsets, ahead.batch, ahead.offsets, uncertainty=reason, has_other_overtakers=len(newer) > 1
+    )
 
 
 def _may_be_newer(ahead: LedgerBatch, late: LedgerBatch, connections: _Connections) -> bool:
-    """Whether the producer of a batch may have sent, after it, one that is stored before it."""
+    """Whether `ahead`, which is stored before `late`, may have been sent after it by the same producer.
+
+    That takes a newer timestamp, or a connection of `late` that the producer may have abandoned by then.
+    """
     if ahead.log is not late.log or connections.is_other_producer(late.connection, ahead.connection, ahead):
         return False
     is_older = late.event.first_timestamp < ahead.event.first_timestamp

@@ -54,6 +54,9 @@ from fencepost.base.trace.histories import EARLIEST, LATEST
 
 _Responses = dict[ReadCursor, OffsetResponse]
 
+_ANY_PARTITION = ""
+"""Stands for the partition of an error that names none."""
+
 
 class _Stream(Struct):
     """The fetches of one partition on one connection."""
@@ -62,7 +65,7 @@ class _Stream(Struct):
     position: int
     fetched_us: int
     began_us: int
-    bypassed: OffsetResponse | None = None
+    ignored_lookup: OffsetResponse | None = None
     """The lookup that the latest fetch did not follow. That fetch may have been in flight during a rebalance."""
     resumed_after: ObservedConnection | None = None
     """The connection that last fetched for the same cursor between two fetches of this one."""
@@ -88,7 +91,7 @@ class LedgerReads(GroupCursors):
         self._streams: dict[tuple[ObservedConnection, TopicPartition], _Stream] = {}
         self._offset_responses: defaultdict[tuple[str, TopicPartition], _Responses] = defaultdict(dict)
         """By client ID and partition: the OffsetFetch response for each group, until a fetch follows it."""
-        self._followed: dict[tuple[str, ReadCursor], OffsetResponse] = {}
+        self._followed_responses: dict[tuple[str, ReadCursor], OffsetResponse] = {}
         """The last lookup that a fetch with the same client ID has followed."""
         self._listings: defaultdict[tuple[ObservedConnection, TopicPartition], list[Listing]] = defaultdict(list)
         self._out_of_range_us: dict[tuple[str, str], int] = {}
@@ -110,7 +113,7 @@ class LedgerReads(GroupCursors):
         if group := self._timeline.setting.client(client).group:
             return self.cursor(group, *key)
         if client not in self.ungrouped[key]:
-            self.ungrouped[key][client] = ReadCursor("", key, {client: None})
+            self.ungrouped[key][client] = ReadCursor(group="", key=key, clients={client: None})
         return self.ungrouped[key][client]
 
     def readers(self, key: TopicPartition) -> list[ReadCursor]:
@@ -131,22 +134,25 @@ class LedgerReads(GroupCursors):
     def changes(self, cursor: ReadCursor) -> list[PositionChange]:
         """Return a cursor's position changes since the mark, including a last one that no fetch has confirmed."""
         unfetched = self._unfetched_change(cursor)
-        if unfetched is None or self._was_rejected(cursor, unfetched):
+        if unfetched is None or self._is_rewind_out_of_range(cursor, unfetched):
             return cursor.changes
         return [*cursor.changes, unfetched]
 
-    def _was_rejected(self, cursor: ReadCursor, change: PositionChange) -> bool:
+    def _is_rewind_out_of_range(self, cursor: ReadCursor, change: PositionChange) -> bool:
         """Whether a consumer could not go back to an offset, because the log no longer has it."""
         log = self._log(cursor.key)
         if log is None:
             return False
-        got_error_since = self._rejected_us(change.client, cursor.key) >= change.time_us
+        got_error_since = self._last_out_of_range_us(change.client, cursor.key) >= change.time_us
         return got_error_since and change.offset < change.previous and change.offset < log.start_offset
 
     def _unfetched_change(self, cursor: ReadCursor) -> PositionChange | None:
         """Return where a consumer has resumed without receiving a record since.
 
         An empty fetch is not traced, so only its latest lookup shows that position.
+
+        A lookup is an OffsetFetch request, or the ListOffsets request of a reset. `is_resuming` means that the
+        partition was assigned, and that nothing has been fetched since.
         """
         if cursor.connection is not None and not cursor.ownership.is_resuming:
             return None
@@ -164,7 +170,8 @@ class LedgerReads(GroupCursors):
         abandons_fetches = lookup is not None and cursor.ownership.has_new_owner
         is_same_position = offset == cursor.position and not abandons_fetches
         is_already_recorded = bool(cursor.changes) and cursor.changes[-1].time_us >= time_us
-        if offset == -1 or is_same_position or is_already_recorded:
+        has_no_position = offset == -1  # the group has no committed offset, and no reset has followed yet
+        if has_no_position or is_same_position or is_already_recorded:
             return None
         return PositionChange(
             response.cause,
@@ -186,14 +193,15 @@ class LedgerReads(GroupCursors):
         }
 
     def possible_reset(self, cursor: ReadCursor) -> TimedOffset | None:
-        """Return where a consumer may have reset its position, if it may only have measured the group's lag.
+        """Return where a consumer may have reset its position, when it is unclear whether it did.
 
-        The two look alike until it receives a record, if it assigns itself a partition and has a predecessor, or if the
-        latest fetch is from the earlier position.
+        A reset and a measurement of the group's lag make the same ListOffsets request, and look alike until the
+        consumer receives a record. This happens in two cases: the latest fetch is still from the earlier position, or a
+        consumer that assigns itself the partition has replaced another one.
         """
-        bypassed = self._bypassed(cursor)
-        if bypassed and bypassed.resets and self._awaited_reset(cursor, bypassed.resets[0].connection):
-            return TimedOffset(bypassed.lowest_reset.offset, bypassed.lowest_reset.time_us)
+        ignored = self._lookup_ignored_by_last_fetch(cursor)
+        if ignored and ignored.resets and self._awaited_reset(cursor, ignored.resets[0].connection):
+            return TimedOffset(ignored.lowest_reset.offset, ignored.lowest_reset.time_us)
         assigns_itself = cursor.ownership.owner is None
         for response in self._unfollowed_responses(cursor).values():
             is_from_successor = response.time_us == cursor.ownership.replaced_us
@@ -204,7 +212,11 @@ class LedgerReads(GroupCursors):
     # --- fetches -----------------------------------------------------------------------------------
 
     def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
-        """Find the cursor that a fetch belongs to, and add its records to that cursor's deliveries."""
+        """Find the cursor that a fetch belongs to, and add its records to that cursor's deliveries.
+
+        A stream is the fetches of one partition on one connection. A fetch that begins where its stream ended stays
+        with that stream's cursor.
+        """
         key, client, time_us = partition_key(event.topic, event.partition), event.client, traced.time_us
         log = self._log(key, traced.node)
         if log is None or client in OWN_CLIENTS:
@@ -213,14 +225,14 @@ class LedgerReads(GroupCursors):
         first, end = event.first_offset, event.last_offset + 1
 
         stream = self._streams.get((connection, key))
-        if stream is not None and stream.position == first and not self._may_have_moved(stream, client):
-            stream.bypassed = None
+        if stream is not None and stream.position == first and not self._may_follow_assignment(stream, client):
+            stream.ignored_lookup = None
         else:
             stream = self._stream_after_jump(connection, log, first, time_us)
         stream.position, stream.fetched_us = end, time_us
         cursor = stream.cursor
         if cursor.connection is not connection and stream.began_us < time_us:
-            self._on_turn(stream, connection)
+            self._note_alternating_fetch(stream, connection)
         self._listings.pop((connection, key), None)
 
         if first < log.compacted_below:
@@ -236,12 +248,16 @@ class LedgerReads(GroupCursors):
     def _stream_after_jump(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
     ) -> _Stream:
-        """Return the stream of a fetch that does not simply continue the previous one on its connection."""
+        """Return the stream of a fetch that does not simply continue the previous one on its connection.
+
+        The stream of a connection and partition is replaced if the fetch belongs to another cursor than before. A
+        lookup is an OffsetFetch response, with the ListOffsets responses that followed it.
+        """
         key, client = log.key, connection.client
         stream = self._streams.get((connection, key))
         if stream is not None:
-            self._restore_response(stream, client, offset)
-        self._restore_reset(connection, key, offset)
+            self._reinstate_ignored_lookup(stream, client, offset)
+        self._reinstate_own_reset(connection, key, offset)
         cursor, response = self._reposition(connection, log, offset, time_us)
         if stream is None or stream.cursor is not cursor:
             stream = self._streams[connection, key] = _Stream(cursor, offset, time_us, began_us=time_us)
@@ -250,10 +266,10 @@ class LedgerReads(GroupCursors):
         previous_fetch = cursor.client_fetches.get(client)
         skips_nothing = previous_fetch is not None and offset <= previous_fetch.stop
         ignores_lookup = response is not None and not response.leads_to(offset)
-        stream.bypassed = response if ignores_lookup and skips_nothing else None
+        stream.ignored_lookup = response if ignores_lookup and skips_nothing else None
         return stream
 
-    def _on_turn(self, stream: _Stream, connection: ObservedConnection) -> None:
+    def _note_alternating_fetch(self, stream: _Stream, connection: ObservedConnection) -> None:
         """Note that a connection fetches for a cursor again, after another connection has fetched for it.
 
         If that happens once, a request was late. If it happens on both connections, they may be two readers.
@@ -262,10 +278,14 @@ class LedgerReads(GroupCursors):
         other = stream.resumed_after = cursor.connection
         other_stream = None if other is None else self._streams.get((other, cursor.key))
         if other_stream is not None and other_stream.resumed_after is connection:
-            self._compare_readers(stream, connection)
+            self._mark_if_two_readers(stream, connection)
 
-    def _compare_readers(self, stream: _Stream, connection: ObservedConnection) -> None:
-        """Mark a cursor as shared if a connection that is still in use looks like the one that fetched last."""
+    def _mark_if_two_readers(self, stream: _Stream, connection: ObservedConnection) -> None:
+        """Mark a cursor as shared if two instances with the same client ID and machine both seem to read for it.
+
+        `connection` is still in use, although another one fetched last. Only one of them may be the group's, so the
+        checks that depend on the cursor's fetches become inconclusive. Built-in consumers are exempt.
+        """
         cursor, other = stream.cursor, stream.cursor.connection
         other_stream = None if other is None else self._streams.get((other, cursor.key))
         if other is None or other_stream is None:
@@ -276,7 +296,7 @@ class LedgerReads(GroupCursors):
         if is_alike and other.is_other_instance(connection) and not may_be_two_owners:
             cursor.ambiguity.is_shared = not self.is_built_in(cursor)
 
-    def _may_have_moved(self, stream: _Stream, client: str) -> bool:
+    def _may_follow_assignment(self, stream: _Stream, client: str) -> bool:
         """Whether a fetch that continues its stream may also be the first after an assignment."""
         cursor = stream.cursor
         if not cursor.group:  # its client ID may have joined a group since
@@ -285,12 +305,13 @@ class LedgerReads(GroupCursors):
         is_former_owner = response is not None and not response.leads_to(stream.position)
         return cursor.ownership.is_resuming and not is_former_owner
 
-    def _restore_response(self, stream: _Stream, client: str, offset: int) -> None:
-        """Make a lookup count again that the previous fetch ignored, if this fetch at `offset` follows it.
+    def _reinstate_ignored_lookup(self, stream: _Stream, client: str, offset: int) -> None:
+        """Make an OffsetFetch response count again that the previous fetch ignored, if this fetch follows it.
 
-        The previous fetch was then in flight during the lookup. The consumer discarded it, and did not seek.
+        The previous fetch was then in flight during the lookup. The consumer discarded it, and did not seek. `resets`
+        are the ListOffsets responses that followed a response without an offset.
         """
-        cursor, response = stream.cursor, stream.bypassed
+        cursor, response = stream.cursor, stream.ignored_lookup
         if response is None:
             return
         if cursor.has_used_last_fetch:  # so the lookups after it on its connection only measured the lag
@@ -306,13 +327,13 @@ class LedgerReads(GroupCursors):
         if last_change is not None and last_change.cause == "seek" and last_change.time_us == stream.fetched_us:
             cursor.changes[-1] = replace(last_change, cause="refetch")
 
-    def _restore_reset(self, connection: ObservedConnection, key: TopicPartition, offset: int) -> None:
-        """Make a lookup count again that another connection's fetch ignored, if this connection follows its own reset.
+    def _reinstate_own_reset(self, connection: ObservedConnection, key: TopicPartition, offset: int) -> None:
+        """Make an OffsetFetch response count again, if this connection fetches from the offset of its reset.
 
-        The other fetch then came from a former owner of the partition.
+        Another connection's fetch had ignored that response. It then came from a former owner of the partition.
         """
         for cursor in self.cursors[key].values():
-            response = self._bypassed(cursor)
+            response = self._lookup_ignored_by_last_fetch(cursor)
             if response and any(reset.connection is connection and reset.offset == offset for reset in response.resets):
                 self._offset_responses[connection.client, key].setdefault(cursor, response)
 
@@ -327,8 +348,8 @@ class LedgerReads(GroupCursors):
         listings = reversed(self._listings[connection, key])
         listing = next((listed for listed in listings if listed.offset == offset), None)
         stream = self._streams.get((connection, key))
-        was_rejected = self._rejected_us(client, key) >= (stream.fetched_us if stream else 0)
-        cursor = self._attribute(connection, log, offset, is_seek=listing is not None and not was_rejected)
+        was_rejected = self._last_out_of_range_us(client, key) >= (stream.fetched_us if stream else 0)
+        cursor = self._cursor_of_fetch(connection, log, offset, is_seek=listing is not None and not was_rejected)
         ownership = cursor.ownership
 
         response = self._offset_responses[client, key].get(cursor)
@@ -340,9 +361,9 @@ class LedgerReads(GroupCursors):
         cursor.clients[client] = None
         if is_jump:
             if not follows_response:  # it may have resumed, and moved on before its first record
-                self._settle(cursor, log)
+                self._record_unfetched_change(cursor, log)
             change = _assumed_seek(cursor, connection, offset, time_us)
-            lookup = response or self._followed_by_other(cursor, connection, offset)
+            lookup = response or self._lookup_followed_by_former_owner(cursor, connection, offset)
             change = explain_change(change, cursor, log, lookup, listing, was_rejected=was_rejected)
             if change.cause == "seek" and change.lookup is None and has_dropped_buffer(cursor, connection, offset):
                 change = replace(change, cause="refetch")
@@ -353,21 +374,24 @@ class LedgerReads(GroupCursors):
         if not follows_response and cursor.is_owned_elsewhere(connection):
             return cursor, None  # the owner has yet to follow its lookup
         if response is not None:
-            self._followed[client, cursor] = response
+            self._followed_responses[client, cursor] = response
         self._offset_responses[client, key].pop(cursor, None)
         ownership.is_resuming = ownership.has_new_owner = False
         return cursor, response
 
-    def _followed_by_other(
+    def _lookup_followed_by_former_owner(
         self, cursor: ReadCursor, connection: ObservedConnection, offset: int
     ) -> OffsetResponse | None:
-        """Return a new owner's lookup, if a former owner with the same client ID happened to fetch first."""
-        response = self._followed.get((connection.client, cursor))
+        """Return the OffsetFetch response of a partition's new owner, if another instance's fetch has used it up.
+
+        Responses are matched to fetches by client ID. A former owner with the same ID may happen to fetch first.
+        """
+        response = self._followed_responses.get((connection.client, cursor))
         if response is None or cursor.ownership.owner is None or response.time_us < cursor.ownership.owner.since_us:
             return None
         return response if response.leads_to(offset) and cursor.is_read_by_other(connection) else None
 
-    def _attribute(
+    def _cursor_of_fetch(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, *, is_seek: bool
     ) -> ReadCursor:
         """Return the cursor of the group that a fetch belongs to, or else its client ID's cursor without a group."""
@@ -381,7 +405,7 @@ class LedgerReads(GroupCursors):
         # Prefer a group whose offset the client has just looked up.
         responses = self._offset_responses[client, key]
         for cursor, response in responses.items():
-            if self._is_outsider(cursor, connection):
+            if self._is_from_non_member_host(cursor, connection):
                 continue
             has_reset_here = any(reset.connection is connection for reset in response.resets)
             may_be_its_consumer = client in cursor.clients or cursor.ownership.owner is None
@@ -395,8 +419,8 @@ class LedgerReads(GroupCursors):
                 return cursor
         return self.cursor_of_client(client, key)
 
-    def _settle(self, cursor: ReadCursor, log: PartitionLog) -> None:
-        """Record a resumption that no fetch has confirmed, before a later one replaces it."""
+    def _record_unfetched_change(self, cursor: ReadCursor, log: PartitionLog) -> None:
+        """Record where a consumer resumed without receiving a record, before a later position replaces that."""
         if change := self._unfetched_change(cursor):
             cursor.set_position(change, log)
 
@@ -412,13 +436,13 @@ class LedgerReads(GroupCursors):
         if earlier and owner and earlier.offset == event.offset and earlier.time_us >= owner.since_us:
             return  # the member got the same response since its assignment, and only inspects its offset
         if log is not None:
-            self._settle(cursor, log)
+            self._record_unfetched_change(cursor, log)
         responses[cursor] = OffsetResponse(traced.time_us, event.offset, cause, cause_us)
 
         known_commit = cursor.commits.latest
         is_unseen_commit = event.offset >= 0 and (known_commit is None or event.offset > known_commit.offset)
         if is_unseen_commit and log is not None:  # its response was lost, or is not traced
-            self._commit(cursor, LedgerCommit(event.offset, traced.time_us, ""))
+            self._commit(cursor, LedgerCommit(event.offset, traced.time_us, client=""))
 
         has_reader_ended = cursor.connection is not None and cursor.connection.is_closed_by_client
         if owner is None and has_reader_ended and event.client in cursor.clients:  # a new instance assigns itself
@@ -434,7 +458,7 @@ class LedgerReads(GroupCursors):
         self._listings[connection, key] = [*others[-1:], listing]
         self.listed[event.client, key].add(event.offset)
         if stream := self._streams.get((connection, key)):
-            self._compare_readers(stream, connection)
+            self._mark_if_two_readers(stream, connection)
         if event.timestamp not in (EARLIEST, LATEST):
             return
         self._reset_invalid_position(key, listing)
@@ -444,7 +468,11 @@ class LedgerReads(GroupCursors):
                 response.resets.append(listing)
 
     def _response_to_reset(self, key: TopicPartition, connection: ObservedConnection) -> OffsetResponse | None:
-        """Return the OffsetFetch response without an offset that a ListOffsets request on a connection follows."""
+        """Return the OffsetFetch response that made a connection send a ListOffsets request, if there is one.
+
+        A consumer resets its position after a response without a committed offset. `resets` are the ListOffsets
+        responses that have followed it so far.
+        """
         without_offset = [
             response
             for cursor, response in self._offset_responses[connection.client, key].items()
@@ -459,28 +487,29 @@ class LedgerReads(GroupCursors):
         return next((response for response in without_offset if not response.resets), None)
 
     def _may_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
-        """Whether a lookup can come from the consumer that has to reset a group's position."""
+        """Whether a ListOffsets request on a connection can be from the consumer that resets a group's position."""
         is_former_owner = self.members.has_owner(cursor) and cursor.is_owned_elsewhere(connection)
-        return not is_former_owner and not self._is_outsider(cursor, connection)
+        return not is_former_owner and not self._is_from_non_member_host(cursor, connection)
 
-    def _bypassed(self, cursor: ReadCursor) -> OffsetResponse | None:
-        """Return the lookup that a cursor's latest fetch did not follow."""
+    def _lookup_ignored_by_last_fetch(self, cursor: ReadCursor) -> OffsetResponse | None:
+        """Return the OffsetFetch response that preceded a cursor's latest fetch, if that fetch began elsewhere."""
         stream = None if cursor.connection is None else self._streams.get((cursor.connection, cursor.key))
-        return stream.bypassed if stream is not None and stream.cursor is cursor else None
+        return stream.ignored_lookup if stream is not None and stream.cursor is cursor else None
 
     def _awaited_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> OffsetResponse | None:
-        """Return a response without an offset, if a connection may still reset its position after the latest fetch.
+        """Return an OffsetFetch response without an offset, for which a connection may still reset its position.
 
-        That fetch may have been in flight, or a former owner's. A consumer that used it has chosen its own position.
+        The latest fetch ignored that response, but it may have been in flight, or a former owner's. A consumer that
+        processed or committed that fetch has chosen its own position, and will not reset it.
         """
-        response, fetcher = self._bypassed(cursor), cursor.connection
+        response, fetcher = self._lookup_ignored_by_last_fetch(cursor), cursor.connection
         if response is None or response.offset >= 0 or fetcher is None or fetcher.client != connection.client:
             return None
         has_chosen = cursor.has_used_last_fetch and not cursor.is_read_by_other(connection)
         return response if self._may_reset(cursor, connection) and not has_chosen else None
 
-    def _is_outsider(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
-        """Whether a connection is from another host than the members of a group that owns the partition."""
+    def _is_from_non_member_host(self, cursor: ReadCursor, connection: ObservedConnection) -> bool:
+        """Whether a member owns the partition, and a connection comes from a host that none of its owners has used."""
         return self.members.has_owner(cursor) and not cursor.may_be_member(connection)
 
     def _reset_invalid_position(self, key: TopicPartition, listing: Listing) -> None:
@@ -489,7 +518,7 @@ class LedgerReads(GroupCursors):
         This cannot wait for the next fetch, because none is traced in an idle partition.
         """
         client, log = listing.connection.client, self._log(key, listing.connection.node)
-        rejected_us = self._rejected_us(client, key)
+        rejected_us = self._last_out_of_range_us(client, key)
         if log is None or not log.leaders or rejected_us < 0:
             return
         leader = log.leaders[-1]
@@ -508,22 +537,27 @@ class LedgerReads(GroupCursors):
             predates_rejection = max(moved_us, leader.began_us) <= rejected_us
             log_end = leader.end_before(rejected_us + 1) if predates_rejection else leader.end
             if position >= 0 and not log.start_offset <= position <= log_end:
-                self._settle(cursor, log)
+                self._record_unfetched_change(cursor, log)
                 self._offset_responses[client, key].pop(cursor, None)
                 change = PositionChange(
-                    "out-of-range", listing.time_us, client, position, listing.offset, listing.timestamp
+                    "out-of-range",
+                    listing.time_us,
+                    client,
+                    previous=position,
+                    offset=listing.offset,
+                    lookup=listing.timestamp,
                 )
                 cursor.set_position(change, log)
                 return
 
     def _on_request_failed(self, traced: Traced, event: RequestFailed) -> None:
         if event.error == "OFFSET_OUT_OF_RANGE":
-            for partition in event.partitions or ("",):
+            for partition in event.partitions or (_ANY_PARTITION,):
                 self._out_of_range_us[event.client, partition] = traced.time_us
 
-    def _rejected_us(self, client: str, key: TopicPartition) -> int:
+    def _last_out_of_range_us(self, client: str, key: TopicPartition) -> int:
         """Return when a client last got OFFSET_OUT_OF_RANGE for a partition, or -1."""
-        return max(self._out_of_range_us.get((client, name), -1) for name in (str(key), ""))
+        return max(self._out_of_range_us.get((client, name), -1) for name in (str(key), _ANY_PARTITION))
 
     # --- processing --------------------------------------------------------------------------------
 
@@ -535,6 +569,7 @@ class LedgerReads(GroupCursors):
     def _on_processed(self, traced: Traced, event: RecordProcessed) -> None:
         """Credit an application's report to the group that it names, or to the only one that reads its partition."""
         share_groups = self._shares.groups_reading(event)
+        # A report counts only if exactly one consumer group or share group fits it.
         if event.group and share_groups:
             cursors = []
         elif event.group:
@@ -551,7 +586,10 @@ class LedgerReads(GroupCursors):
             self.unattributed.append(event)
 
     def _adopt_only_reader(self, cursor: ReadCursor, offset: int) -> None:
-        """Identify a consumer that neither joins nor commits as the only one that fetched a reported record."""
+        """Give a group the fetches of the only client that fetched a record which the group reports as processed.
+
+        A consumer that neither joins nor commits cannot be linked to its group in any other way.
+        """
         if cursor.connection is not None or cursor.ownership.owner is not None:
             return
         readers = (*self.cursors[cursor.key].values(), *self.ungrouped[cursor.key].values())
@@ -588,6 +626,7 @@ class LedgerReads(GroupCursors):
         cursor.process(appender, offset, time_us, client, cursor.changes[-1] if cursor.changes else None)
 
     def _was_written(self, key: TopicPartition, offset: int) -> bool:
+        """Whether any leader's log of a partition has ever reached an offset."""
         return any(offset < leader.end for log in self._timeline.logs.get(key, ()) for leader in log.leaders)
 
     def _attribute_second_report(self, cursor: ReadCursor, latest: RecordRange, offset: int) -> RecordRange:
@@ -595,7 +634,8 @@ class LedgerReads(GroupCursors):
 
         If the offset was reused, the report may be for its other record, and so it is not certainly a repeat.
         """
-        other_record = self._replacement(cursor, latest, offset) or cursor.unprocessed_predecessor(latest, offset)
+        newer_record = self._ungrouped_fetch_of_newer_record(cursor, latest, offset)
+        other_record = newer_record or cursor.unprocessed_predecessor(latest, offset)
         if other_record:
             cursor.ambiguity.possible_repeats.add(offset, offset + 1)
         cursor.ambiguity.possible_skips.pop(offset, None)  # with two reports, neither record was skipped
@@ -619,7 +659,9 @@ class LedgerReads(GroupCursors):
             if has_moved_on and not self.members.was_interrupted(cursor, reported_us):
                 possible_skips.clear()
 
-    def _replacement(self, cursor: ReadCursor, fetch: RecordRange, offset: int) -> RecordRange | None:
+    def _ungrouped_fetch_of_newer_record(
+        self, cursor: ReadCursor, fetch: RecordRange, offset: int
+    ) -> RecordRange | None:
         """Return a fetch of a newer record at the same offset, which has the same client ID and no known group.
 
         The group may have made that fetch too.
@@ -641,7 +683,7 @@ class LedgerReads(GroupCursors):
         elif client not in cursor.clients and not self.members.has_owner(cursor):
             self._add_consumer(cursor, client, event.offset)
         if cursor.ownership.is_resuming and (log := self._log(key)) is not None:
-            self._settle(cursor, log)
+            self._record_unfetched_change(cursor, log)
         if cursor.commits.first_request_us is None and cursor.deliveries:
             cursor.commits.first_request_us = traced.time_us
 
@@ -658,7 +700,7 @@ class LedgerReads(GroupCursors):
         response = self._offset_responses[client, cursor.key].get(cursor)
         if other.changes:
             first = replace(other.changes[0], previous=cursor.position)
-            other.changes[0] = explain_change(first, cursor, log, response, None, was_rejected=False)
+            other.changes[0] = explain_change(first, cursor, log, response, listing=None, was_rejected=False)
         cursor.continue_with(other)
         self._reassign_streams(cursor, client)
 
@@ -674,7 +716,7 @@ class LedgerReads(GroupCursors):
         """Record a commit. It is an operator's if its client is no member and has never read for the group."""
         self._on_commit_requested(traced, event)
         cursor = self.cursor(event.group, event.topic, event.partition)
-        is_member = event.generation >= 0
+        is_member = event.generation >= 0  # a client outside the group commits with the generation -1
         group_cursors = (by_group[event.group] for by_group in self.cursors.values() if event.group in by_group)
         is_consumer = is_member or any(event.client in other.clients for other in group_cursors)
         if is_consumer:
@@ -684,12 +726,13 @@ class LedgerReads(GroupCursors):
         self._commit(cursor, LedgerCommit(event.offset, traced.time_us, event.client, is_by_operator=not is_consumer))
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        """Note when the run begins to stop its clients, and start afresh when its faults or a new test begin."""
         if event.phase == "heal":
             self.members.end_us = traced.time_us
         elif event.phase in ("faults", "test"):
-            self._mark()
+            self._begin_test()
 
-    def _mark(self) -> None:
+    def _begin_test(self) -> None:
         """Begin a new test: bring each group's position up to date, and then discard what happened before."""
         self.reporting.clear()
         self.unattributed.clear()
@@ -701,7 +744,7 @@ class LedgerReads(GroupCursors):
                     if is_its_client and cursor.connection is None:
                         self._adopt(cursor, client)
                 if (log := self._log(key)) is not None:
-                    self._settle(cursor, log)
+                    self._record_unfetched_change(cursor, log)
         for cursors in (*self.cursors.values(), *self.ungrouped.values()):
             for cursor in cursors.values():
                 cursor.mark()
@@ -710,7 +753,11 @@ class LedgerReads(GroupCursors):
 def _is_jump(
     cursor: ReadCursor, stream: _Stream | None, connection: ObservedConnection, offset: int, *, follows_response: bool
 ) -> bool:
-    """Whether a fetch at an offset changes a cursor's position. `follows_response`: an OffsetFetch led there."""
+    """Whether a fetch at an offset changes a cursor's position. `follows_response`: an OffsetFetch led there.
+
+    `stream` has the earlier fetches on the same connection. A fetch that follows an OffsetFetch response counts even at
+    the same offset, if it is the first after an assignment or from another connection.
+    """
     stream_position = stream.position if stream and stream.cursor is cursor else cursor.position
     if follows_response:
         is_new_start = cursor.ownership.is_resuming or cursor.connection is not connection
@@ -739,9 +786,10 @@ def _assumed_seek(cursor: ReadCursor, connection: ObservedConnection, offset: in
 
 
 def _without_false_reset(cursor: ReadCursor, change: PositionChange) -> PositionChange:
-    """Return the reset that a fetch shows. Remove the cursor's last one if that went to the other end of the log.
+    """Return a position change, and undo the cursor's previous one if this shows that it never happened.
 
-    The last one was assumed from a lookup alone. If no fetch followed it, that lookup only measured the lag.
+    After OFFSET_OUT_OF_RANGE, a reset is assumed from a ListOffsets request alone. If no fetch followed it, and the
+    consumer now resets to the other end of the log, that request only measured the lag.
     """
     last = cursor.changes[-1] if cursor.changes else None
     if last is None or last.cause != "out-of-range" or change.cause != "out-of-range":
@@ -756,7 +804,11 @@ def _without_false_reset(cursor: ReadCursor, change: PositionChange) -> Position
 def _continues(
     cursor: ReadCursor, log: PartitionLog, response: OffsetResponse | None, offset: int, *, is_seek: bool
 ) -> bool:
-    """Whether the first fetch on a connection is from a group's consumer, although no lookup preceded it."""
+    """Whether a fetch from a connection without a group continues a group's position, and so belongs to it.
+
+    `response` is the client's OffsetFetch response for the group, if any. `is_seek`: the client found the offset with
+    ListOffsets, and no error forced it to. `is_resuming`: nothing has been fetched since the assignment.
+    """
     if cursor.ownership.is_resuming and (response is None or (response.offset < 0 and not response.resets)):
         return True  # it chose its own offset when the partition was assigned
     if response is not None and cursor.ownership.is_resuming and response.leads_to(offset):

@@ -15,7 +15,7 @@ from fencepost.analysis.logs.batch import LedgerBatch, Rejection
 from fencepost.analysis.logs.connections import Connections
 from fencepost.base.fault_catalogue import kind_of
 
-_NO_FAULTS = ("", "note", "when")
+_ACTIONS_WITHOUT_FAULT = ("", "note", "when")
 
 
 class Repetitions:
@@ -29,7 +29,11 @@ class Repetitions:
     def of_copy(
         self, original: LedgerBatch, offset: int, copy: LedgerBatch, again_at: int, records: StoredRecords
     ) -> Repetition:
-        """Return who sent a record of a user's client again that is stored in two places."""
+        """Return whether the second copy of a stored record is the library's retry or the application's resend.
+
+        The record is at `offset` in `original`, and at `again_at` in `copy`. A library retries only if it may have
+        missed the response, and most libraries keep the record's timestamp.
+        """
         if original.log is not copy.log or not may_be_retry(original, copy):
             return Repetition("resend", original)
         if not self._may_lack_response(original, copy):
@@ -52,7 +56,8 @@ class Repetitions:
         """
         first = found.earlier
         is_final = isinstance(first, Rejection) and is_final_error(first)
-        if found.kind == "resend" and late.event.producer_id < 0 and not is_final:
+        is_idempotent = late.event.producer_id >= 0
+        if found.kind == "resend" and not is_idempotent and not is_final:
             return Repetition("unknown", first)
         return found
 
@@ -70,7 +75,7 @@ class Repetitions:
         # librdkafka builds a new batch for a retry. It cannot have been sent after the record's outcome was known.
         are_first = (offset, again_at) == (original.offsets[0], copy.offsets[0])
         if are_first and original.event.first_record != copy.event.first_record:
-            return False
+            return False  # the CRCs of their keys and values differ
         return ended_us is None or copy.appended_us <= ended_us or copy.is_pending
 
     def is_late_retry_by_workload(
@@ -98,7 +103,7 @@ class Repetitions:
         A restarted client has nothing to retry, and a response that was sent can only be lost through a fault.
         """
         between = range(original.appended_us, copy.connection.opened_us + 1)
-        if any(fault.fired_us in between and self._ends(fault, copy) for fault in self._faults()):
+        if any(fault.fired_us in between and self._terminates_client(fault, copy) for fault in self._faults()):
             return False
         return original.acknowledged_us is None or self.had_fault(copy, original.appended_us)
 
@@ -107,13 +112,13 @@ class Repetitions:
         return any(
             step.fired_us <= batch.appended_us and (step.ended_us is None or step.ended_us >= since_us)
             for step in self._faults()
-            if not self._ends(step, batch)
+            if not self._terminates_client(step, batch)
         )
 
     def _faults(self) -> list[StepExecution]:
-        return [step for step in self._steps.executions.values() if step.event.action not in _NO_FAULTS]
+        return [step for step in self._steps.executions.values() if step.event.action not in _ACTIONS_WITHOUT_FAULT]
 
-    def _ends(self, execution: StepExecution, batch: LedgerBatch) -> bool:
+    def _terminates_client(self, execution: StepExecution, batch: LedgerBatch) -> bool:
         """Whether a step terminated a batch's client."""
         step, names = execution.event, self._connections.names(batch.connection)
         return kind_of(step.action).ends_process != "no" and not set(step.targets).isdisjoint(names)

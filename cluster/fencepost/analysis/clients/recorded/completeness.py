@@ -22,7 +22,11 @@ from fencepost.base.plain_text import shown
 
 
 def has_every_poll(run: RecordedRun, recorded: ReadCursor, observed: ReadCursor, reports: Sequence[Work]) -> bool:
-    """Whether the `recorded` cursor accounts for the `observed` fetches. A gap like a skip is inconclusive."""
+    """Whether the histories behind the `recorded` cursor account for all the fetches that brokers `observed`.
+
+    A record that was fetched and committed, and is in no history, was either skipped or polled by an unwatched member.
+    Without reports of processing, nothing tells which, so this also makes the check for skips inconclusive.
+    """
     offset = _first_unpolled(run.ledger, recorded, observed)
     if offset is not None and not reports:
         reason = (
@@ -62,7 +66,7 @@ def _once_aborted(ledger: Ledger, appender: Leadership) -> Ranges:
 
 
 def _lacks_second_poll(observed: ReadCursor, reports: Sequence[Work]) -> bool:
-    """Whether a record that was fetched twice has more reports than polls."""
+    """Whether a record that was fetched twice has more reports than polls. An unwatched member may have polled it."""
     fetched_again = Ranges(*(run.offsets for run in observed.redeliveries))
     counts = Counter(work.delivery for work in reports)
     return any(count > 1 and delivery.offset in fetched_again for delivery, count in counts.items())

@@ -57,7 +57,10 @@ class _Replay(NamedTuple):
 
 
 def repeating_change(earlier: Work, later: Work) -> PositionChange | None:
-    """Return the position change that made a group receive a record twice, or None if both reports are of one poll."""
+    """Return the position change that made a group receive a record twice, or None if both reports are of one poll.
+
+    Each poll has the change from which its consumer was reading. The more recent of the two caused the repeat.
+    """
     if earlier.delivery is later.delivery:
         return None
     changes = filter(None, (later.delivery.change, earlier.delivery.change))
@@ -92,7 +95,7 @@ class RecordedCursors:
             if not replay.work:  # nothing shows whether an unwatched member had these records, and did not commit them
                 cursor.redeliveries += observed.redeliveries
         self._add_work(cursor, replay.work)
-        cursor.polls, cursor.abandoned = replay.polls, self._abandoned(replay.polls)
+        cursor.polls, cursor.abandoned = replay.polls, self._offsets_left_behind(replay.polls)
         return cursor
 
     def _replay(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> _Replay | None:
@@ -117,7 +120,7 @@ class RecordedCursors:
                 positions.follow(step)
         return _Replay(polls, positions.changes(), work)
 
-    def _abandoned(self, polls: Mapping[int, Sequence[PolledOffset]]) -> Ranges:
+    def _offsets_left_behind(self, polls: Mapping[int, Sequence[PolledOffset]]) -> Ranges:
         """Return the polled offsets that no consumer will process any more.
 
         They are below the seek from which the group read last, and all consumers that polled them had ended by then.
@@ -149,10 +152,10 @@ class RecordedCursors:
 
         Such a consumer has received no record, has called no commit, and is not known to have joined the group.
         """
-        polls, commits = self._steps.polls, self._steps.by_instance
+        polls, commit_and_transaction_steps = self._steps.polls, self._steps.by_instance
         has_reader = any(polls[name] for name in members)
         seekers = {step.node for step in steps if isinstance(step.event, SeekCalled)}
-        monitors = {name for name in seekers if not polls[name] and not commits[name]}
+        monitors = {name for name in seekers if not polls[name] and not commit_and_transaction_steps[name]}
         if not has_reader or not monitors:
             return dict(members)
         for step in _assignments(observed, steps):
@@ -167,7 +170,10 @@ class RecordedCursors:
         return {name: member for name, member in members.items() if name not in monitors}
 
     def _only_peeks(self, consumer: Client, observed: ReadCursor, steps: Sequence[Step]) -> bool:
-        """Whether a consumer read ahead of its group without joining it, and without committing or reporting that."""
+        """Whether a consumer read ahead of its group without joining it, and without committing or reporting that.
+
+        Such a consumer only looks at records, so its polls are not the group's progress.
+        """
         assignments = _assignments(observed, steps)
         if not consumer.is_simulated or not assignments:  # so nothing shows that it has not joined
             return False
@@ -211,7 +217,14 @@ class RecordedCursors:
         events: list[tuple[tuple[int, ...], PositionChange | PolledOffset]] = []
         for commit in cursor.commits.since_mark:
             if commit.is_by_operator:
-                reset = PositionChange("operator-reset", commit.time_us, "", -1, commit.offset, cause_us=commit.time_us)
+                reset = PositionChange(
+                    "operator-reset",
+                    commit.time_us,
+                    client="",
+                    previous=-1,
+                    offset=commit.offset,
+                    cause_us=commit.time_us,
+                )
                 events.append(((commit.time_us,), reset))
         events += [((change.time_us, number), change) for number, change in changes]
         events += [((record.poll.time_us, record.poll.number, record.offset), record) for record in polled]
@@ -232,7 +245,7 @@ class RecordedCursors:
             by_record[work.delivery.appender, work.delivery.offset].append(work)
         kept: list[Work] = []
         for record, its_reports in by_record.items():
-            kept += _in_order(self._not_undone(cursor, record, its_reports))
+            kept += _paired_with_polls_in_order(self._reports_that_count(cursor, record, its_reports))
         for work in sorted(kept, key=lambda kept_work: kept_work.report.number):
             delivery, time_us = work.delivery, work.report.time_us
             earlier = cursor.work.setdefault((delivery.appender, delivery.offset), [])
@@ -242,10 +255,13 @@ class RecordedCursors:
             cursor.process(delivery.appender, delivery.offset, time_us, delivery.client, change)
             earlier.append(work)
 
-    def _not_undone(self, cursor: RecordedCursor, record: RecordId, reports: Sequence[Work]) -> Sequence[Work]:
+    def _reports_that_count(self, cursor: RecordedCursor, record: RecordId, reports: Sequence[Work]) -> Sequence[Work]:
         """Return the reports of one record that still count after the transactions that did not commit.
 
         If the record's outcome depends on a report that may or may not have been undone, the check is inconclusive.
+
+        A rollback of the kind `later` is a transaction that began after the report, and `possible` one that may have
+        included the work. An aborted transaction is `rewritten` if later ones committed the same output.
         """
         rollbacks = [(work, self._transactions.rollback(work, cursor)) for work in reports]
         kept = [work for work, rollback in rollbacks if rollback is None or rollback.kind == "later"]
@@ -294,6 +310,10 @@ class RecordedCursors:
         return is_carried_over(Counter(aborted.output), committed)
 
     def _add_inconclusive(self, cursor: RecordedCursor, anomaly: str, work: Work, rollback: Rollback) -> None:
+        """Leave an anomaly undecided, because a transaction that did not commit may have undone some work.
+
+        If that transaction's outcome is still unknown, waiting may resolve it.
+        """
         reason = (
             f"group {shown(cursor.group)} reported {cursor.key}@{work.delivery.offset}, but that work may belong to a "
             f"transaction that did not commit. {remedies.REPORT_AFTER_COMMIT}"
@@ -313,7 +333,7 @@ def _add_poll(cursor: RecordedCursor, polled: PolledOffset) -> None:
     cursor.connection = cursor.connection or polled.poll.connection
 
 
-def _in_order(reports: Sequence[Work]) -> list[Work]:
+def _paired_with_polls_in_order(reports: Sequence[Work]) -> list[Work]:
     """Pair a consumer's reports of one record with its polls in order. A queue may have held several at once."""
     by_consumer: defaultdict[Client, list[PolledOffset]] = defaultdict(list)
     for work in sorted(reports, key=lambda reported: reported.delivery.poll.number, reverse=True):
@@ -322,12 +342,17 @@ def _in_order(reports: Sequence[Work]) -> list[Work]:
 
 
 def _assignments(cursor: ReadCursor, steps: Sequence[Step]) -> list[Step]:
+    """Return the steps in which a coordinator assigned the partition to a member of a cursor's group."""
     found = (step for step in steps if isinstance(step.event, GroupAssigned | ConsumerAssigned))
     return [step for step in found if step.event.group == cursor.group]
 
 
 def _is_report_of(cursor: ReadCursor, step: Step) -> bool:
-    """Whether a step reports a group's processing. The ledger has attributed those that name no group."""
+    """Whether a step reports that a cursor's group has processed a record.
+
+    A report that names no group counts if the ledger gave it to this cursor, either as a processed offset or as the
+    `unwritten_report` of an offset that no record had.
+    """
     event = step.event
     if not isinstance(event, RecordProcessed):
         return False

@@ -59,6 +59,7 @@ class Steps:
     """The events about consumers and transactions since the last mark."""
 
     def __init__(self, trace: Sequence[Traced], since_us: int) -> None:
+        """Number the relevant events of a trace, and index those of users' clients from `since_us` on."""
         self.by_partition: defaultdict[TopicPartition, list[Step]] = defaultdict(list)
         self.by_instance: defaultdict[str, list[Step]] = defaultdict(list)
         self.errors: defaultdict[str, list[Step]] = defaultdict(list)
@@ -69,7 +70,7 @@ class Steps:
         """The numbers of each group's first report of each record."""
         self._reported: set[tuple[str, str, int, int]] = set()
         self._furthest: dict[tuple[str, str, int], int] = {}
-        hosts: dict[tuple[str, int], str] = {}
+        hosts: dict[tuple[str, int], str] = {}  # by broker and connection number
         kinds = *_OF_ONE_PARTITION, *_OF_SEVERAL_PARTITIONS, *_OF_AN_INSTANCE, clients.ClientConnected
         for number, traced in enumerate(select(trace, *kinds)):
             event, node = traced.event, traced.node
@@ -124,9 +125,9 @@ class Work(NamedTuple):
 
     delivery: PolledOffset
     report: Step
-    has_rival: bool = False
+    has_active_neighbor: bool = False
     """Whether another consumer on the same host has taken the partition over, or may have made the report."""
-    is_shared: bool = False
+    neighbor_may_commit: bool = False
     """Whether a transaction with the record's offset may be that of such a consumer, even if it has reported."""
 
 
@@ -138,7 +139,7 @@ class PolledRecords:
         self._key = key
         self._logs = [log for log in run.ledger.timeline.logs.get(key, ()) if log.leaders]
         self._fetches = [step for step in steps if isinstance(step.event, clients.RecordsFetched)]
-        self._unfiltered: dict[Client, Ranges] = {}
+        self._read_uncommitted: dict[Client, Ranges] = {}
 
     def deliveries(self, consumer: Client, poll: Step) -> Iterator[PolledOffset]:
         """Yield the records of a poll. One that no log of this cluster ever had is left out."""
@@ -147,26 +148,26 @@ class PolledRecords:
             logs = [log for log in self._logs if any(offset < leader.end for leader in log.leaders)]
             # A record from before the trace has no known appender, and counts as the first leader's.
             candidates = [(log, leader) for log in logs for leader in log.appenders(offset) or log.leaders[:1]]
-            fetch = self._fetch(consumer, poll, offset)
+            fetch = self._serving_fetch(consumer, poll, offset)
             if len(candidates) > 1:  # the offset was reused, so put the best match last
-                candidates.sort(key=lambda holder: self._match(holder, offset, timestamp, checksum, fetch))
+                candidates.sort(key=lambda holder: self._evidence(holder, offset, timestamp, checksum, fetch))
             if candidates:
                 log, appender = candidates[-1]
                 client = consumer.client_id or (fetch.event.client if fetch else consumer.name)
-                is_filtered = fetch is not None and offset not in self._unfiltered_offsets(consumer)
-                yield PolledOffset(consumer, poll, offset, timestamp, checksum, client, log, appender, is_filtered)
+                committed_only = fetch is not None and offset not in self._read_uncommitted_offsets(consumer)
+                yield PolledOffset(consumer, poll, offset, timestamp, checksum, client, log, appender, committed_only)
 
-    def _unfiltered_offsets(self, consumer: Client) -> Ranges:
+    def _read_uncommitted_offsets(self, consumer: Client) -> Ranges:
         """Return what a consumer may have fetched with read_uncommitted. Another can have the same client ID."""
-        if consumer not in self._unfiltered:
+        if consumer not in self._read_uncommitted:
             fetches = (step.event for step in self._fetches if consumer.may_own(step.connection))
             offsets = (
                 range(fetch.first_offset, fetch.last_offset + 1) for fetch in fetches if not fetch.committed_only
             )
-            self._unfiltered[consumer] = Ranges(*offsets)
-        return self._unfiltered[consumer]
+            self._read_uncommitted[consumer] = Ranges(*offsets)
+        return self._read_uncommitted[consumer]
 
-    def _fetch(self, consumer: Client, poll: Step, offset: int) -> Step | None:
+    def _serving_fetch(self, consumer: Client, poll: Step, offset: int) -> Step | None:
         """Return the last response before a poll that gave its client an offset."""
         for index in reversed(range(bisect_right(self._fetches, poll.number, key=lambda step: step.number))):
             fetch = self._fetches[index]
@@ -174,7 +175,7 @@ class PolledRecords:
                 return fetch
         return None
 
-    def _match(
+    def _evidence(
         self, holder: tuple[PartitionLog, Leadership], offset: int, timestamp: int, checksum: int, fetch: Step | None
     ) -> tuple[bool, ...]:
         """Return the evidence that a leader's record is the polled one, strongest first.
@@ -185,7 +186,7 @@ class PolledRecords:
         batch = self._run.ledger.writes.appended_by(appender, offset)
         record = None if batch is None else record_at(self._run.records.get(batch, ()), offset)
         has_same_content = record is not None and checksum_of(record.key, record.value) == checksum
-        has_other_timestamp = record is not None and timestamp not in (-1, record.timestamp)
+        has_other_timestamp = record is not None and timestamp not in (-1, record.timestamp)  # -1 is unknown
         was_served = False
         if fetch is not None and appender.began_us <= fetch.time_us:
             served_appender, _ = log.by_appender(fetch.event.leader_epoch, offset, fetch.event.last_offset + 1)[0]
@@ -218,20 +219,25 @@ def work_on(
     return Work(
         delivery,
         report,
-        has_rival=has_neighbor_taken_over or may_be_neighbors_report,
-        is_shared=has_neighbor_taken_over or neighbor_had_record,
+        has_active_neighbor=has_neighbor_taken_over or may_be_neighbors_report,
+        neighbor_may_commit=has_neighbor_taken_over or neighbor_had_record,
     )
 
 
 def reported_delivery(deliveries: Sequence[PolledOffset], report: Step) -> PolledOffset | None:
-    """Return which of the earlier deliveries of an offset a report is for, or None if the record is not certain."""
+    """Return which of the earlier deliveries of an offset a report is for, or None if the record is not certain.
+
+    If several leaders used the offset, only the checksum identifies the record. It is -1 if the report has none.
+    """
     event: clients.RecordProcessed = report.event
     # Each line narrows the candidates down, unless it would leave none.
-    found = [polled for polled in deliveries if polled.checksum == event.checksum] or deliveries
-    found = [polled for polled in found if polled.timestamp == event.timestamp] or found
-    found = [polled for polled in found if polled.consumer.host == event.host] or found
-    found = [polled for polled in found if report.time_us <= (polled.consumer.exited_us or report.time_us)] or found
-    found = [polled for polled in found if not polled.is_reported] or found[-1:]
-    has_one_leader = len({polled.appender for polled in found}) == 1
-    checksums_match = event.checksum != -1 and {polled.checksum for polled in found} == {event.checksum}
-    return found[-1] if has_one_leader or checksums_match else None
+    candidates = [polled for polled in deliveries if polled.checksum == event.checksum] or deliveries
+    candidates = [polled for polled in candidates if polled.timestamp == event.timestamp] or candidates
+    candidates = [polled for polled in candidates if polled.consumer.host == event.host] or candidates
+    candidates = [
+        polled for polled in candidates if report.time_us <= (polled.consumer.exited_us or report.time_us)
+    ] or candidates
+    candidates = [polled for polled in candidates if not polled.is_reported] or candidates[-1:]
+    has_one_leader = len({polled.appender for polled in candidates}) == 1
+    checksums_match = event.checksum != -1 and {polled.checksum for polled in candidates} == {event.checksum}
+    return candidates[-1] if has_one_leader or checksums_match else None

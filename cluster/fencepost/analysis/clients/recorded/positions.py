@@ -27,7 +27,7 @@ from fencepost.base.trace.clients import OffsetListed, RequestFailed
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, OffsetFetched
 from fencepost.base.trace.histories import EARLIEST, LATEST, SeekCalled
 
-_POLICIES = {"earliest": (EARLIEST,), "latest": (LATEST,), "none": ()}
+_ENDS_BY_RESET_POLICY = {"earliest": (EARLIEST,), "latest": (LATEST,), "none": ()}
 
 
 class _Jump(Struct, eq=False):
@@ -45,7 +45,7 @@ class _Jump(Struct, eq=False):
     """An earlier lookup of the log's other end for the same reset. Only one of the two can be the consumer's."""
 
 
-class _Need(Struct):
+class _PendingReset(Struct):
     """Why a consumer has to look up one of the `ends` of the log. `jump` is its first such lookup."""
 
     cause: ChangeCause
@@ -63,25 +63,33 @@ class Positions:
         self._observed = observed
         self._members = members
         self._jumps: list[_Jump] = []
-        self._latest: dict[Client, PolledOffset] = {}
+        self._latest_polled: dict[Client, PolledOffset] = {}
         self._polled_us: dict[int, int] = {}
         """When each offset was last polled."""
-        self._needs: dict[Client, _Need] = {}
-        self._unplaced = set(members.values() if observed.ownership.owner is None else ())
+        self._pending_resets: dict[Client, _PendingReset] = {}
+        self._without_position = set(members.values() if observed.ownership.owner is None else ())
         """The consumers that have been given the partition, and have no position yet."""
-        self._listed: dict[int, Step] = {}
+        self._latest_listings: dict[int, Step] = {}
+        """The latest ListOffsets response for each requested timestamp."""
         self._owner = ""
         self._is_new_owner = False
         self._position = -1
+        """The group's position, or -1 before its first one."""
 
     def changes(self) -> list[tuple[int, PositionChange]]:
-        """Return the position changes that happened, each with the number of its step."""
+        """Return the position changes that happened, each with the number of its step.
+
+        A jump happened if it was a seek or the library had to make it (`is_expected`), if a poll continued there
+        (`is_followed`), or if a commit confirms it. The other lookups may only have measured the lag.
+        """
         happened = (
-            jump for jump in self._jumps if jump.is_expected or jump.is_followed or self._is_committed(jump.change)
+            jump
+            for jump in self._jumps
+            if jump.is_expected or jump.is_followed or self._is_confirmed_by_commit(jump.change)
         )
         return [(jump.number, jump.change) for jump in happened]
 
-    def _is_committed(self, change: PositionChange) -> bool:
+    def _is_confirmed_by_commit(self, change: PositionChange) -> bool:
         """Whether the group committed the target of a forward seek without polling the records that it passed.
 
         If no record follows a seek to the end of the log, only that commit shows where the seek has led.
@@ -105,51 +113,61 @@ class Positions:
                 self._on_seek(step, self._members[step.node], event.offset)
             case GroupAssigned() | ConsumerAssigned() if event.group == group:
                 self._is_new_owner |= self._owner not in ("", event.member)
-                self._owner, self._unplaced = event.member, set(self._senders(step))
+                self._owner, self._without_position = event.member, set(self._senders(step))
             case OffsetFetched() if event.group == group:
                 self._on_offset_fetched(step, event)
             case RequestFailed(api="OffsetFetch"):
-                for consumer in self._unplaced.intersection(self._senders(step)):
+                for consumer in self._without_position.intersection(self._senders(step)):
+                    # A library may reset its position if it cannot get the committed offset.
                     self._require_reset(consumer, "lookup-failed", step.time_us, is_certain=consumer.is_simulated)
             case RequestFailed(error="OFFSET_OUT_OF_RANGE"):
-                is_own = self._is_outside_log(step) or self._is_of_a_member(step.connection)
+                is_groups_error = self._is_outside_log(step) or self._is_of_a_member(step.connection)
                 for consumer in self._senders(step):
-                    self._require_reset(consumer, "out-of-range", step.time_us, is_certain=is_own)
+                    self._require_reset(consumer, "out-of-range", step.time_us, is_certain=is_groups_error)
             case OffsetListed():
                 self._on_listed(step, event)
 
     def polled(self, delivery: PolledOffset) -> None:
-        """Apply a polled record: find the jump from which its consumer has been reading, and set `delivery.change`."""
+        """Apply a polled record: find the jump from which its consumer has been reading, and set `delivery.change`.
+
+        A jump `is_expected` if the application called seek, or the library had to make it. Those are tried first.
+        `other_end` is a lookup of the opposite end of the log for the same reset, which the consumer then did not
+        follow.
+        """
         consumer = delivery.consumer
         self._polled_us[delivery.offset] = delivery.poll.time_us
-        previous = self._latest.get(consumer)
+        previous = self._latest_polled.get(consumer)
         first_recent = bisect_left(self._jumps, previous.poll.number if previous else 0, key=lambda jump: jump.number)
         since_last_poll = [jump for jump in self._jumps[first_recent:] if consumer in jump.consumers]
 
         followed = self._leading_to(delivery, [jump for jump in since_last_poll if jump.is_expected])
-        if followed is None and previous is not None and self._reaches(previous.offset + 1, delivery):
+        if followed is None and previous is not None and self._is_next_record(previous.offset + 1, delivery):
             delivery.change = previous.change  # the consumer simply read on
-            self._rule_out(consumer, since_last_poll)
+            self._note_not_followed(consumer, since_last_poll)
         else:
             followed = followed or self._unexpected_jump(delivery, previous, since_last_poll)
             delivery.change, followed.is_followed = followed.change, True
             if followed.other_end is not None:
                 followed.other_end.is_expected = False
-            self._unplaced.discard(consumer)
+            self._without_position.discard(consumer)
             self._is_new_owner = False
-            self._rule_out(consumer, [jump for jump in since_last_poll if jump.number > followed.number])
+            self._note_not_followed(consumer, [jump for jump in since_last_poll if jump.number > followed.number])
 
         if consumer.is_simulated:  # otherwise this poll may be traced late, and be older than the need for a reset
-            self._needs.pop(consumer, None)
-        self._latest[consumer], self._position = delivery, delivery.offset + 1
+            self._pending_resets.pop(consumer, None)
+        self._latest_polled[consumer], self._position = delivery, delivery.offset + 1
 
     def _unexpected_jump(self, delivery: PolledOffset, previous: PolledOffset | None, recent: Sequence[_Jump]) -> _Jump:
-        """Return the jump that leads to a delivery. On real brokers, an older one may fit, as polls are traced late."""
+        """Return the jump that leads to a delivery, if no seek or required reset does. Add one if none fits.
+
+        In the simulator, it must be among the `recent` ones, since the consumer's last poll. On real brokers, an older
+        one may fit, because polls are traced late.
+        """
         possible = recent if delivery.consumer.is_simulated else [jump for jump in self._jumps if not jump.is_followed]
-        return self._leading_to(delivery, possible) or self._without_lookup(delivery, previous, recent)
+        return self._leading_to(delivery, possible) or self._add_jump_without_lookup(delivery, previous, recent)
 
     @staticmethod
-    def _rule_out(consumer: Client, bypassed: Sequence[_Jump]) -> None:
+    def _note_not_followed(consumer: Client, bypassed: Sequence[_Jump]) -> None:
         """Record that a consumer did not follow some lookups. A seek is certain, because its history has it."""
         for jump in bypassed:
             if jump.change.cause != "seek":
@@ -158,9 +176,9 @@ class Positions:
 
     def _leading_to(self, delivery: PolledOffset, jumps: Sequence[_Jump]) -> _Jump | None:
         """Return the latest of some jumps after which a delivery is the next record."""
-        return next((jump for jump in reversed(jumps) if self._reaches(jump.change.offset, delivery)), None)
+        return next((jump for jump in reversed(jumps) if self._is_next_record(jump.change.offset, delivery)), None)
 
-    def _reaches(self, position: int, delivery: PolledOffset) -> bool:
+    def _is_next_record(self, position: int, delivery: PolledOffset) -> bool:
         """Whether a delivery is the next from a position: only markers, aborted and compacted records are between."""
         if position >= delivery.offset:
             return position == delivery.offset
@@ -168,7 +186,9 @@ class Positions:
         between = log.by_appender(delivery.appender.epoch, max(position, log.compacted_below), delivery.offset)
         return not any(writes.consumable(log, appender, offsets) for appender, offsets in between)
 
-    def _without_lookup(self, delivery: PolledOffset, previous: PolledOffset | None, recent: Sequence[_Jump]) -> _Jump:
+    def _add_jump_without_lookup(
+        self, delivery: PolledOffset, previous: PolledOffset | None, recent: Sequence[_Jump]
+    ) -> _Jump:
         """Add a jump that needs no lookup: back to where the log was truncated (KIP-320), or else an unknown one."""
         if expected := [jump for jump in recent if jump.is_expected]:
             position = expected[-1].change.offset
@@ -177,7 +197,7 @@ class Positions:
         log, poll = delivery.log, delivery.poll
         ends_at_elections = (leader.inherited.end for leader in log.leaders)
         truncations = (end for end in ends_at_elections if diverges_at(log, end, position))
-        truncated_to = next((end for end in truncations if self._reaches(end, delivery)), None)
+        truncated_to = next((end for end in truncations if self._is_next_record(end, delivery)), None)
         change = PositionChange("unknown", poll.time_us, delivery.client, position, delivery.offset)
         if truncated_to is not None:
             change = replace(change, cause="truncation", offset=truncated_to)
@@ -198,7 +218,7 @@ class Positions:
         return may_be_traced_late[:1]
 
     def _is_of_a_member(self, connection: ObservedConnection) -> bool:
-        """Whether no consumer outside the group can have a connection."""
+        """Whether every recorded consumer that can have a connection is a simulated member of this group."""
         consumers = (client for client in self._ledger.histories.instances.values() if client.role == "consumer")
         return all(
             client.is_simulated and client.name in self._members for client in consumers if client.may_own(connection)
@@ -213,14 +233,17 @@ class Positions:
         start = max((deletion.below for deletion in log.deletions if deletion.time_us <= step.time_us), default=0)
         return not start <= self._position <= leaders[-1].end_before(step.time_us)
 
-    def _add(self, step: Step, change: PositionChange, consumers: Sequence[Client], *, is_expected: bool) -> _Jump:
-        """Add a jump that one of some consumers may have made. Only an expected one moves the group's position."""
+    def _add_jump(self, step: Step, change: PositionChange, consumers: Sequence[Client], *, is_expected: bool) -> _Jump:
+        """Add a jump that one of some consumers may have made. Only an expected one moves the group's position.
+
+        `is_expected`: the application called seek, or the library had to make this jump.
+        """
         change = replace(change, is_new_owner=self._is_new_owner)
         self._jumps.append(_Jump(step.number, change, consumers, is_expected))
         if is_expected:
             self._position = change.offset
         if is_expected and change.cause != "out-of-range":  # that reset may have begun before the assignment
-            self._unplaced.difference_update(consumers)
+            self._without_position.difference_update(consumers)
         return self._jumps[-1]
 
     def _on_seek(self, step: Step, consumer: Client, offset: int) -> None:
@@ -228,17 +251,19 @@ class Positions:
 
         A negative offset stands for an end of the log, which the library has yet to look up.
         """
-        self._unplaced.discard(consumer)
-        self._needs.pop(consumer, None)
+        self._without_position.discard(consumer)
+        self._pending_resets.pop(consumer, None)
         client = consumer.client_id or next(iter(self._observed.clients), consumer.name)
         change = PositionChange("seek", step.time_us, client, self._position, offset, cause_us=step.time_us)
         if offset >= 0:
-            self._add(step, change, [consumer], is_expected=True)
+            self._add_jump(step, change, [consumer], is_expected=True)
             return
-        self._needs[consumer] = _Need("seek", step.time_us, (offset,), is_certain=consumer.is_simulated)
-        if not consumer.is_simulated and offset in self._listed:  # its lookup may have been traced first
-            change = replace(change, offset=self._listed[offset].event.offset, lookup=offset)
-            self._add(step, change, [consumer], is_expected=False)
+        self._pending_resets[consumer] = _PendingReset(
+            "seek", step.time_us, ends=(offset,), is_certain=consumer.is_simulated
+        )
+        if not consumer.is_simulated and offset in self._latest_listings:  # its lookup may have been traced first
+            change = replace(change, offset=self._latest_listings[offset].event.offset, lookup=offset)
+            self._add_jump(step, change, [consumer], is_expected=False)
 
     def _on_offset_fetched(self, step: Step, event: OffsetFetched) -> None:
         """Add a jump to the committed offset, or note that a reset must follow if there is none.
@@ -248,45 +273,58 @@ class Positions:
         explanations = self._observed.commits.explanations
         cause, cause_us = explanations.get((step.time_us, event.offset), ("committed-offset", step.time_us))
         senders = self._senders(step)
-        unplaced = [sender for sender in senders if sender in self._unplaced]
-        for consumer in unplaced:
-            self._needs.pop(consumer, None)
+        without_position = [sender for sender in senders if sender in self._without_position]
+        for consumer in without_position:
+            self._pending_resets.pop(consumer, None)
         if event.offset >= 0:
             change = PositionChange(cause, step.time_us, event.client, self._position, event.offset, cause_us=cause_us)
-            self._add(step, change, unplaced or senders, is_expected=bool(unplaced))
+            self._add_jump(step, change, without_position or senders, is_expected=bool(without_position))
             return
         for consumer in senders:
-            if consumer not in self._needs:
-                self._require_reset(consumer, cause, cause_us, is_certain=consumer in unplaced)
+            if consumer not in self._pending_resets:
+                self._require_reset(consumer, cause, cause_us, is_certain=consumer in without_position)
 
     def _require_reset(self, consumer: Client, cause: ChangeCause, cause_us: int, *, is_certain: bool) -> None:
-        """Note that a consumer has to look up the end of the log that its `auto.offset.reset` names."""
-        need = self._needs.get(consumer)
-        has_unfinished_seek = need is not None and need.cause == "seek" and need.jump is None
+        """Note that a consumer has to look up the end of the log that its `auto.offset.reset` names.
+
+        If its policy is not known, either end fits. Unless `is_certain`, the consumer may not need a reset at all.
+        """
+        pending = self._pending_resets.get(consumer)
+        has_unfinished_seek = pending is not None and pending.cause == "seek" and pending.jump is None
         if not has_unfinished_seek:  # that seek replaces the invalid position
-            ends = _POLICIES.get(consumer.reset_policy, (EARLIEST, LATEST))
-            self._needs[consumer] = _Need(cause, cause_us, ends, is_certain)
+            ends = _ENDS_BY_RESET_POLICY.get(consumer.reset_policy, (EARLIEST, LATEST))
+            self._pending_resets[consumer] = _PendingReset(cause, cause_us, ends, is_certain)
 
     def _on_listed(self, step: Step, event: OffsetListed) -> None:
-        """Add the jump that a ListOffsets response leads to, if a consumer had to look up that end of the log."""
-        self._listed[event.timestamp] = step
-        with_need = [member for member in self._senders(step) if member in self._needs]
-        waiting = [member for member in with_need if event.timestamp in self._needs[member].ends]
+        """Add the jump that a ListOffsets response leads to, if a consumer had to look up that end of the log.
+
+        A pending reset has the `ends` that the consumer may go to, and the `jump` of its first lookup. A later lookup
+        may only measure the lag, so its jump is not expected.
+        """
+        self._latest_listings[event.timestamp] = step
+        resetting = [member for member in self._senders(step) if member in self._pending_resets]
+        waiting = [member for member in resetting if event.timestamp in self._pending_resets[member].ends]
         if not waiting:
             return
-        # Prefer a need that no lookup has served yet, then a certain one, and then the latest.
-        needs = (self._needs[member] for member in waiting)
-        need = max(needs, key=lambda need: (need.jump is None, need.is_certain, need.cause_us))
-        earlier = need.jump
+        # Prefer a reset that no lookup has served yet, then a certain one, and then the latest.
+        resets = (self._pending_resets[member] for member in waiting)
+        reset = max(resets, key=lambda reset: (reset.jump is None, reset.is_certain, reset.cause_us))
+        earlier = reset.jump
         if earlier is not None and earlier.change.lookup == LATEST and event.timestamp == EARLIEST:
             earlier.is_expected = False  # its policy is not known, so only a poll can show which end it went to
 
         previous = self._position if earlier is None else earlier.change.previous
         change = PositionChange(
-            need.cause, step.time_us, event.client, previous, event.offset, event.timestamp, need.cause_us
+            reset.cause,
+            step.time_us,
+            event.client,
+            previous,
+            event.offset,
+            lookup=event.timestamp,
+            cause_us=reset.cause_us,
         )
-        jump = self._add(step, change, waiting, is_expected=need.is_certain and earlier is None)
+        jump = self._add_jump(step, change, waiting, is_expected=reset.is_certain and earlier is None)
         if earlier is not None and earlier.change.lookup != event.timestamp:
             jump.other_end = earlier
         for consumer in waiting:
-            self._needs[consumer].jump = self._needs[consumer].jump or jump
+            self._pending_resets[consumer].jump = self._pending_resets[consumer].jump or jump

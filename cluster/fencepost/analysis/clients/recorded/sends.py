@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Literal, NamedTuple
 
 from fencepost.analysis.clients import remedies
-from fencepost.analysis.clients.model import Client, Send
+from fencepost.analysis.clients.model import ANY_PARTITION, Client, Send
 from fencepost.analysis.clients.overtaken import Overtaken
 from fencepost.analysis.logs.attempts import StoredRecords
 from fencepost.analysis.logs.batch import LedgerBatch, record_at
@@ -37,12 +37,16 @@ class SentRecords:
     """Joins the sends of all histories with the `records` of the final logs."""
 
     def __init__(self, sends: Iterable[Send], records: StoredRecords) -> None:
+        """Index the sends by their stored record and by content, and link each resend to the first equal send.
+
+        A send's `checksum` is negative if its key and value could not be observed.
+        """
         self._records = records
         self._acknowledged: dict[tuple[LedgerBatch, int], Send] = {}
         self._by_content: defaultdict[tuple[str, int], list[Send]] = defaultdict(list)
-        self._first: dict[Send, Send] = {}
+        self._first_equal_send: dict[Send, Send] = {}
         """For each send: the first one of the same application with the same destination, key and value."""
-        self._unidentified: dict[Client, Send] = {}
+        self._first_failure_without_checksum: dict[Client, Send] = {}
         """Each producer's first failed send without a checksum, whose resend cannot be recognized."""
         self.abandoned: dict[Send, None] = {}
         """The failed sends whose key and value were not sent again."""
@@ -54,25 +58,28 @@ class SentRecords:
                 producer, topic = send.producer, send.partition.topic
                 self._by_content[topic, crc_of(send.checksum)].append(send)
                 message = producer.host, producer.stated_id, topic, send.requested_partition, send.checksum
-                self._first[send] = first.setdefault(message, send)
+                self._first_equal_send[send] = first.setdefault(message, send)
             elif send.has_failed:
-                self._unidentified.setdefault(send.producer, send)
+                self._first_failure_without_checksum.setdefault(send.producer, send)
             if (earlier := self.first_send(send)) is not send:
-                self.abandoned.pop(earlier, None)
+                self.abandoned.pop(earlier, None)  # the application has sent it again after all
             elif send.has_failed and not send.producer.transactional_id:
                 self.abandoned[send] = None
 
     def first_send(self, send: Send) -> Send:
         """Return the first time that the same application sent a record's key and value."""
-        return self._first.get(send, send)
+        return self._first_equal_send.get(send, send)
 
     def senders(self, batch: LedgerBatch, offset: int) -> list[Send]:
-        """Return the sends that a stored record can come from: usually one, or none if no history has it."""
+        """Return the sends that a stored record can come from: usually one, or none if no history has it.
+
+        An acknowledged send names its offset. Any other is matched by content and timestamp, where -1 is unknown.
+        """
         if send := self._acknowledged.get((batch, offset)):
             return [send]
         if not self._by_content:
             return []
-        checksum, timestamp = self._identity(batch, offset)
+        checksum, timestamp = self._checksum_and_timestamp(batch, offset)
         same_content = self._by_content.get((batch.event.topic, checksum), ())
         if len(same_content) > _EQUAL_SENDS_MAX:
             return []
@@ -83,8 +90,11 @@ class SentRecords:
         stamped_by_library = [send for send in possible if send.timestamp < 0 and self._timestamp(send) == timestamp]
         return stamped_by_library or possible
 
-    def _identity(self, batch: LedgerBatch, offset: int) -> tuple[int, int]:
-        """Return a record's checksum and timestamp. Of a deleted batch, the trace has those of the first record."""
+    def _checksum_and_timestamp(self, batch: LedgerBatch, offset: int) -> tuple[int, int]:
+        """Return a stored record's checksum and timestamp, or -1 for both if they are unknown.
+
+        If the batch is no longer on disk, the trace still has those of its first record.
+        """
         if record := record_at(self._records.get(batch, ()), offset):
             return checksum_of(record.key, record.value), record.timestamp
         event = batch.event
@@ -94,12 +104,15 @@ class SentRecords:
         """Return the timestamp that the application gave a send, or else that of its acknowledged record, or -1."""
         if send.timestamp >= 0 or send.batch is None:
             return send.timestamp
-        return self._identity(send.batch, send.offset)[1]
+        return self._checksum_and_timestamp(send.batch, send.offset)[1]
 
     def repetition(
         self, original: LedgerBatch, offset: int, copy: LedgerBatch, again_at: int
     ) -> Literal["retry", "resend", "unknown"] | None:
-        """Return who sent a record again that is stored twice, or None if the histories lack one of the two."""
+        """Return who sent a record again that is stored twice, or None if the histories lack one of the two.
+
+        Two copies of one call of `send` are the library's retry. Copies of two calls are the application's resend.
+        """
         first, second = self.senders(original, offset), self.senders(copy, again_at)
         if not first or not second:
             return None
@@ -110,11 +123,14 @@ class SentRecords:
         return "resend" if original.event.acks == 0 else "unknown"  # without a response, nothing is retried
 
     def covers(self, batch: LedgerBatch) -> bool:
-        """Whether the histories show where each record of a batch belongs in the order of sending."""
-        may_be_resend = any(producer.may_own(batch.connection) for producer in self._unidentified)
-        return not may_be_resend and all(self._is_ordered(batch, offset) for offset in batch.offsets)
+        """Whether the histories show where each record of a batch belongs in the order of sending.
 
-    def _is_ordered(self, batch: LedgerBatch, offset: int) -> bool:
+        They do not if its producer has a failed send without a checksum, because any record may be that one's resend.
+        """
+        may_be_resend = any(producer.may_own(batch.connection) for producer in self._first_failure_without_checksum)
+        return not may_be_resend and all(self._has_known_place(batch, offset) for offset in batch.offsets)
+
+    def _has_known_place(self, batch: LedgerBatch, offset: int) -> bool:
         """Whether a stored record's place in the order of sending is known.
 
         That takes exactly one possible send, or several that all resend one that failed.
@@ -129,7 +145,7 @@ class SentRecords:
         """
         first_after_failure: dict[tuple[Client, PartitionLog], tuple[LedgerBatch, range]] = {}
         for (batch, offset), send in self._acknowledged.items():
-            failed = self._unidentified.get(send.producer)
+            failed = self._first_failure_without_checksum.get(send.producer)
             if failed is None or send.producer.is_simulated or batch.event.transactional_id:
                 continue
             if failed.partition.topic != send.partition.topic or send.rank <= failed.rank:
@@ -152,7 +168,7 @@ class SentRecords:
         by_first_send, by_own_send = _SendOrder(), _SendOrder()
         with_unidentified_records: set[str] = set()
         for batch, offset in ((stored, offset) for stored in batches for offset in stored.offsets):
-            if not self._is_ordered(batch, offset):
+            if not self._has_known_place(batch, offset):
                 with_unidentified_records.add(batch.event.client)
                 continue
             uncertainty = ""
@@ -167,6 +183,7 @@ class SentRecords:
             first_send = self.first_send(last_send)
             is_resend = first_send.has_failed and first_send is not last_send and not batch.event.transactional_id
 
+            # The first order checks only resends, and the second only the records that have one possible send.
             orders = (by_first_send, first_send, is_resend), (by_own_send, senders[0], len(senders) == 1)
             for order, send, is_checked in orders:
                 overtakers = order.add(send, last_send.producer, key, _Place(send.rank, batch, offset))
@@ -208,7 +225,11 @@ class _SendOrder:
 
 def _may_be_in(send: Send, batch: LedgerBatch) -> bool:
     """Whether a send's partition, producer, outcome and time allow that its record is in a batch."""
-    never_left = send.outcome == "failed"
-    is_later = send.producer.is_simulated and send.called_us > batch.appended_us
-    is_for_partition = send.requested_partition in (-1, batch.event.partition)
-    return is_for_partition and send.producer.may_own(batch.connection) and not (never_left or is_later)
+    is_certainly_not_stored = send.outcome == "failed"
+    was_called_after_append = send.producer.is_simulated and send.called_us > batch.appended_us
+    is_for_partition = send.requested_partition in (ANY_PARTITION, batch.event.partition)
+    return (
+        is_for_partition
+        and send.producer.may_own(batch.connection)
+        and not (is_certainly_not_stored or was_called_after_append)
+    )

@@ -62,29 +62,30 @@ class Transactions:
     """The transactions of all recorded producers."""
 
     def __init__(self, run: RecordedRun, steps: Steps) -> None:
+        """Read each producer's transactions. One that has no end in its history ends when a successor's begins."""
         self._run = run
         self._by_producer: dict[Client, list[Transaction]] = {}
         self._groups: defaultdict[str, set[str]] = defaultdict(set)
-        """By a producer's `_identity`: the groups whose offsets it has sent."""
+        """By a producer's `_lasting_name`: the groups whose offsets it has sent."""
         self._topics: defaultdict[str, set[str]] = defaultdict(set)
-        """By a producer's `_identity`: the topics that it has written in transactions."""
+        """By a producer's `_lasting_name`: the topics that it has written in transactions."""
         self._committed: defaultdict[tuple[str, int], list[Transaction]] = defaultdict(list)
         """By the topic and the checksum of each of their sends."""
         latest: dict[str, Transaction] = {}
         for producer in run.ledger.histories.instances.values():
             for transaction in self._read(producer, steps.by_instance[producer.name]):
-                previous = latest.get(_identity(producer))
+                previous = latest.get(_lasting_name(producer))
                 if previous is not None and previous.began.number < transaction.began.number:
                     previous.end = min(previous.end, transaction.began.number)  # a successor has fenced it by now
-                latest[_identity(producer)] = transaction
+                latest[_lasting_name(producer)] = transaction
                 self._add(transaction)
 
     def _add(self, transaction: Transaction) -> None:
         """Index a transaction. If its producer never learned its outcome, take that from the logs."""
         producer = transaction.producer
         self._by_producer.setdefault(producer, []).append(transaction)
-        self._groups[_identity(producer)].update(group for group, _ in transaction.offsets)
-        self._topics[_identity(producer)].update(send.partition.topic for send in transaction.sends)
+        self._groups[_lasting_name(producer)].update(group for group, _ in transaction.offsets)
+        self._topics[_lasting_name(producer)].update(send.partition.topic for send in transaction.sends)
         if transaction.outcome == "unknown":
             transaction.outcome = self._outcome_in_logs(transaction)
         if transaction.outcome == "committed":
@@ -100,7 +101,7 @@ class Transactions:
             if isinstance(event, TransactionBegan):
                 transactions.append(Transaction(producer, step))
             elif not transactions or transactions[-1].outcome != "unknown":
-                continue
+                continue  # no transaction is open
             elif isinstance(event, SendCalled) and (step.node, event.serial) in sends:
                 transactions[-1].sends.append(sends[step.node, event.serial])
             elif isinstance(event, OffsetsSent):
@@ -112,7 +113,7 @@ class Transactions:
         return transactions
 
     @cached_property
-    def _accepted(self) -> Mapping[tuple[str, int], Sequence[TxnOffsetCommitted]]:
+    def _accepted_offsets(self) -> Mapping[tuple[str, int], Sequence[TxnOffsetCommitted]]:
         """The transactional offsets that coordinators accepted, by partition and offset."""
         found: defaultdict[tuple[str, int], list[TxnOffsetCommitted]] = defaultdict(list)
         for event in (traced.event for traced in select(self._run.trace, TxnOffsetCommitted)):
@@ -121,10 +122,12 @@ class Transactions:
 
     def _group_of(self, transaction: Transaction, partition: str, offset: int) -> str:
         """Return the group of an offset according to its coordinator, if only one fits. librdkafka hides the name."""
-        names = {send.batch.event.transactional_id for send in transaction.sends if send.batch is not None}
-        names = names or {transaction.producer.transactional_id} - {""}
-        accepted = self._accepted.get((partition, offset), ())
-        groups = {commit.group for commit in accepted if not names or commit.transactional_id in names}
+        transactional_ids = {send.batch.event.transactional_id for send in transaction.sends if send.batch is not None}
+        transactional_ids = transactional_ids or {transaction.producer.transactional_id} - {""}
+        accepted = self._accepted_offsets.get((partition, offset), ())
+        groups = {
+            commit.group for commit in accepted if not transactional_ids or commit.transactional_id in transactional_ids
+        }
         return groups.pop() if len(groups) == 1 else ""
 
     def _outcome_in_logs(self, transaction: Transaction) -> str:
@@ -137,14 +140,16 @@ class Transactions:
             if decision is None:  # it is still open
                 return "aborted" if is_over else "unknown"
             return "committed" if decision else "aborted"
-        # A producer commits only after all of its sends are acknowledged.
+        # No send was acknowledged, and a producer commits only after all are. But the logs show nothing about a
+        # transaction that has only offsets.
         return "aborted" if is_over and (sends or not transaction.offsets) else "unknown"
 
     def rewritten_by(self, transaction: Transaction) -> list[Transaction]:
         """Return the first later transaction that committed each record of an aborted one, if all have one."""
         found = []
         for topic, checksum in dict.fromkeys(transaction.output):
-            equal = self._committed.get((topic, checksum), ()) if checksum >= 0 else ()
+            has_checksum = checksum >= 0
+            equal = self._committed.get((topic, checksum), ()) if has_checksum else ()
             later = [candidate for candidate in equal if candidate.began.number > transaction.began.number]
             if not later:
                 return []
@@ -152,16 +157,21 @@ class Transactions:
         return found
 
     def rollback(self, work: Work, cursor: ReadCursor) -> Rollback | None:
-        """Return the transaction that has, or may have, undone some work. None means that the work counts."""
+        """Return the transaction that has, or may have, undone some work. None means that the work counts.
+
+        The kind is `undone` if the work was part of an aborted transaction, `possible` if it may have been, and `later`
+        if the transaction began after the report. Times are compared as step numbers. A neighbor is another consumer on
+        the same host, whose transactions cannot be told from this one's.
+        """
         report, offset = work.report, work.delivery.offset
-        nearby = list(self._since_poll(work, cursor))
+        nearby = list(self._transactions_near(work, cursor))
         committed_before_report = (txn for txn in nearby if txn.end < report.number and txn.outcome == "committed")
         ended_after_report = [txn for txn in nearby if txn.end > report.number]
         open_at_report = [txn for txn in ended_after_report if txn.began.number < report.number]
 
         if committers := {txn.producer for txn in committed_before_report if txn.offset_of(cursor) > offset}:
             # It was reported after its own commit, unless that was another member's.
-            others = (txn for txn in open_at_report if work.is_shared and committers != {txn.producer})
+            others = (txn for txn in open_at_report if work.neighbor_may_commit and committers != {txn.producer})
             return next((Rollback("possible", txn) for txn in others if txn.outcome != "committed"), None)
 
         candidates = open_at_report or [txn for txn in ended_after_report if txn.sends and self._commits_offsets(txn)]
@@ -176,9 +186,9 @@ class Transactions:
 
     def _commits_offsets(self, transaction: Transaction) -> bool:
         """Whether a transaction's producer, or a successor, has sent a group's offsets in any transaction."""
-        return bool(self._groups[_identity(transaction.producer)])
+        return bool(self._groups[_lasting_name(transaction.producer)])
 
-    def _since_poll(self, work: Work, cursor: ReadCursor) -> Iterator[Transaction]:
+    def _transactions_near(self, work: Work, cursor: ReadCursor) -> Iterator[Transaction]:
         """Yield the transactions that some work may belong to.
 
         For each related producer on the same host, these are the last one to end between the poll and the report, and
@@ -187,7 +197,7 @@ class Transactions:
         report = work.report
         hosts = report.event.host, work.delivery.consumer.host
         for producer, transactions in self._by_producer.items():
-            groups, topics = self._groups[_identity(producer)], self._topics[_identity(producer)]
+            groups, topics = self._groups[_lasting_name(producer)], self._topics[_lasting_name(producer)]
             # It commits only the offsets of other groups, or it commits none and writes this group's input.
             is_unrelated = cursor.group not in groups if groups else cursor.key.topic in topics
             is_running = producer.opened_us <= report.time_us and not producer.has_ended(report.time_us)
@@ -199,7 +209,8 @@ class Transactions:
 
 def _best_matches(candidates: list[Transaction], work: Work, cursor: ReadCursor) -> list[Transaction]:
     """Return those of some transactions that their offsets connect to a piece of work, or all if none stands out."""
-    if not work.has_rival:
+    # If another consumer on the same host is active, a transaction that covers the record could be that one's.
+    if not work.has_active_neighbor:
         # The offsets of an older transaction prove nothing: it may be that of a member that took the partition over.
         began_after_poll = (txn for txn in candidates if txn.began.number > work.delivery.poll.number)
         if covering_record := [txn for txn in began_after_poll if txn.offset_of(cursor) > work.delivery.offset]:
@@ -208,6 +219,6 @@ def _best_matches(candidates: list[Transaction], work: Work, cursor: ReadCursor)
     return not_for_other_partitions or candidates
 
 
-def _identity(producer: Client) -> str:
+def _lasting_name(producer: Client) -> str:
     """Return a name that a producer shares with its successors, if it has one."""
     return producer.transactional_id or producer.name
