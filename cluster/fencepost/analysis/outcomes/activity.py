@@ -11,7 +11,11 @@ from fencepost.analysis.outcomes.evidence import Evidence
 
 
 def with_client_activity(evidence: Evidence) -> Evidence:
-    """Return the evidence with its `sent`, `overtaken`, `cursors` and `before_abort`."""
+    """Return the evidence with what the users' clients did.
+
+    That is the records that they `sent`, those that were `overtaken` by later ones, each group's progress in each
+    partition (`cursors`), and the work that was reported before a transaction's abort.
+    """
     run = RecordedRun(
         ledger=evidence.ledger,
         trace=evidence.trace,

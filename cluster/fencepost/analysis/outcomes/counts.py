@@ -32,7 +32,11 @@ SHARE_OUTCOMES = (
 
 @dataclass(frozen=True, slots=True)
 class TopicRecords:
-    """The outcomes of the records sent to a topic. `duplicates` are extra copies, which are also counted by outcome."""
+    """The outcomes of the records sent to a topic. `duplicates` are extra copies, which are also counted by outcome.
+
+    A `blocked` record is in the log but cannot be read: its partition has no leader, or an open transaction holds it
+    back. A `removed` one was deleted on purpose, and a `dropped` one is gone but was never acknowledged.
+    """
 
     topic: str
     stored: int = 0
@@ -88,14 +92,14 @@ class GroupRecords:
     @property
     def shortfall(self) -> str:
         """Describe a group that missed most of its records. It is empty for any other."""
-        if 2 * self.missed <= self.total:
+        if 2 * self.missed <= self.total:  # at most half
             return ""
         finished = f"only {self.done:,}" if self.done else "none"
         return f"group {shown(self.group)} {self.verb} {finished} of {count(self.total, 'record')}"
 
     @property
     def verb(self) -> str:
-        """What the group did with the records that are `done`."""
+        """What the group did with the records that are `done`. Only its own reports show that it processed them."""
         return "processed" if self.is_reported else "received"
 
     def __str__(self) -> str:
@@ -103,6 +107,7 @@ class GroupRecords:
         return f"{shown(self.group)}: {self._listed(GROUP_OUTCOMES, always, {})}"
 
     def _listed(self, outcomes: Sequence[str], always: Collection[str], labels: Mapping[str, str]) -> str:
+        """Format counts as in `3 skipped, 0 pending`. A count of zero is left out unless it is in `always`."""
         labels = {"before_subscription": "before its first position", "aborted": "aborted but processed", **labels}
         counts = {name: getattr(self, name) for name in outcomes}
         return ", ".join(

@@ -60,6 +60,7 @@ SHARE_ANOMALIES = (
 class Finding:
     """One occurrence of an anomaly, with its position, its time in microseconds, and the affected client.
 
+    - `key`: the name of the partition, such as `orders-0`. This is Jepsen's term, and not a record's key.
     - `process`: the client whose guarantee was broken, such as the sender of a lost value or the consumer that skipped.
     - `subscribed`: a group protocol assigned the consumer's partitions.
     - `again_at`: the value's other offset or, after a skip, the offset at which the group resumed.
@@ -109,7 +110,7 @@ class Finding:
 
     @property
     def partition(self) -> TopicPartition:
-        """The partition that `key` names. Keys in history files need not be partitions."""
+        """The partition that `key` names, such as `orders-0`. In a history file, `key` may be any other name too."""
         return TopicPartition.parse(self.key)
 
 

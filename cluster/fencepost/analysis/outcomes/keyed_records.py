@@ -47,11 +47,11 @@ class KeyedRecord(Struct):
 class KeyRecords(Struct):
     """All records of one key, in the order of sending. `last` is the one with the highest known offset.
 
-    `unplaced` are those that were sent, did not fail, and have no known offset.
+    `without_offset` are those that were sent, did not fail, and have no known offset.
     """
 
     records: list[KeyedRecord] = field(default_factory=list)
-    unplaced: dict[str, KeyedRecord] = field(default_factory=dict)
+    without_offset: dict[str, KeyedRecord] = field(default_factory=dict)
     last: KeyedRecord | None = None
 
 
@@ -68,7 +68,7 @@ class KeyedRecords:
     # --- queries -----------------------------------------------------------------------------------
 
     def record(self, value: str) -> KeyedRecord | None:
-        """Return the keyed record with this name, or None."""
+        """Return the keyed record with this value, or None. A workload's values are unique."""
         return self._records.get(value)
 
     def with_key(self, partition: TopicPartition, key: str) -> KeyRecords | None:
@@ -77,9 +77,9 @@ class KeyedRecords:
 
     def last_records(self, partition: TopicPartition) -> Iterator[KeyedRecord]:
         """The last known record of every key of a partition, keys in the order of their first records."""
-        for (where, _), known in self._keys.items():
-            if where == partition and known.last is not None:
-                yield known.last
+        for (where, _), same_key in self._keys.items():
+            if where == partition and same_key.last is not None:
+                yield same_key.last
 
     @property
     def partitions(self) -> tuple[TopicPartition, ...]:
@@ -91,29 +91,32 @@ class KeyedRecords:
         return self._acknowledged.get(partition, {})
 
     def may_be_removed(self, record: KeyedRecord, time_us: int) -> bool:
-        """Whether a record may be missing from a read at `time_us`, given what is known so far."""
-        known = self._keys[(record.partition, record.key)]
-        is_superseded = known.last is not None and known.last.last_offset > record.offset
+        """Whether compaction may have removed a record by `time_us`, given what is known so far.
+
+        It may if a later record has, or may have, the same key, or if the record is an expired tombstone.
+        """
+        same_key = self._keys[(record.partition, record.key)]
+        is_superseded = same_key.last is not None and same_key.last.last_offset > record.offset
         if is_superseded or not self.is_last(record):
             return True
-        return record.tombstone and self._is_old(record, time_us)
+        return record.tombstone and self._may_have_expired(record, time_us)
 
     def is_last(self, record: KeyedRecord) -> bool:
         """Whether no record of the same key with an unknown offset can come after this one."""
-        known = self._keys[(record.partition, record.key)]
-        return all(self._must_precede(other, record) for other in known.unplaced.values())
+        same_key = self._keys[(record.partition, record.key)]
+        return all(self._must_precede(other, record) for other in same_key.without_offset.values())
 
     def was_superseded(self, record: KeyedRecord, time_us: int) -> bool:
         """Whether a later record of its key had been sent by `time_us`. Call it at the end, when offsets are known."""
-        known = self._keys[(record.partition, record.key)]
-        return any(other.sent_us <= time_us and other.last_offset > record.offset for other in known.records)
+        same_key = self._keys[(record.partition, record.key)]
+        return any(other.sent_us <= time_us and other.last_offset > record.offset for other in same_key.records)
 
     def _must_precede(self, other: KeyedRecord, record: KeyedRecord) -> bool:
         """Whether a record with an unknown offset must precede another, as it does for an idempotent producer."""
         is_ordered = self._setting.client(record.producer).idempotence and other.producer == record.producer
         return other is record or (is_ordered and other.number < record.number)
 
-    def _is_old(self, record: KeyedRecord, time_us: int) -> bool:
+    def _may_have_expired(self, record: KeyedRecord, time_us: int) -> bool:
         """Whether a tombstone may have outlived `delete.retention.ms`. After a clock fault, any may have."""
         retention_us = self._setting.topic(record.partition.topic).delete_retention_ms * _US_PER_MS
         return self._has_clock_fault or time_us - record.sent_us >= retention_us
@@ -145,33 +148,42 @@ class KeyedRecords:
             self._acknowledged.setdefault(record.partition, {}).setdefault(event.offset, record)
 
     def _on_failed(self, traced: Traced, event: RecordFailed) -> None:
+        """A record whose send failed is not expected in the log, so it cannot supersede others of its key."""
         record = self._records.get(event.value)
         if record is not None:
-            self._keys[(record.partition, record.key)].unplaced.pop(record.value, None)
+            self._keys[(record.partition, record.key)].without_offset.pop(record.value, None)
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
+        """Remember a fault of any clock, after which a tombstone may expire at any time."""
         self._has_clock_fault |= event.action == "clock"
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
+        """Index a record that has a key. Until its offset is known, it may follow others of that key in the log."""
         if not event.key:
             return
         partition = TopicPartition(event.topic, event.partition)
         record = KeyedRecord(
-            partition, event.key, event.value, event.tombstone, traced.node, len(self._records), traced.time_us
+            partition,
+            event.key,
+            event.value,
+            event.tombstone,
+            producer=traced.node,
+            number=len(self._records),
+            sent_us=traced.time_us,
         )
         self._records[event.value] = record
-        known = self._keys.setdefault((partition, event.key), KeyRecords())
-        known.records.append(record)
-        known.unplaced[event.value] = record
+        same_key = self._keys.setdefault((partition, event.key), KeyRecords())
+        same_key.records.append(record)
+        same_key.without_offset[event.value] = record
 
     def _on_offset_known(self, record: KeyedRecord, offset: int) -> None:
         """Note an offset of a record, and update which record of its key is the last in the log."""
         if offset < 0:
             return  # acks=0: stored at an unknown offset
-        known = self._keys[(record.partition, record.key)]
-        known.unplaced.pop(record.value, None)
+        same_key = self._keys[(record.partition, record.key)]
+        same_key.without_offset.pop(record.value, None)
         if record.offset < 0:
             record.offset = offset
         record.last_offset = max(record.last_offset, offset)
-        if known.last is None or offset > known.last.last_offset or record is known.last:
-            known.last = record
+        if same_key.last is None or offset > same_key.last.last_offset or record is same_key.last:
+            same_key.last = record

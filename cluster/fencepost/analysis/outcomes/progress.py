@@ -60,12 +60,33 @@ class Outcomes(Struct, frozen=True):
     behind_move: Ranges
 
 
+class _PassedRecords(Struct, frozen=True):
+    """The records that a group has not finished, by what has passed them. The sets overlap."""
+
+    by_commit: Ranges
+    by_position: Ranges
+    by_deletion: Ranges
+    by_abandoned_seek: Ranges
+    """The member that sought past them has ended, so its successor may still get them."""
+    by_invalid_commit: Ranges
+    """The last commit no longer holds, so the group may or may not get them again."""
+
+    @property
+    def skipped(self) -> Ranges:
+        """The records that the group will not get again: deleted ones, and those that it has passed for good."""
+        return ((self.by_commit | self.by_position) - self.by_invalid_commit) | self.by_deletion
+
+
 def passed(appender: Leadership, position: TimedOffset | None) -> int:
-    """Return the offset below which a position has passed a leader's records."""
+    """Return the offset below which a position has passed a leader's records.
+
+    A position passes only the records that existed at its time, because a truncation lets offsets be reused.
+    """
     return 0 if position is None else min(position.offset, appender.end_before(position.time_us + 1))
 
 
 def _unknown_compaction(_log: PartitionLog, candidates: Ranges) -> tuple[Ranges, Ranges]:
+    """The default for a caller that cannot read the log: no record is known to be compacted, and any may be."""
     return Ranges(), candidates
 
 
@@ -79,8 +100,11 @@ class GroupProgress:
         reads = ledger.reads
         self.is_built_in = reads.has_reporting_workload(cursor)
         self.is_reported = self.is_built_in or cursor.group in reads.reporting
+        """Whether the application reports each record that it has processed. Brokers see only fetches."""
         self.is_running = reads.members.is_running(cursor)
+        """Whether the consumer that fetched last may still work on its records."""
         self.changes = cursor.changes if cursor.is_recorded else reads.changes(cursor)
+        """The jumps of its position: from its members' histories if they were recorded, or else from fetches."""
         self._first_change = cursor.first_change or next(iter(self.changes), None)
         self._possible_reset = None if cursor.is_recorded else reads.possible_reset(cursor)
         others = () if cursor.is_recorded else reads.readers(cursor.key)
@@ -90,7 +114,10 @@ class GroupProgress:
         """The readers with the same client ID, whose fetches may have been mistaken for this group's."""
 
     def by_appender(self) -> Iterator[tuple[PartitionLog, Leadership]]:
-        """Yield the leaders whose records concern the group."""
+        """Yield each leader that appended to the partition, with its log. A topic that is created again has a new log.
+
+        A log is left out if its topic was deleted before the current test began, or before the group subscribed.
+        """
         for log in self._ledger.timeline.logs.get(self._cursor.key, ()):
             if log.removal is None or log.removal.time_us >= max(self._since_us, self._subscribed_us(log)):
                 yield from ((log, appender) for appender in log.leaders)
@@ -102,9 +129,10 @@ class GroupProgress:
         offsets: range = WHOLE_LOG,
         compaction: Compaction = _unknown_compaction,
     ) -> Outcomes:
-        """Return the outcomes of the records that a leader appended at some offsets.
+        """Return what the group did with the committed records that one leader appended at some offsets.
 
-        `rest` starts as the records that are not done. Each step takes out, or classifies, a part of it.
+        A record is done once it was reported as processed or, if the group does not report that, delivered. Any other
+        is excused, skipped or unknown for one of the reasons below, or else it is pending.
         """
         cursor = self._cursor
         delivered = cursor.delivered.get(appender, Ranges())
@@ -112,58 +140,43 @@ class GroupProgress:
         done_end = self._last_done(log, appender, done) + 1
         delivered, done = delivered.within(offsets.start, offsets.stop), done.within(offsets.start, offsets.stop)
         records = self._in_scope(log, appender, offsets, done)
-        rest = records - done
+        unfinished = records - done
         done &= records
-        committed = self._committed(log, appender)
+        committed = self._committed_offset(log, appender)
 
         # The group needs neither the records that compaction replaced, nor those from before it subscribed.
-        candidates = rest.below(log.compacted_below)
-        if candidates:  # a later compaction does not excuse a record that the group received and committed
-            candidates -= (delivered - cursor.fetched_compacted).below(committed)
-        superseded, unknown = compaction(log, candidates) if candidates and not log.removal else (candidates, Ranges())
-        rest = rest - superseded - unknown
-        before_subscription = rest.below(self._subscription_offset(log, appender))
-        if cursor.is_recorded:  # the application went back for the records that it polled
-            before_subscription -= delivered
-        rest -= before_subscription
+        compacted, possibly_compacted = self._compacted(log, unfinished, delivered, committed, compaction)
+        unfinished = unfinished - compacted - possibly_compacted
+        before_subscription = self._before_subscription(log, appender, unfinished, delivered)
+        unfinished -= before_subscription
 
         # A record is skipped if the committed offset or the position has passed it, or if it was deleted.
-        unfetched = (rest - (delivered - cursor.abandoned)).below(passed(appender, self._position(log)))
-        behind_seek = unfetched.within(self._abandoned_seek())
-        moved_past = (unfetched - behind_seek) | rest.below(self._reset_offset(appender))
-        moved_past -= self._restored(log)
-        committed_past = rest.below(committed)
-        removed = (rest - delivered if self.is_running else rest).below(self._removed_below(log, appender))
-        behind_lost_commit = (rest - removed) & self._unsettled_offsets(log, appender)
-        skipped = ((committed_past | moved_past) - behind_lost_commit) | removed
+        passed_records = self._passed_records(log, appender, unfinished, delivered, committed)
+        skipped, overtaken = self._skipped_and_overtaken(unfinished, passed_records.skipped, done_end)
 
-        # A record that precedes a processed one may still be in the application's queue.
-        overtaken = (rest - skipped).below(done_end)
-        if self.is_built_in:  # a workload processes its records in order
-            skipped, overtaken = skipped | overtaken, Ranges()
-        elif not self.is_running and cursor.commits.latest is not None:  # the next member fetches them again
-            overtaken = Ranges()
-
-        # Another reader with the same client ID may have made the fetches.
-        if cursor.ambiguity.is_shared:  # only reports, commits and deletions are sure to concern the group
-            known_from_fetches = (rest & delivered) | moved_past
-            certainly_skipped = committed_past | removed
-            done_by_fetch = Ranges() if self.is_reported else done
-            ambiguous = (known_from_fetches - certainly_skipped) | done_by_fetch
-        elif self.is_reported:
-            ambiguous = Ranges()
-        else:
-            ambiguous = self._ambiguous(appender, skipped, done.below(committed))
+        # It is unknown if another reader with the same client ID may have made the fetches that decide it.
+        ambiguous = self._ambiguous(
+            appender,
+            passed_records,
+            only_delivered=unfinished & delivered,
+            skipped=skipped,
+            done=done,
+            committed=committed,
+        )
         skipped, done = skipped - ambiguous, done - ambiguous
 
-        behind_commit = behind_lost_commit | (rest - skipped).below(self._outdated_commit(log))
-        behind_move = (behind_seek | rest.below(passed(appender, self._possible_reset))) - skipped
-        unknown = unknown | overtaken | ambiguous | behind_commit | behind_move
+        # It is also unknown if it depends on an invalid commit, or on a jump that the group has not committed.
+        behind_outdated_commit = (unfinished - skipped).below(self._outdated_commit(log))
+        behind_commit = passed_records.by_invalid_commit | behind_outdated_commit
+        behind_possible_reset = unfinished.below(passed(appender, self._possible_reset))
+        behind_move = (passed_records.by_abandoned_seek | behind_possible_reset) - skipped
+
+        unknown = possibly_compacted | overtaken | ambiguous | behind_commit | behind_move
         return Outcomes(
             done=done,
             repeated=offsets_of(cursor.repeats, appender, offsets) & done,
             skipped=skipped,
-            pending=rest - skipped - unknown,
+            pending=unfinished - skipped - unknown,
             before_subscription=before_subscription,
             unknown=unknown,
             overtaken=overtaken,
@@ -172,10 +185,96 @@ class GroupProgress:
             behind_move=behind_move,
         )
 
+    # --- the steps of `outcomes` -------------------------------------------------------------------
+
+    def _compacted(
+        self, log: PartitionLog, unfinished: Ranges, delivered: Ranges, committed: int, compaction: Compaction
+    ) -> tuple[Ranges, Ranges]:
+        """Return the unfinished records that compaction has replaced, and those for which that is not known."""
+        candidates = unfinished.below(log.compacted_below)
+        if candidates:  # a later compaction does not excuse a record that the group received and committed
+            received_before_compaction = delivered - self._cursor.fetched_compacted
+            candidates -= received_before_compaction.below(committed)
+        if candidates and not log.removal:
+            return compaction(log, candidates)
+        return candidates, Ranges()  # the log of a deleted topic cannot be read, so all candidates are excused
+
+    def _before_subscription(
+        self, log: PartitionLog, appender: Leadership, unfinished: Ranges, delivered: Ranges
+    ) -> Ranges:
+        """Return the unfinished records that the group does not need, because it started after them."""
+        records = unfinished.below(self._subscription_offset(log, appender))
+        if self._cursor.is_recorded:  # its history shows that the application went back for the records that it polled
+            records -= delivered
+        return records
+
+    def _passed_records(
+        self, log: PartitionLog, appender: Leadership, unfinished: Ranges, delivered: Ranges, committed: int
+    ) -> _PassedRecords:
+        """Return the unfinished records that the group's commit, its position or a deletion has passed.
+
+        A consumer may still process what it has received, even if its position has moved on or the log has deleted it.
+        """
+        still_with_consumer = delivered - self._cursor.abandoned  # abandoned: it ended, and a successor sought past
+        behind_position = (unfinished - still_with_consumer).below(passed(appender, self._position(log)))
+        by_abandoned_seek = behind_position.within(self._abandoned_seek_start())
+        by_position = (behind_position - by_abandoned_seek) | unfinished.below(self._reset_offset(appender))
+        by_position -= self._undeleted_offsets(log)
+
+        needed_from_log = unfinished - delivered if self.is_running else unfinished
+        by_deletion = needed_from_log.below(self._removed_below(log, appender))
+        return _PassedRecords(
+            by_commit=unfinished.below(committed),
+            by_position=by_position,
+            by_deletion=by_deletion,
+            by_abandoned_seek=by_abandoned_seek,
+            by_invalid_commit=(unfinished - by_deletion) & self._offsets_behind_invalid_commit(log, appender),
+        )
+
+    def _skipped_and_overtaken(self, unfinished: Ranges, skipped: Ranges, done_end: int) -> tuple[Ranges, Ranges]:
+        """Classify the unfinished records that precede a finished one, and return all skipped and overtaken ones.
+
+        Such a record is only overtaken, and not skipped, if it may still be in the application's queue.
+        """
+        overtaken = (unfinished - skipped).below(done_end)
+        if self.is_built_in:  # a workload processes its records in order
+            return skipped | overtaken, Ranges()
+        if not self.is_running and self._cursor.commits.latest is not None:  # the next member fetches them again
+            return skipped, Ranges()
+        return skipped, overtaken
+
+    def _ambiguous(
+        self,
+        appender: Leadership,
+        passed_records: _PassedRecords,
+        *,
+        only_delivered: Ranges,
+        skipped: Ranges,
+        done: Ranges,
+        committed: int,
+    ) -> Ranges:
+        """Return the records whose outcome rests on fetches that another reader with the same client ID may have made.
+
+        Only reports of processing, commits and deletions are sure to concern the group.
+        """
+        has_fetches_of_two_readers = self._cursor.ambiguity.is_shared
+        if has_fetches_of_two_readers:
+            known_from_fetches = only_delivered | passed_records.by_position
+            certainly_skipped = passed_records.by_commit | passed_records.by_deletion
+            done_by_fetch = Ranges() if self.is_reported else done
+            return (known_from_fetches - certainly_skipped) | done_by_fetch
+        if self.is_reported:
+            return Ranges()
+        return self._ambiguous_among_readers(appender, skipped, done.below(committed))
+
     # --- which records count -----------------------------------------------------------------------
 
     def _in_scope(self, log: PartitionLog, appender: Leadership, offsets: range, done: Ranges) -> Ranges:
-        """Return the records that were written since the mark, and the older ones from the group's position on."""
+        """Return the records that were written since the mark, and the older ones from the group's position on.
+
+        The mark is the start of the current test on a shared cluster. Older records that the group has finished since
+        then count too.
+        """
         writes, end_at_mark = self._ledger.writes, appender.end_before(self._since_us)
         records = writes.consumable(log, appender, offsets)
         surviving = log.surviving(appender).within(max(offsets.start, appender.inherited.end), offsets.stop)
@@ -246,14 +345,18 @@ class GroupProgress:
 
     # --- how far the group has moved ---------------------------------------------------------------
 
-    def _committed(self, log: PartitionLog, appender: Leadership) -> int:
-        """Return the offset below which the committed offset has passed a leader's records."""
+    def _committed_offset(self, log: PartitionLog, appender: Leadership) -> int:
+        """Return the offset below which the group's commit covers a leader's records.
+
+        Usually a commit covers only the records that existed when it was made.
+        """
         commit = self._cursor.commits.by_log.get(log)
         if commit is None or self._cursor.commits.latest is None or self.is_running:
             return passed(appender, commit)
         # An offset that was committed beyond the log end is valid once the log has grown, and the next member uses it.
-        is_valid = appender is log.leaders[-1] and appender.began_us <= commit.time_us and commit.offset <= appender.end
-        return commit.offset if is_valid else passed(appender, commit)
+        was_made_under_current_leader = appender is log.leaders[-1] and appender.began_us <= commit.time_us
+        is_valid_by_now = was_made_under_current_leader and commit.offset <= appender.end
+        return commit.offset if is_valid_by_now else passed(appender, commit)
 
     def _outdated_commit(self, log: PartitionLog) -> int:
         """Return the offset below which an invalid commit leaves records undecided, or 0 if the commit is valid.
@@ -268,6 +371,7 @@ class GroupProgress:
         is_truncated = log.was_truncated(commit.offset - 1)
         if self.is_running:
             return commit.offset if is_truncated and self._is_unaware_of_leader(log) else 0
+        # `loaded` is the offset that a new coordinator found in its log, or -1 if it found none.
         next_start = commit.offset if commits.loaded is None else commits.loaded
         is_below_log_start = any(0 <= next_start < self._removed_below(log, leader) for leader in log.leaders)
         if is_below_log_start:
@@ -276,16 +380,23 @@ class GroupProgress:
         return commit.offset if is_truncated and predates_election else 0
 
     def _is_unaware_of_leader(self, log: PartitionLog) -> bool:
-        """Whether the histories have no position change since the last election. A killed member may look like that."""
+        """Whether the members' histories show no position change since the last election.
+
+        Such a member may not have noticed a truncation yet. One that was killed may look the same.
+        """
         return self._cursor.is_recorded and all(change.time_us < log.leaders[-1].began_us for change in self.changes)
 
-    def _unsettled_offsets(self, log: PartitionLog, appender: Leadership) -> Ranges:
-        """Return the offsets that the group may or may not get again, because its last commit no longer holds."""
+    def _offsets_behind_invalid_commit(self, log: PartitionLog, appender: Leadership) -> Ranges:
+        """Return the offsets that the group may or may not get again, because its last commit no longer holds.
+
+        A commit stops holding if it expires, if a new coordinator loads another offset or none (-1), or if a truncation
+        leaves it beyond the log end.
+        """
         commits = self._cursor.commits
         commit = commits.by_log.get(log)
         if commit is None or log.removal is not None:
             return Ranges()
-        leader, committed = log.leaders[-1], self._committed(log, appender)
+        leader, committed = log.leaders[-1], self._committed_offset(log, appender)
         since_commit = [change for change in self.changes if change.time_us > commit.time_us]
         if since_commit:
             latest = since_commit[-1]
@@ -299,12 +410,14 @@ class GroupProgress:
         if self.is_running:
             if is_beyond_end and not since_commit:  # its member has yet to reset it
                 return Ranges(range(committed))
-            if not (has_coordinator_lost_it and self._cursor.is_recorded):  # its member continues from its own position
+            continues_from_own_position = not (has_coordinator_lost_it and self._cursor.is_recorded)
+            if continues_from_own_position:
                 return Ranges()
 
         # From here on, the outcome depends on where the next member starts.
         if commits.removal is not None:
             reason, _ = commits.removal
+            # An offset that was deleted on purpose leaves nothing undecided.
             return Ranges(range(committed if reason == "expired" else 0))
         if is_beyond_end:  # the next member resets it
             return Ranges(range(committed))
@@ -313,7 +426,7 @@ class GroupProgress:
         low, high = sorted((commits.loaded, commit.offset))
         return Ranges(range(max(0, low), high))
 
-    def _abandoned_seek(self) -> int:
+    def _abandoned_seek_start(self) -> int:
         """Return the offset from which a member that has since ended made its last seeks, or else END_OF_LOG.
 
         Its successor starts at the committed offset, and may yet get the records that those seeks passed.
@@ -341,20 +454,24 @@ class GroupProgress:
         A reset abandons the records that had been fetched and not processed.
         """
         for change in reversed(self.changes):
+            # A reset takes its offset from a ListOffsets lookup. Fetching the same records again does not undo it.
             if change.cause != "refetch":
                 is_reset = change.lookup is not None and change.cause != "seek"
                 return passed(appender, TimedOffset(change.offset, change.time_us)) if is_reset else 0
         return 0
 
-    def _restored(self, log: PartitionLog) -> Ranges:
+    def _undeleted_offsets(self, log: PartitionLog) -> Ranges:
         """Return the offsets that a member passed because they were deleted, and that an election has brought back.
 
         That member reset its position to the earliest offset, and has ended. Its successor gets these records.
         """
-        if not log.restored_from or self.is_running or log.removal is not None:
+        has_election_undone_deletion = bool(log.restored_from)
+        if not has_election_undone_deletion or self.is_running or log.removal is not None:
             return Ranges()
-        starts = (change.offset for change in self.changes if change.lookup == EARLIEST and change.cause != "seek")
-        return Ranges(range(log.start_offset, max(starts, default=0)))
+        reset_offsets = (
+            change.offset for change in self.changes if change.lookup == EARLIEST and change.cause != "seek"
+        )
+        return Ranges(range(log.start_offset, max(reset_offsets, default=0)))
 
     def _removed_below(self, log: PartitionLog, appender: Leadership) -> int:
         """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
@@ -363,8 +480,11 @@ class GroupProgress:
         bounds = (TimedOffset(log.still_deleted_below(deletion), deletion.time_us) for deletion in deletions)
         return max((passed(appender, bound) for bound in bounds), default=0)
 
-    def _ambiguous(self, appender: Leadership, skipped: Ranges, committed: Ranges) -> Ranges:
-        """Return the records whose outcome depends on which of several readers with one client ID is the group's."""
+    def _ambiguous_among_readers(self, appender: Leadership, skipped: Ranges, committed: Ranges) -> Ranges:
+        """Return the records whose outcome depends on which of several readers with one client ID is the group's.
+
+        `committed` are the records that the group seems to have fetched and committed.
+        """
         cursor, ambiguous = self._cursor, Ranges()
         assigned_us = cursor.ownership.first_assigned_us or 0
         first_commit_us = cursor.commits.first_request_us or END_OF_LOG

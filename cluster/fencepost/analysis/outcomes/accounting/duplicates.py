@@ -21,13 +21,14 @@ from fencepost.base.plain_text import shown
 
 def find_duplicates(evidence: Evidence) -> None:
     """Add a finding for each copy. Where the contents of records are not known, the check is inconclusive."""
+    # Only the batches of users' clients that a read_committed consumer gets are compared.
     visible = [batch for batch in evidence.observed if evidence.ledger.transactions.is_visible(batch)]
     _compare_contents(evidence, [batch for batch in visible if batch in evidence.records])
-    if any(not _is_complete(evidence, batch) for batch in visible):
+    if any(not _is_fully_on_disk(evidence, batch) for batch in visible):
         _compare_summaries(evidence, visible)
 
 
-def _is_complete(evidence: Evidence, batch: LedgerBatch) -> bool:
+def _is_fully_on_disk(evidence: Evidence, batch: LedgerBatch) -> bool:
     """Whether all records of a batch were read from a replica's disk."""
     return len(evidence.records.get(batch, ())) == batch.event.count
 
@@ -54,10 +55,10 @@ def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> No
     visible = set(batches)
     unacknowledged: dict[tuple[str, str], LedgerBatch] = {}
     for batch in batches:
-        event, is_complete = batch.event, _is_complete(evidence, batch)
+        event, is_fully_on_disk = batch.event, _is_fully_on_disk(evidence, batch)
         if found := original_of(batch, visible.__contains__):
             original, copied_records = found
-            was_compared_by_content = is_complete and _is_complete(evidence, original)
+            was_compared_by_content = is_fully_on_disk and _is_fully_on_disk(evidence, original)
             if not was_compared_by_content:
                 offsets = original.offsets[:copied_records]
                 evidence.findings.add(_duplicate(evidence, original, offsets, batch, event.base_offset))
@@ -68,12 +69,14 @@ def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> No
                 f"{remedies.KEEP_RECORDS}"
             )
             evidence.findings.add_inconclusive("duplicate", inconclusive_batch(evidence, reason, batch))
-        if is_complete:
+        if is_fully_on_disk:
             continue
-        may_be_resent = batch.acknowledged_us is None and event.acks != 0 and event.producer_id < 0
+        is_idempotent = event.producer_id >= 0
+        may_be_resent = batch.acknowledged_us is None and event.acks != 0 and not is_idempotent
         if may_be_resent:
             unacknowledged.setdefault((event.client, event.topic), batch)
-        is_identified_by_first_record = event.count <= 1 and event.first_record >= 0
+        has_first_record_checksum = event.first_record >= 0  # the trace has -1 for a compressed batch
+        is_identified_by_first_record = event.count <= 1 and has_first_record_checksum
         if evidence.replicas and not is_identified_by_first_record:
             reason = (
                 f"{batch.log.key}@{event.base_offset} can no longer be read, so its records cannot be compared. "
@@ -88,13 +91,14 @@ def _duplicate(
     """Return the finding that some records of `original` are stored again, from the offset `again_at` in `copy`."""
     place = f"{original.log.key}@{span(offsets[0], offsets[-1] + 1)}"
     message = f"{place} was stored again at {copy.log.key}@{again_at} by {shown(copy.event.client)}"
+    # Did the library retry it, or the application resend it? The producer's history decides, or else the trace.
     if kind := evidence.sent.repetition(original, offsets[0], copy, again_at):
         repetition = Repetition(kind, original)
     else:
         repetition = evidence.ledger.repetitions.of_copy(original, offsets[0], copy, again_at, evidence.records)
     return replace(
         batch_finding(evidence, "duplicate", message, original, offsets),
-        again_at=again_at if copy.log is original.log else -1,
+        again_at=again_at if copy.log is original.log else -1,  # an offset in another log would mislead
         time_us=copy.appended_us,
         process=copy.event.client,
         owners=evidence.ledger.connections.names(copy.connection),

@@ -35,7 +35,7 @@ from fencepost.base.own_clients import probe_value
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.histories import LATEST
 
-_READ_FROM_REPORTS = ("group-skip", "group-repeat", "aborted-read", PROCESSING_ORDER)
+_ANOMALIES_FROM_REPORTS = ("group-skip", "group-repeat", "aborted-read", PROCESSING_ORDER)
 """A report that fits no record makes all of these inconclusive."""
 
 
@@ -43,34 +43,39 @@ _NAME_GROUP = "To decide it, give the consumer that group.id, and call cluster.w
 
 
 def group_cursors(ledger: Ledger) -> list[ReadCursor]:
-    """Return the cursors of all groups. A subscription includes a partition that was added and never assigned."""
+    """Return each group's progress in each partition of its topics, even one that it was never assigned."""
     reads = ledger.reads
     for group, topic in reads.members.assigned_us:
-        for key in ledger.timeline.logs:
-            if key.topic == topic:
-                reads.cursor(group, *key)
+        for partition in ledger.timeline.logs:
+            if partition.topic == topic:
+                reads.cursor(group, *partition)  # creates it if it is missing
     return [cursor for by_group in reads.cursors.values() for cursor in by_group.values()]
 
 
 def account_for_groups(evidence: Evidence) -> list[Consumption]:
     """Return each group's outcomes by partition, and add findings and inconclusive reasons about them."""
     reads, model, cursors = evidence.ledger.reads, evidence.ledger.timeline.model, evidence.cursors
-    with_consumers = {
-        cursor.group for cursor in cursors if cursor.ownership.owner or (cursor.connection and _has_offsets(cursor))
+
+    # A group has a consumer if a member owns a partition, or if one that assigns itself partitions commits or reports
+    # its processing.
+    groups_with_consumers = {
+        cursor.group
+        for cursor in cursors
+        if cursor.ownership.owner or (cursor.connection and _commits_or_reports(cursor))
     }
     built_in_groups = {client.group for client in evidence.setting.clients.values()}
-    with_consumers |= reads.reporting & built_in_groups
-    _check_reports_without_group(evidence, with_consumers)
+    groups_with_consumers |= reads.reporting & built_in_groups
+    _check_reports_without_group(evidence, groups_with_consumers)
 
     # Tests share a cluster, so a group counts only if it has been active since the mark, or still has members.
-    current = {cursor.group for cursor in cursors if cursor.is_active}
-    current |= {name for name, group in model.groups.items() if group.members}
+    current_groups = {cursor.group for cursor in cursors if cursor.is_active}
+    current_groups |= {name for name, group in model.groups.items() if group.members}
     subscribed = (
         cursor
         for cursor in cursors
         if cursor.clients or cursor.processed or (cursor.group, cursor.key.topic) in reads.members.assigned_us
     )
-    checked_groups = with_consumers & current
+    checked_groups = groups_with_consumers & current_groups
     return [_GroupAccounting(evidence, cursor).settle() for cursor in subscribed if cursor.group in checked_groups]
 
 
@@ -98,14 +103,19 @@ def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Co
     for operation in history.history:
         group = evidence.setting.client(operation.process).group if operation.polls else ""
         if group:
-            for key, records in operation.polls:
-                processed.setdefault((group, key), Counter()).update(offset for offset, _ in records)
-                times_us.setdefault((group, key), []).append((operation.ended_us, len(records)))
+            for partition, records in operation.polls:
+                processed.setdefault((group, partition), Counter()).update(offset for offset, _ in records)
+                times_us.setdefault((group, partition), []).append((operation.ended_us, len(records)))
                 clients.setdefault(group, {})[operation.process] = None
     skipped = Counter((skip.consumer_group, skip.key) for skip in evidence.findings.kept.get("group-skip", ()))
-    found = []
-    for (group, key), offsets in processed.items():
-        stored = [offset for offset, value in history.versions[key].final_at.items() if value != probe_value(key)]
+    consumption = []
+    for (group, partition), offsets in processed.items():
+        # The final read shows what is stored. The probe is a record that the run itself wrote at its end.
+        stored = [
+            offset
+            for offset, value in history.versions[partition].final_read_at.items()
+            if value != probe_value(partition)
+        ]
         first, last = min(offsets), max(offsets)
         repeated = sum(count > 1 for count in offsets.values())
         outcomes = GroupRecords(
@@ -113,13 +123,15 @@ def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Co
             processed=len(offsets) - repeated,
             repeated=repeated,
             pending=sum(offset > last for offset in stored),
-            skipped=skipped[group, key],
+            skipped=skipped[group, partition],
             before_subscription=sum(offset < first for offset in stored),
             is_reported=True,
         )
-        topic = TopicPartition.parse(key).topic
-        found.append(Consumption(topic, tuple(clients[group]), outcomes, times_us[group, key], is_built_in=True))
-    return found
+        topic = TopicPartition.parse(partition).topic
+        consumption.append(
+            Consumption(topic, tuple(clients[group]), outcomes, times_us[group, partition], is_built_in=True)
+        )
+    return consumption
 
 
 def totals(consumption: Iterable[Consumption]) -> list[GroupRecords]:
@@ -137,13 +149,14 @@ def _total(parts: Sequence[GroupRecords]) -> GroupRecords:
     return replace(parts[0], **sums)
 
 
-def _has_offsets(cursor: ReadCursor) -> bool:
+def _commits_or_reports(cursor: ReadCursor) -> bool:
     """Whether a group commits or reports. Only then does a consumer that assigns itself partitions count as a group."""
     return bool(cursor.commits.latest or cursor.commits.removal or cursor.processed)
 
 
 def _add_inconclusive_reports(evidence: Evidence, inconclusive: InconclusiveReason) -> None:
-    for anomaly in _READ_FROM_REPORTS:
+    """Make every check inconclusive that relies on an application's reports of the records that it processed."""
+    for anomaly in _ANOMALIES_FROM_REPORTS:
         evidence.findings.add_inconclusive(anomaly, inconclusive)
 
 
@@ -158,53 +171,67 @@ class _GroupAccounting:
         self._progress = GroupProgress(ledger, cursor, evidence.since_us)
         names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
         self._clients = (*cursor.clients, *names)
-        self._before_abort, self._possibly_undone = evidence.before_abort[cursor]
-        self._redone = self._earlier = 0
+        self._reported_before_abort, self._possibly_undone = evidence.before_abort[cursor]
+        """The offsets that were processed and uncommitted at an abort, and those of them not seen to be done again."""
+        self._redone_count = 0
+        """The records that were processed both before an abort and after it."""
+        self._older_done_count = 0
+        """The finished records that were written before the current test began."""
 
     def settle(self) -> Consumption:
         """Assign an outcome to each record, and return the totals."""
         cursor = self._cursor
         for log, appender in self._progress.by_appender():
-            self._settle_records(log, appender)
-            self._settle_aborted(appender)
+            self._count_committed_records(log, appender)
+            self._count_aborted_records(appender)
         for repeat in cursor.repeats:
-            for offsets in Ranges(repeat.offsets) - self._before_abort:  # an abort may have undone the first time
-                self._report_repeat(repeat, offsets)
+            # Work that is done again after an abort is no certain repeat, because the abort may have undone it.
+            for offsets in Ranges(repeat.offsets) - self._reported_before_abort:
+                self._add_repeat_finding(repeat, offsets)
         self._check_reused_offsets()
+        # The application may have reported an offset as processed that no record had at the time.
         if cursor.ambiguity.unwritten_report is not None:
             self._add_invalid_report(cursor.ambiguity.unwritten_report, "no record had that offset")
-        is_built_in = self._progress.is_built_in or self._is_copier()
+        is_built_in = self._progress.is_built_in or self._is_transact_workload()
         if not self._progress.is_reported and not is_built_in:
-            self._check_processing()
+            self._check_unreported_processing()
         records = GroupRecords(cursor.group, **self._counts, is_reported=self._progress.is_reported)
+        # The time and size of each delivery. If none was traced, all finished records count at the time of the check.
         times_us = [(run.time_us, len(run.offsets)) for run in cursor.deliveries]
         times_us = times_us or [(self._evidence.time_us, records.done)]
         return Consumption(
-            cursor.key.topic, self._clients, records, times_us, is_built_in, redone=self._redone, earlier=self._earlier
+            topic=cursor.key.topic,
+            clients=self._clients,
+            records=records,
+            times_us=times_us,
+            is_built_in=is_built_in,
+            redone=self._redone_count,
+            earlier=self._older_done_count,
         )
 
-    def _is_copier(self) -> bool:
+    def _is_transact_workload(self) -> bool:
         """Whether the group is that of a `transact` workload, which names it after itself."""
         return is_workload(self._ledger.timeline.model, self._cursor.group)
 
-    def _settle_records(self, log: PartitionLog, appender: Leadership) -> None:
+    def _count_committed_records(self, log: PartitionLog, appender: Leadership) -> None:
         """Count the committed records that one leader appended, and report those that were skipped."""
         cursor, outcomes = self._cursor, self._progress.outcomes(log, appender, compaction=self._compacted)
         self._check_unknown_records(log, outcomes)
-        unfetched = self._unfetched(appender)
+        unfetched = self._reported_but_unfetched(appender)
         if unfetched:
             self._add_invalid_report(unfetched.first, "no client had fetched it")
         self._check_aborted_work(outcomes)
 
         # A record that is done counts as unknown if its report may be for another record, or for aborted work.
-        at_reused_offsets = (cursor.ambiguity.possible_repeats | self._possible_skips()) - outcomes.repeated
+        possible_skips = self._possibly_skipped_at_reused_offsets()
+        at_reused_offsets = (cursor.ambiguity.possible_repeats | possible_skips) - outcomes.repeated
         may_be_aborted = cursor.ambiguity.maybe_aborted | self._possibly_undone
         uncertain = outcomes.done & (unfetched | may_be_aborted | at_reused_offsets)
         # One that was reported before an abort and again after it was processed at least once, and perhaps twice.
-        redone = (outcomes.repeated & self._before_abort) - uncertain
-        self._earlier += len((outcomes.done - uncertain).below(appender.end_before(self._evidence.since_us)))
+        redone = (outcomes.repeated & self._reported_before_abort) - uncertain
+        self._older_done_count += len((outcomes.done - uncertain).below(appender.end_before(self._evidence.since_us)))
         uncertain |= redone
-        self._redone += len(redone)
+        self._redone_count += len(redone)
 
         once = outcomes.done - outcomes.repeated - uncertain
         self._counts["processed" if self._progress.is_reported else "delivered"] += len(once)
@@ -213,7 +240,7 @@ class _GroupAccounting:
         self._counts["skipped"] += len(outcomes.skipped)
         self._counts["unknown"] += len(outcomes.unknown) + len(uncertain)
         self._counts["pending"] += len(outcomes.pending)
-        self._report_skips(log, appender, outcomes.skipped, outcomes.done)
+        self._add_skip_findings(log, appender, outcomes.skipped, outcomes.done)
 
     def _check_unknown_records(self, log: PartitionLog, outcomes: Outcomes) -> None:
         """Be inconclusive about each kind of record that the group may or may not have skipped."""
@@ -254,8 +281,12 @@ class _GroupAccounting:
         since_us = self._ledger.reads.members.first_member_us.get((self._cursor.group, log.key.topic))
         return since_us is not None and bool(log.versions) and since_us < log.versions[0].time_us
 
-    def _unfetched(self, appender: Leadership) -> Ranges:
-        """Return the reported offsets that no client has fetched. Older records may have been, before the mark."""
+    def _reported_but_unfetched(self, appender: Leadership) -> Ranges:
+        """Return the offsets that the application reported as processed, although no client has fetched them.
+
+        Records from before the current test are left out, because their fetches are forgotten. The comparison needs
+        traced fetches, and is not made for workloads or for consumers whose polls were recorded.
+        """
         cursor, reads = self._cursor, self._ledger.reads
         if self._progress.is_built_in or cursor.is_recorded or not self._ledger.writes.is_traced:
             return Ranges()
@@ -275,7 +306,7 @@ class _GroupAccounting:
             return Ranges(), candidates
         return replaced, Ranges()
 
-    def _settle_aborted(self, appender: Leadership) -> None:
+    def _count_aborted_records(self, appender: Leadership) -> None:
         """Count and report the records that the group processed although their transaction did not commit.
 
         Those of a built-in consumer are only counted, because `workloads` already reports them.
@@ -293,6 +324,7 @@ class _GroupAccounting:
                     is_pending=True,
                 )
             else:
+                # A report names only an offset. If the group fetched two records there, it may be for the other.
                 for run in reused.within(offsets.start, offsets.stop):
                     reason = f"processed the aborted {cursor.key}@{span(run.start, run.stop)}"
                     self._add_inconclusive(
@@ -300,11 +332,11 @@ class _GroupAccounting:
                     )
                 for run in Ranges(offsets) - reused:
                     self._counts["aborted"] += len(run)
-                    self._report_aborted(batch, run)
+                    self._add_aborted_read_finding(batch, run)
 
     # --- findings and inconclusive reasons -----------------------------------------------------------------------
 
-    def _report_skips(self, log: PartitionLog, appender: Leadership, skipped: Ranges, done: Ranges) -> None:
+    def _add_skip_findings(self, log: PartitionLog, appender: Leadership, skipped: Ranges, done: Ranges) -> None:
         """Add a finding for each range of skipped records that can have one cause."""
         if not skipped:
             return
@@ -313,14 +345,16 @@ class _GroupAccounting:
         for offsets in skipped:
             inner = sorted(boundary for boundary in boundaries if offsets.start < boundary < offsets.stop)
             for first, end in pairwise((offsets.start, *inner, offsets.stop)):
-                self._report_skip(appender, range(first, end), done.next_from(end), was_fetched=first in delivered)
+                self._add_skip_finding(appender, range(first, end), done.next_from(end), was_fetched=first in delivered)
 
     def _cause_boundaries(self, log: PartitionLog, delivered: Ranges) -> set[int]:
         """Return the offsets at which the cause of a skip may differ from that of the record before."""
         cursor, commits = self._cursor, self._cursor.commits.since_mark
+        # The edges of what was fetched, and of what was processed only in aborted transactions.
         boundaries = {end for offsets in (*delivered, *cursor.rolled_back) for end in (offsets.start, offsets.stop)}
 
         # Where one reason for deleting records gives way to another.
+        # A follower that only copies its leader's start offset has no reason of its own.
         deletions = (deletion for deletion in log.deletions if deletion.reason != "leader")
         boundaries.update(deletion.below for deletion, later in pairwise(deletions) if deletion.reason != later.reason)
 
@@ -333,11 +367,14 @@ class _GroupAccounting:
                 boundaries.add(commits[earlier_commits - 1].offset)
         return boundaries
 
-    def _report_skip(self, appender: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool) -> None:
+    def _add_skip_finding(
+        self, appender: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool
+    ) -> None:
         """Add the finding for consecutive skipped records. `resumed` is the next offset that the group finished."""
         cursor, evidence = self._cursor, self._evidence
         batch = self._ledger.writes.appended_by(appender, offsets.start)
         appended_us = appender.appended_us(offsets.start) if batch is None else batch.appended_us
+        # The commit or jump that took the group past these records gives the finding its client and its time.
         passing = passing_event(cursor, self._progress.changes, offsets.start, appended_us)
         place = f"{cursor.key}@{span(offsets.start, offsets.stop)}"
         delivery_verb = "received" if cursor.is_recorded else "fetched"
@@ -363,7 +400,8 @@ class _GroupAccounting:
         )
         evidence.findings.add(finding)
 
-    def _report_repeat(self, repeat: RecordRange, offsets: range) -> None:
+    def _add_repeat_finding(self, repeat: RecordRange, offsets: range) -> None:
+        """Add the finding that the group processed some `offsets` of a range a second time."""
         cursor = self._cursor
         member = f"{shown(repeat.client)} of " if repeat.client else ""
         finding = Finding(
@@ -381,7 +419,7 @@ class _GroupAccounting:
         )
         self._evidence.findings.add(finding)
 
-    def _report_aborted(self, batch: LedgerBatch, offsets: range) -> None:
+    def _add_aborted_read_finding(self, batch: LedgerBatch, offsets: range) -> None:
         """Add the finding that the group processed some records of a batch whose transaction was aborted."""
         cursor, first = self._cursor, offsets.start
         fetches = [fetch for fetch in cursor.deliveries if fetch.appender is batch.leader and first in fetch.offsets]
@@ -402,7 +440,7 @@ class _GroupAccounting:
     def _add_invalid_report(self, offset: int, flaw: str) -> None:
         """Make every check that reads reports inconclusive, because one names an offset that it cannot be for."""
         reason = f"reported {self._cursor.key}@{offset} as processed, but {flaw}. Report the consumed record's offset"
-        for anomaly in _READ_FROM_REPORTS:
+        for anomaly in _ANOMALIES_FROM_REPORTS:
             self._add_inconclusive(reason, anomaly=anomaly)
 
     def _check_aborted_work(self, outcomes: Outcomes) -> None:
@@ -414,7 +452,7 @@ class _GroupAccounting:
         committed = 0 if cursor.commits.latest is None else cursor.commits.latest.offset
         possibly_skipped = (outcomes.done & self._possibly_undone).below(committed)
         for anomaly, records in (("group-skip", possibly_skipped), ("group-repeat", outcomes.repeated)):
-            if affected := records & self._before_abort:
+            if affected := records & self._reported_before_abort:
                 self._add_inconclusive(
                     f"reported {cursor.key}@{affected.first} before an abort, which may have undone that work. To "
                     "decide it, call cluster.watch(consumer) and cluster.watch(producer)",
@@ -422,18 +460,24 @@ class _GroupAccounting:
                 )
 
     def _check_reused_offsets(self) -> None:
-        """Add an inconclusive reason if an outcome depends on which of two records at one offset a report was for."""
+        """Add an inconclusive reason if an outcome depends on which of two records at one offset a report was for.
+
+        A truncation lets a new record take the offset of a lost one, and a report of processing names only the offset.
+        """
         cursor = self._cursor
         if cursor.ambiguity.possible_repeats:
             offset = cursor.ambiguity.possible_repeats.first
             reason = f"processed {cursor.key}@{offset} twice, or two records that had that offset"
             self._add_inconclusive(f"{reason}. {remedies.WATCH_CONSUMER}", anomaly="group-repeat")
-        if skips := self._possible_skips():
+        if skips := self._possibly_skipped_at_reused_offsets():
             reason = f"may have processed only a lost record at {cursor.key}@{skips.first}, and not its successor"
             self._add_inconclusive(f"{reason}. {remedies.WATCH_CONSUMER}")
 
-    def _possible_skips(self) -> Ranges:
-        """Return the committed offsets whose only report may be for a lost record, by a member that then ended."""
+    def _possibly_skipped_at_reused_offsets(self) -> Ranges:
+        """Return the committed offsets whose only report may be for a lost record, by a member that then ended.
+
+        If so, the group committed past the record that took that offset after the truncation, and never processed it.
+        """
         cursor, members = self._cursor, self._ledger.reads.members
         end = 0 if cursor.commits.latest is None else cursor.commits.latest.offset
         reports = sorted(cursor.ambiguity.possible_skips.items())
@@ -441,8 +485,11 @@ class _GroupAccounting:
             offset for offset, time_us in reports if offset < end and members.was_interrupted(cursor, time_us)
         )
 
-    def _check_processing(self) -> None:
-        """Be inconclusive about each event after which a delivered record may not have been processed exactly once."""
+    def _check_unreported_processing(self) -> None:
+        """Be inconclusive about each event after which a delivered record may not have been processed exactly once.
+
+        This is for a group that does not report its processing, so that only its fetches and commits are known.
+        """
         cursor, reads = self._cursor, self._ledger.reads
         remedy = f"Brokers cannot see processing: {how_to_report(cursor.group)}"
         # A plain commit may precede the processing that it covers. One in a transaction takes effect with the output.
@@ -457,6 +504,8 @@ class _GroupAccounting:
             self._add_inconclusive(
                 f"lost or replaced a member after {cursor.key} reused offsets that it had read. {remedy}"
             )
+
+        # After an abort, the application must do that work again. Without a new fetch, nothing shows that it did.
         fetched_again = Ranges(*(run.offsets for run in cursor.redeliveries))
         for producer_id, offset, _ in cursor.commits.aborts:
             is_committed = cursor.commits.latest is not None and offset < cursor.commits.latest.offset
@@ -484,7 +533,10 @@ class _GroupAccounting:
         return next((run for run in runs if not logs[run.appender].survives(run.appender, run.end - 1)), None)
 
     def _second_fetches(self) -> Iterator[int]:
-        """Yield an offset that the group fetched twice, and those that a reader with its client ID also fetched."""
+        """Yield an offset that the group fetched twice, and those that a reader with its client ID also fetched.
+
+        Such a reader has no known group, so it may be one of this group's consumers.
+        """
         cursor = self._cursor
         if cursor.redeliveries:
             yield cursor.redeliveries[0].first
@@ -495,8 +547,13 @@ class _GroupAccounting:
             yield from (overlap.first for overlap in overlaps if overlap)
 
     def _add_inconclusive(self, reason: str, *, anomaly: str = "group-skip", is_pending: bool = False) -> None:
+        """Record why an anomaly cannot be ruled out for this group. `is_pending`: waiting may still decide it."""
         cursor = self._cursor
         inconclusive = InconclusiveReason(
-            f"group {shown(cursor.group)} {reason}", is_pending, cursor.key.topic, self._clients, cursor.group
+            f"group {shown(cursor.group)} {reason}",
+            is_pending=is_pending,
+            topic=cursor.key.topic,
+            clients=self._clients,
+            group=cursor.group,
         )
         self._evidence.findings.add_inconclusive(anomaly, inconclusive)

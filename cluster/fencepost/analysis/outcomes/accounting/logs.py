@@ -29,26 +29,32 @@ Counts = defaultdict[str, Counter[str]]
 
 
 def stored_records(evidence: Evidence) -> dict[LedgerBatch, Sequence[Record]]:
-    """Return the records of each observed batch that is intact on a replica's disk."""
-    current = (batch for batch in evidence.observed if batch.log.removal is None and not batch.is_discarded)
-    wanted = {(batch.log.key, batch.event.base_offset, batch.event.leader_epoch): batch for batch in current}
-    found: dict[LedgerBatch, Sequence[Record]] = {}
-    if wanted:
+    """Return the records of each observed batch that is intact on a replica's disk.
+
+    An observed batch is one of a user's client. It is matched by partition, base offset and leader epoch. A batch of a
+    deleted topic, or one that the leader discarded as a retry, is on no disk.
+    """
+    in_current_logs = (batch for batch in evidence.observed if batch.log.removal is None and not batch.is_discarded)
+    by_position = {
+        (batch.log.key, batch.event.base_offset, batch.event.leader_epoch): batch for batch in in_current_logs
+    }
+    records_by_batch: dict[LedgerBatch, Sequence[Record]] = {}
+    if by_position:
         for partition, replicas in evidence.replicas.items():
             for replica in replicas.values():
                 for stored in replica.batches:
-                    batch = wanted.get((partition, stored.base_offset, stored.leader_epoch))
-                    if batch is not None and batch not in found and stored.is_intact:
-                        found[batch] = stored.records
-    return found
+                    batch = by_position.get((partition, stored.base_offset, stored.leader_epoch))
+                    if batch is not None and batch not in records_by_batch and stored.is_intact:
+                        records_by_batch[batch] = stored.records
+    return records_by_batch
 
 
-def compacted(evidence: Evidence, key: TopicPartition, candidates: Ranges) -> Ranges | None:
+def compacted(evidence: Evidence, partition: TopicPartition, candidates: Ranges) -> Ranges | None:
     """Return the records that compaction has replaced, which no consumer needs, or None if the log cannot be read.
 
     Each replica compacts on its own, so these are the candidates that at least one replica lacks.
     """
-    replicas = list(evidence.replicas.get(key, {}).values())
+    replicas = list(evidence.replicas.get(partition, {}).values())
     if not replicas:
         return None
     on_every_replica = candidates
@@ -83,7 +89,10 @@ def inconclusive_batch(
 ) -> InconclusiveReason:
     """Return an inconclusive reason for the topic and the client of a batch."""
     return InconclusiveReason(
-        reason, is_pending, batch.event.topic, evidence.ledger.connections.names(batch.connection)
+        reason,
+        is_pending=is_pending,
+        topic=batch.event.topic,
+        clients=evidence.ledger.connections.names(batch.connection),
     )
 
 
@@ -99,7 +108,10 @@ class LogAccounting:
         self._deletions = deletions
 
     def count(self, counts: Counts) -> None:
-        """Count the records of observed clients, and report each that is not known to be stored."""
+        """Count the records of users' clients by outcome, and add findings for those that are not known to be stored.
+
+        These clients are `observed`: unlike workloads, they do not report each record themselves.
+        """
         for batch in self._evidence.observed:
             self._count_batch(batch, counts)
         for name, client in self._model.observed.items():
@@ -107,20 +119,21 @@ class LogAccounting:
                 if rejected and self._writes.is_observed(name, topic):
                     counts[topic]["rejected"] += rejected
         self._count_untraced_appends(counts)
-        self._check_unplaced_sends()
+        self._check_sends_without_batch()
         self._check_batches_without_acks()
 
     def _count_batch(self, batch: LedgerBatch, counts: Counts) -> None:
         """Count a batch's records by outcome, and report those that were acknowledged and are not simply stored."""
         is_acknowledged = batch.acknowledged_us is not None
+        # If an unacknowledged batch was dropped and retried, its records are counted once, with the retry.
         is_counted_with_retry = not is_acknowledged and not batch.survives and is_retried(batch)
         for outcome, offsets in self.outcomes(batch):
             if not is_counted_with_retry:
                 counts[batch.event.topic][outcome] += len(offsets)
             if is_acknowledged and outcome != "stored":
-                self._report(batch, outcome, offsets)
+                self._add_finding_or_inconclusive(batch, outcome, offsets)
         if is_acknowledged and not batch.survives:
-            self._report_reused_offset(batch)
+            self._check_reused_offset(batch)
 
     def _count_untraced_appends(self, counts: Counts) -> None:
         """Count records as unknown if the trace has their acknowledgement but not their append."""
@@ -145,8 +158,11 @@ class LogAccounting:
                 first_gap = next(iter(missing))
                 self._evidence.findings.add(batch_finding(self._evidence, "vanished", message, batch, first_gap))
 
-    def _check_unplaced_sends(self) -> None:
-        """Be inconclusive if a history has a successful send at an offset that no broker acknowledged."""
+    def _check_sends_without_batch(self) -> None:
+        """Be inconclusive if a history has a successful send at an offset that no broker acknowledged.
+
+        Topics that were written with acks=0 are left out, because such a send succeeds without an acknowledgement.
+        """
         evidence = self._evidence
         without_acks = {batch.event.topic for batch in evidence.observed if batch.event.acks == 0}
         for send in evidence.ledger.histories.sends.values():
@@ -161,18 +177,23 @@ class LogAccounting:
                 evidence.findings.add_inconclusive("unseen", InconclusiveReason(reason, topic=topic, clients=names))
 
     def outcomes(self, batch: LedgerBatch) -> Iterator[tuple[LogOutcome, range]]:
-        """Split a batch's offsets by outcome."""
+        """Split a batch's offsets by what became of their records.
+
+        A missing record is `lost` if it was acknowledged, `dropped` if it was not, and `removed` if it was deleted on
+        purpose.
+        """
         log, offsets = batch.log, batch.offsets
         gone: LogOutcome = "dropped" if batch.acknowledged_us is None else "lost"
 
         # An election or an abort has taken the whole batch.
         if absence := self._transactions.absence(batch, is_final=self._evidence.read_back):
             by_absence: dict[str, LogOutcome] = {"gone": gone, "undecided": "unknown", "aborted": "aborted"}
+            # Its first records may also be in another attempt to send them, and are then counted only with that one.
             in_other_attempt = counted_elsewhere(batch, lambda attempt: attempt.log is log and attempt.survives)
             if remaining := offsets[in_other_attempt:]:
                 yield by_absence[absence], remaining
             return
-        if self.has_lost_marker(batch):
+        if self.has_lost_marker(batch):  # without its commit marker, no read_committed consumer gets it
             yield "lost", offsets
             return
 
@@ -198,37 +219,49 @@ class LogAccounting:
         return self._deletions.deleted(batch, offset, self._evidence.time_us) is not None
 
     def is_blocked(self, batch: LedgerBatch) -> bool:
-        """Whether a batch is in a partition without a leader, or at or behind an open transaction."""
-        key = batch.log.key
+        """Whether a batch is in the log, but a read_committed consumer cannot reach it.
+
+        That is so if its partition has no leader, or if it is at or behind an open transaction.
+        """
+        partition = batch.log.key
         if not batch.survives or batch.log.removal is not None:
             return False
-        stable = self._evidence.stable_offsets.get(key)
-        if stable is not None:
-            return batch.event.base_offset >= stable
-        if not self._has_leader(key):
+        last_stable_offset = self._evidence.stable_offsets.get(partition)
+        if last_stable_offset is not None:
+            return batch.event.base_offset >= last_stable_offset
+        if not self._has_leader(partition):
             return True
-        unstable = self._model.partitions[key].transactions.unstable
-        return bool(unstable) and batch.event.base_offset >= unstable[0].first_offset
+        open_transactions = self._model.partitions[partition].transactions.unstable
+        return bool(open_transactions) and batch.event.base_offset >= open_transactions[0].first_offset
 
     def has_lost_marker(self, batch: LedgerBatch) -> bool:
-        """Whether a committed batch can no longer get its marker. A deleted topic may only have lacked the time."""
-        is_settled = self._evidence.read_back and batch.log.removal is None
-        return is_settled and batch.acknowledged_us is not None and self._transactions.has_lost_marker(batch)
+        """Whether an acknowledged batch of a committed transaction has lost its commit marker for good.
+
+        That is certain only after the final read-back. If its topic was deleted, there may only have been no time to
+        write the marker again.
+        """
+        is_final = self._evidence.read_back and batch.log.removal is None
+        return is_final and batch.acknowledged_us is not None and self._transactions.has_lost_marker(batch)
 
     def _outcome_in_log(self, batch: LedgerBatch, is_visible: bool | None) -> LogOutcome:
-        """Return the outcome of records that are in the log according to the trace."""
-        if is_visible is None or not self._has_leader(batch.log.key):
+        """Return the outcome of records that are in the log according to the trace.
+
+        They are `blocked` if a read_committed consumer cannot reach them: their own transaction or an earlier one is
+        open, or the partition has no leader. They are `unknown` if they may still be lost, and otherwise `stored`.
+        """
+        is_transaction_open = is_visible is None
+        if is_transaction_open or not self._has_leader(batch.log.key):
             return "blocked"
-        if self._uncertainty(batch):
+        if self._why_it_may_be_lost(batch):
             return "unknown"
         return "blocked" if self.is_blocked(batch) else "stored"
 
-    def _has_leader(self, key: TopicPartition) -> bool:
+    def _has_leader(self, partition: TopicPartition) -> bool:
         """Whether a broker acts as a partition's leader in the epoch of the newest metadata."""
-        leader = self._model.acting_leader(key)
-        return leader is not None and leader.leader_epoch == self._model.leader_epoch(key)
+        leader = self._model.acting_leader(partition)
+        return leader is not None and leader.leader_epoch == self._model.leader_epoch(partition)
 
-    def _uncertainty(self, batch: LedgerBatch) -> str:
+    def _why_it_may_be_lost(self, batch: LedgerBatch) -> str:
         """Return why a batch that is in the log may still be lost, or an empty string."""
         log, first = batch.log, batch.event.base_offset
         if not batch.survives:
@@ -242,8 +275,8 @@ class LogAccounting:
             )
         if not log.was_committed(batch.leader, batch.offsets[-1]):
             return f"{log.key}@{first} was acknowledged but is not replicated yet. {remedies.WAIT}"
-        was_read = log.key in self._evidence.stable_offsets
-        if not was_read and self._evidence.replicas.get(log.key) and batch not in self._evidence.records:
+        was_read_back = log.key in self._evidence.stable_offsets
+        if not was_read_back and self._evidence.replicas.get(log.key) and batch not in self._evidence.records:
             return f"{log.key}@{first} is missing or corrupt on the disk of its leader. {remedies.WAIT}"
         return ""
 
@@ -259,9 +292,10 @@ class LogAccounting:
         log, end = batch.log, self._evidence.stable_offsets.get(batch.log.key)
         if end is None or not self._evidence.read_back or log.removal is not None:
             return Ranges()
+        # It should return the records above what was compacted or deleted, and below the last stable offset.
         start = max(log.compacted_below, batch.deleted_below) if log.deletions else log.compacted_below
         versions = self._versions.get(str(log.key))
-        returned = {} if versions is None else versions.final_at
+        returned = {} if versions is None else versions.final_read_at
         return Ranges.of(offset for offset in batch.offsets if start <= offset < end and offset not in returned)
 
     def _was_fetched(self, batch: LedgerBatch, offsets: range) -> bool:
@@ -271,34 +305,38 @@ class LogAccounting:
             unread -= cursor.delivered.get(batch.leader, Ranges())
         return not unread
 
-    def _report_reused_offset(self, batch: LedgerBatch) -> None:
+    def _check_reused_offset(self, batch: LedgerBatch) -> None:
         """Add a finding if the offset of a batch that left the log was also acknowledged for another."""
-        evidence, key, offsets = self._evidence, batch.log.key, batch.offsets
+        evidence, partition, offsets = self._evidence, batch.log.key, batch.offsets
         if self._transactions.absence(batch, is_final=evidence.read_back) != "gone":
             return
         others = [
-            other for other in self._writes.at(key, offsets.start) if other is not batch and other.log is batch.log
+            other
+            for other in self._writes.at(partition, offsets.start)
+            if other is not batch and other.log is batch.log
         ]
+        # The probe is a record that the run itself wrote after its clients had stopped.
         if any(other.acknowledged_us is not None and other.event.client != PROBE for other in others):
             client = shown(batch.event.client)
-            message = f"{key}@{offsets.start} was acknowledged to {client}, and for another record too"
+            message = f"{partition}@{offsets.start} was acknowledged to {client}, and for another record too"
             evidence.findings.add(batch_finding(evidence, "inconsistent-offsets", message, batch, offsets[:1]))
 
-    def _report(self, batch: LedgerBatch, outcome: LogOutcome, offsets: range) -> None:
+    def _add_finding_or_inconclusive(self, batch: LedgerBatch, outcome: LogOutcome, offsets: range) -> None:
         """Add a finding or an inconclusive reason for acknowledged records whose outcome is not `stored`."""
-        evidence, key, client = self._evidence, batch.log.key, shown(batch.event.client)
-        place = f"{key}@{span(offsets.start, offsets.stop)}"
+        evidence, partition, client = self._evidence, batch.log.key, shown(batch.event.client)
+        place = f"{partition}@{span(offsets.start, offsets.stop)}"
         if outcome == "lost":
             message = f"{place} was acknowledged to {client} and is gone"
             evidence.findings.add(batch_finding(evidence, "unseen", message, batch, offsets))
         elif outcome == "removed" and offsets.start < batch.deleted_below:
             message = f"{place} was acknowledged to {client} and deleted later"
             evidence.findings.add(batch_finding(evidence, "removed", message, batch, offsets))
+            # A deleted topic cannot be read back, so only a fetch shows that the records had been stored.
             if batch.log.removal is not None and not self._was_fetched(batch, offsets):
                 reason = (
                     f"{place} is gone with its topic, and no consumer had read it. "
                     "To decide it, consume the topic before it is deleted"
                 )
                 evidence.findings.add_inconclusive("unseen", inconclusive_batch(evidence, reason, batch))
-        elif outcome in ("blocked", "unknown") and (reason := self._uncertainty(batch)):
+        elif outcome in ("blocked", "unknown") and (reason := self._why_it_may_be_lost(batch)):
             evidence.findings.add_inconclusive("unseen", inconclusive_batch(evidence, reason, batch, is_pending=True))

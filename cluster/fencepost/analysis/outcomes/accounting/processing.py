@@ -33,7 +33,7 @@ class ProcessingOrder(Struct, frozen=True):
     @property
     def follows_log(self) -> bool:
         """Whether the records were processed in the order of the log."""
-        positions = list(map(_position, self.reports))
+        positions = list(map(_log_position, self.reports))
         return positions == sorted(positions)
 
 
@@ -71,10 +71,10 @@ def late_reports(evidence: Evidence) -> Iterator[LateReport]:
     """Yield each record that was, or may have been, processed after a later one with the same key."""
     for order in processing_orders(evidence):
         if not order.follows_log:
-            yield from _late_by_key(order, _keys(evidence, order))
+            yield from _late_by_key(order, _record_keys(evidence, order))
 
 
-def _position(report: Report) -> tuple[int, int]:
+def _log_position(report: Report) -> tuple[int, int]:
     """Return a key that sorts reports in the order of the log, also across a truncation."""
     return report.appender.began_us, report.offset
 
@@ -90,26 +90,27 @@ def _late_by_key(order: ProcessingOrder, keys: dict[tuple[Leadership, int], byte
     furthest_by_key: dict[bytes, Report] = {}
     for report in order.reports:
         record = report.appender, report.offset
-        furthest = max(furthest, report, key=_position)
+        furthest = max(furthest, report, key=_log_position)
         if record not in keys:
-            furthest_unreadable = max(furthest_unreadable or report, report, key=_position)
+            furthest_unreadable = max(furthest_unreadable or report, report, key=_log_position)
             if furthest is not report:
                 yield LateReport(order, report, furthest, key=None)
             continue
         key = keys[record]
         if key is None:  # records without a key have no order to keep
             continue
-        furthest_by_key[key] = max(furthest_by_key.get(key, report), report, key=_position)
+        furthest_by_key[key] = max(furthest_by_key.get(key, report), report, key=_log_position)
         if furthest_by_key[key] is not report:
             yield LateReport(order, report, furthest_by_key[key], key)
-        elif furthest_unreadable is not None and _position(furthest_unreadable) > _position(report):
+        elif furthest_unreadable is not None and _log_position(furthest_unreadable) > _log_position(report):
             yield LateReport(order, report, furthest_unreadable, key=None)
 
 
-def _keys(evidence: Evidence, order: ProcessingOrder) -> dict[tuple[Leadership, int], bytes | None]:
-    """Return the keys of the records on disk. A report of a reused offset may be for either record, so it has none."""
+def _record_keys(evidence: Evidence, order: ProcessingOrder) -> dict[tuple[Leadership, int], bytes | None]:
+    """Return the keys of the records on disk. A reused offset is left out: its report may be for either record."""
     log = evidence.ledger.timeline.current(order.key)
     leaders = {} if log is None else {leader.epoch: leader for leader in log.leaders}
+    # The result is by appending leader and offset. A value of None is a record without a key.
     reused = reused_offsets(evidence, order.delivered)
     return {
         (leaders[batch.leader_epoch], record.offset): record.key
@@ -122,7 +123,11 @@ def _keys(evidence: Evidence, order: ProcessingOrder) -> dict[tuple[Leadership, 
 
 
 def reused_offsets(evidence: Evidence, delivered: Mapping[Leadership, Ranges]) -> Ranges:
-    """Return the offsets at which a group fetched more than one record. No application gets a transaction's marker."""
+    """Return the offsets at which a group fetched more than one record, as it can after a truncation.
+
+    `delivered` is by the leader that appended the records. Transaction markers do not count, because no application
+    gets them.
+    """
     seen, reused = Ranges(), Ranges()
     if len(delivered) > 1:
         for appender, fetched in delivered.items():
@@ -133,7 +138,7 @@ def reused_offsets(evidence: Evidence, delivered: Mapping[Leadership, Ranges]) -
 
 
 def uncommitted(evidence: Evidence, appender: Leadership, done: Ranges) -> Iterator[tuple[LedgerBatch, range, bool]]:
-    """Yield the part of `done` whose transactions have not committed, with whether they were aborted."""
+    """Yield (batch, offsets, is_aborted) for the records of `done` whose transaction was aborted or is still open."""
     transactions = evidence.ledger.transactions
     for batch in evidence.ledger.writes.transactional(appender):
         offsets = done.within(batch.offsets.start, batch.offsets.stop)
@@ -159,16 +164,16 @@ def repeats_of_aborted(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, Proc
     groups = {part.records.group for part in evidence.consumption if part.records.aborted}
     cursors = [cursor for cursor in reporting_cursors(evidence) if cursor.group in groups]
     copies = [ProcessedCopy(cursor, report) for cursor in cursors for report in cursor.first_reports]
-    aborted: dict[tuple[object, ...], ProcessedCopy] = {}
+    aborted_by_content: dict[tuple[object, ...], ProcessedCopy] = {}
     for copy in sorted(copies, key=lambda copy: copy.report.time_us):
         batch = evidence.ledger.writes.appended_by(copy.report.appender, copy.report.offset)
         if batch is None or (record := record_at(evidence.records.get(batch, ()), copy.report.offset)) is None:
             continue
-        message = copy.cursor.group, batch.event.topic, record.key, record.value
-        if message in aborted:
-            yield aborted[message], copy
+        content = copy.cursor.group, batch.event.topic, record.key, record.value
+        if content in aborted_by_content:
+            yield aborted_by_content[content], copy
         elif evidence.ledger.transactions.absence(batch, is_final=evidence.read_back) == "aborted":
-            aborted[message] = copy
+            aborted_by_content[content] = copy
 
 
 def repeats_of_lost(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, ProcessedCopy]]:
@@ -188,6 +193,7 @@ def repeats_of_lost(evidence: Evidence) -> Iterator[tuple[ProcessedCopy, Process
                 for attempt in (batch, *batch.possible_retries):
                     lost.setdefault((cursor.group, attempt), ProcessedCopy(cursor, report))
     for batch, copy in kept:
+        # The batch itself, the library's other attempts to send it, and batches that begin with the same record.
         same_records = (batch, *batch.attempts, *batch.equals)
         originals = (lost.get((copy.cursor.group, attempt)) for attempt in same_records)
         if original := next(filter(None, originals), None):

@@ -35,20 +35,24 @@ from fencepost.analysis.outcomes.findings import Finding
 from fencepost.analysis.outcomes.progress import WHOLE_LOG, passed
 from fencepost.base.plain_text import shown
 
-_IGNORED = "when it was deleted. Brokers ignore a later acknowledgement, so the member's decision is not known"
+_ACKNOWLEDGEMENT_IGNORED = (
+    "when it was deleted. Brokers ignore a later acknowledgement, so the member's decision is not known"
+)
 
 
 def account_for_share_groups(evidence: Evidence, explain: Explain) -> list[Consumption]:
     """Return each share group's outcomes by partition, and add findings and inconclusive reasons about them."""
     ledger = evidence.ledger
     shares, groups = ledger.shares, ledger.timeline.model.groups
-    current = shares.active | {name for name, group in groups.items() if group.members}
+    # Tests share a cluster. Leave out the groups that were only active, and the topics that were deleted, before this
+    # test. A topic that was deleted before the group subscribed does not concern it either.
+    current_groups = shares.active | {name for name, group in groups.items() if group.members}
     return [
         _ShareAccounting(evidence, explain, shares.cursor(group, log), subscribed_us).settle()
         for (group, topic), subscribed_us in shares.subscribed_us.items()
-        if group in current
-        for key, logs in ledger.timeline.logs.items()
-        if key.topic == topic
+        if group in current_groups
+        for partition, logs in ledger.timeline.logs.items()
+        if partition.topic == topic
         for log in logs
         if log.removal is None or log.removal.time_us >= max(evidence.since_us, subscribed_us)
     ]
@@ -65,6 +69,7 @@ class _ShareAccounting(Struct):
 
     @property
     def _clients(self) -> tuple[str, ...]:
+        """The client IDs of the group's members, and the machines and programs that use them."""
         return self.evidence.ledger.shares.names(self.cursor.group)
 
     @property
@@ -74,7 +79,8 @@ class _ShareAccounting(Struct):
         return all(is_built_in(ledger.timeline.model, client) for client in ledger.shares.clients[self.cursor.group])
 
     @property
-    def _is_reported(self) -> bool:
+    def _reports_processing(self) -> bool:
+        """Whether the application reports each record that it has processed, in addition to acknowledging it."""
         return self.cursor.group in self.evidence.ledger.shares.reporting
 
     def settle(self) -> Consumption:
@@ -83,10 +89,12 @@ class _ShareAccounting(Struct):
         for appender in cursor.log.leaders:
             seen = cursor.records[appender]
             records = self._in_scope(appender, seen)
-            self._settle_finished(appender, seen, records)
-            self._settle_unfinished(appender, seen, records - seen.accepted - seen.rejected)
-            self._settle_repeats(appender, seen, records)
-            self._settle_aborted(appender, seen)
+            self._count_finished(appender, seen, records)
+            self._count_unfinished(appender, seen, records - seen.accepted - seen.rejected)
+            self._count_repeats(appender, seen, records)
+            self._count_aborted(appender, seen)
+
+        # A report of processing that fits no delivery, or two, leaves the checks that rely on reports undecided.
         if cursor.undelivered_report is not None:
             flaw = f"reported {cursor.log.key}@{cursor.undelivered_report} as processed, but no member had received it"
             self._add_inconclusive("group-skip", flaw)
@@ -94,13 +102,24 @@ class _ShareAccounting(Struct):
         if cursor.possible_repeat is not None:
             place = f"{cursor.log.key}@{cursor.possible_repeat}"
             self._add_inconclusive("group-repeat", f"processed {place} twice, or two records that had that offset")
-        totals = ShareGroupRecords(cursor.group, **self.counts, is_reported=self._is_reported)
+        totals = ShareGroupRecords(cursor.group, **self.counts, is_reported=self._reports_processing)
         times_us = cursor.deliveries_us or [(self.evidence.time_us, totals.done)]
-        is_filtered = not any(seen.unfiltered for seen in cursor.records.values())
-        return Consumption(cursor.log.key.topic, self._clients, totals, times_us, self._is_built_in, is_filtered)
+        is_always_read_committed = not any(seen.unfiltered for seen in cursor.records.values())
+        return Consumption(
+            topic=cursor.log.key.topic,
+            clients=self._clients,
+            records=totals,
+            times_us=times_us,
+            is_built_in=self._is_built_in,
+            is_filtered_by_broker=is_always_read_committed,
+        )
 
     def _in_scope(self, appender: Leadership, seen: SharedRecords) -> Ranges:
-        """Return the committed records, except those that the group may have finished before the mark."""
+        """Return the committed records, except those that the group may have finished before the mark.
+
+        The mark is the start of the current test on a shared cluster. An older record counts if a member has acquired
+        it since, or if the group is newer than the mark.
+        """
         cursor = self.cursor
         records = self.evidence.ledger.writes.consumable(cursor.log, appender, WHOLE_LOG)
         end_at_mark = appender.end_before(self.evidence.since_us)
@@ -112,25 +131,28 @@ class _ShareAccounting(Struct):
             return records.within(end_at_mark) | (records & seen.acquired)
         return records
 
-    def _settle_finished(self, appender: Leadership, seen: SharedRecords, records: Ranges) -> None:
-        """Count the records that a member accepted or rejected. One that was accepted without a report is skipped."""
+    def _count_finished(self, appender: Leadership, seen: SharedRecords, records: Ranges) -> None:
+        """Count the records that a member accepted or rejected.
+
+        If the application reports its processing, a record that it accepted and did not report counts as skipped.
+        """
         accepted = seen.accepted & records
-        unprocessed = accepted - seen.processed if self._is_reported else Ranges()
+        unprocessed = accepted - seen.processed if self._reports_processing else Ranges()
         self.counts["accepted"] += len(accepted - unprocessed)
         self.counts["rejected"] += len((seen.rejected & records) - accepted)
         text = "accepted {} without processing it"
-        self._skip("share-unprocessed", appender, unprocessed, text, is_pending=self.evidence.is_running)
+        self._count_skipped("share-unprocessed", appender, unprocessed, text, is_pending=self.evidence.is_running)
 
-    def _settle_unfinished(self, appender: Leadership, seen: SharedRecords, rest: Ranges) -> None:
+    def _count_unfinished(self, appender: Leadership, seen: SharedRecords, rest: Ranges) -> None:
         """Count the records that no member accepted or rejected. Each step takes one outcome out of `rest`."""
         start = self._start_offset(appender)
         locked = self.cursor.locked(appender, self.evidence.time_us).within(start) & rest
         rest -= locked
         deleted_while_locked = rest & self._deleted_while_locked(appender, seen)
         rest -= deleted_while_locked
-        archived = rest & seen.last_attempt
+        archived = rest & seen.last_attempt  # their last delivery reached the delivery limit
         rest -= archived
-        rest -= self._compacted(rest)
+        rest -= self._excuse_compacted(rest)
         before_subscription = (rest - seen.acquired).below(self._subscription_offset(appender))
         rest -= before_subscription
         removed = rest.below(self._removed_below(appender))
@@ -147,19 +169,26 @@ class _ShareAccounting(Struct):
 
         # A record that was processed, and whose acknowledgement failed, breaks no guarantee of the application.
         unprocessed = archived - seen.processed
-        self._report("share-archived", appender, unprocessed, "never accepted {}, which reached the delivery limit")
-        self._skip("share-removed", appender, removed, "had not finished {} when it was deleted", done=seen.processed)
-        self._skip_passed_over(appender, passed_over)
+        self._add_findings(
+            "share-archived", appender, unprocessed, "never accepted {}, which reached the delivery limit"
+        )
+        self._count_skipped(
+            "share-removed", appender, removed, "had not finished {} when it was deleted", done=seen.processed
+        )
+        self._count_passed_over(appender, passed_over)
         self._check_unfinished(deleted_while_locked - seen.processed, rest - seen.acquired, before_subscription)
 
-    def _skip_passed_over(self, appender: Leadership, passed_over: Ranges) -> None:
-        """Count and report the unfinished records below the start offset, by whether it passed them or was ahead."""
+    def _count_passed_over(self, appender: Leadership, passed_over: Ranges) -> None:
+        """Count as skipped the unfinished records below the group's start offset, and add their findings.
+
+        Either the start offset moved past a record, or it was already ahead when the record was appended.
+        """
         appended_below = Ranges.of(
-            offset for offsets in passed_over for offset in offsets if self._is_appended_late(appender, offset)
+            offset for offsets in passed_over for offset in offsets if self._was_appended_below_start(appender, offset)
         )
         moved = "moved its start offset past {}, which no member had finished"
-        self._skip("share-skip", appender, passed_over - appended_below, moved)
-        self._skip(
+        self._count_skipped("share-skip", appender, passed_over - appended_below, moved)
+        self._count_skipped(
             "share-skip", appender, appended_below, "never received {}, which was appended below its start offset"
         )
 
@@ -167,47 +196,54 @@ class _ShareAccounting(Struct):
         self, deleted_while_locked: Ranges, never_acquired: Ranges, before_subscription: Ranges
     ) -> None:
         """Be inconclusive about each kind of unfinished record that the group may or may not have skipped."""
-        cursor, key = self.cursor, self.cursor.log.key
+        cursor, partition = self.cursor, self.cursor.log.key
         if deleted_while_locked:
-            reason = f"held {key}@{deleted_while_locked.first} {_IGNORED}. {remedies.KEEP_RECORDS}"
+            reason = (
+                f"held {partition}@{deleted_while_locked.first} {_ACKNOWLEDGEMENT_IGNORED}. {remedies.KEEP_RECORDS}"
+            )
             self._add_inconclusive("group-skip", reason)
         # The start offset is from before a truncation. Only its next load shows whether it survived the failure too.
         if cursor.starts and (behind := never_acquired.below(cursor.starts[-1].offset)):
             reason = (
-                f"has not received {key}@{behind.first}, which is below its last known start offset. "
+                f"has not received {partition}@{behind.first}, which is below its last known start offset. "
                 "Let a member poll again before the check"
             )
             self._add_inconclusive("group-skip", reason, is_pending=True)
-        if before_subscription and not self._is_reported:
+        if before_subscription and not self._reports_processing:
             remedy = how_to_report(cursor.group)
-            reason = f"started {key} after {len(before_subscription):,} earlier records. To accept that, {remedy}"
+            reason = f"started {partition} after {len(before_subscription):,} earlier records. To accept that, {remedy}"
             self._add_inconclusive("group-skip", reason)
 
-    def _settle_repeats(self, appender: Leadership, seen: SharedRecords, records: Ranges) -> None:
+    def _count_repeats(self, appender: Leadership, seen: SharedRecords, records: Ranges) -> None:
         """Count and report the records that were delivered or finished more than once."""
-        key = self.cursor.log.key
-        verb = "processed" if self._is_reported else "accepted"
+        partition = self.cursor.log.key
+        verb = "processed" if self._reports_processing else "accepted"
         # The counts cover committed records. Work on an aborted or lost one is repeated all the same.
         repeated, redelivered = Ranges.of(self._repeats_us(seen)), seen.redelivered
         self.counts["redelivered"] += len(redelivered & records)
         self.counts["repeated"] += len(repeated & records)
         self.counts["processed"] += len((seen.processed & records) - repeated)
-        self._report("share-repeat", appender, repeated, f"{verb} {{}} again")
-        if redelivered and not self._is_reported:
+        self._add_findings("share-repeat", appender, repeated, f"{verb} {{}} again")
+        if redelivered and not self._reports_processing:
             remedy = f"Brokers cannot see processing: {how_to_report(self.cursor.group)}"
-            self._add_inconclusive("group-repeat", f"received {key}@{redelivered.first} twice. {remedy}")
+            self._add_inconclusive("group-repeat", f"received {partition}@{redelivered.first} twice. {remedy}")
 
-    def _settle_aborted(self, appender: Leadership, seen: SharedRecords) -> None:
-        """Count and report the finished records whose transaction was aborted. An open one is inconclusive."""
-        done = seen.processed if self._is_reported else seen.accepted
-        verb = "processed" if self._is_reported else "accepted"
-        for _, offsets, is_aborted in uncommitted(self.evidence, appender, done):
+    def _count_aborted(self, appender: Leadership, seen: SharedRecords) -> None:
+        """Count the finished records whose transaction was aborted, and add their findings.
+
+        If the transaction is still open, it may yet commit, so the check is inconclusive.
+        """
+        finished = seen.processed if self._reports_processing else seen.accepted
+        verb = "processed" if self._reports_processing else "accepted"
+        delivered_with_read_uncommitted = seen.unfiltered
+        for _, offsets, is_aborted in uncommitted(self.evidence, appender, finished):
             if is_aborted:
                 self.counts["aborted"] += len(offsets)
-            # Like any built-in consumer, the group is exempt if its scenario gives it read_uncommitted.
-            checked = Ranges(offsets) - seen.unfiltered if self._is_built_in else Ranges(offsets)
+            # A workload whose scenario asks for read_uncommitted is meant to get such records, so they are no finding.
+            checked = Ranges(offsets) - delivered_with_read_uncommitted if self._is_built_in else Ranges(offsets)
             if is_aborted:
-                self._report("share-aborted-read", appender, checked, f"{verb} {{}}, whose transaction was aborted")
+                text = f"{verb} {{}}, whose transaction was aborted"
+                self._add_findings("share-aborted-read", appender, checked, text)
             elif checked:
                 place = f"{self.cursor.log.key}@{checked.first}"
                 self._add_inconclusive(
@@ -215,22 +251,26 @@ class _ShareAccounting(Struct):
                     f"{verb} {place}, whose transaction is open. {remedies.END_TRANSACTION}",
                     is_pending=True,
                 )
-        if not self._is_reported and not self._is_built_in:
-            held = self._deleted_while_locked(appender, seen) - done
-            for _, offsets, _ in uncommitted(self.evidence, appender, held):
-                self._add_inconclusive(
-                    "aborted-read",
-                    f"held the uncommitted {self.cursor.log.key}@{offsets.start} {_IGNORED}. {remedies.KEEP_RECORDS}",
-                )
+
+        # Brokers ignore the acknowledgement of a deleted record. So unless the application reports its processing,
+        # nothing shows whether it accepted an uncommitted record that was deleted while it held the lock.
+        if not self._reports_processing and not self._is_built_in:
+            possibly_accepted = self._deleted_while_locked(appender, seen) - finished
+            for _, offsets, _ in uncommitted(self.evidence, appender, possibly_accepted):
+                place = f"{self.cursor.log.key}@{offsets.start}"
+                reason = f"held the uncommitted {place} {_ACKNOWLEDGEMENT_IGNORED}. {remedies.KEEP_RECORDS}"
+                self._add_inconclusive("aborted-read", reason)
 
     def _deleted_while_locked(self, appender: Leadership, seen: SharedRecords) -> Ranges:
         """Return the records that a member may have acknowledged after their deletion, which leaves no trace."""
-        locks = seen.unanswered.items()
+        unacknowledged_locks = seen.unanswered.items()
         return seen.delivered & Ranges.of(
-            offset for offset, until_us in locks if offset < self._removed_below(appender, until_us)
+            offset
+            for offset, lock_expiry_us in unacknowledged_locks
+            if offset < self._removed_below(appender, lock_expiry_us)
         )
 
-    def _is_appended_late(self, appender: Leadership, offset: int) -> bool:
+    def _was_appended_below_start(self, appender: Leadership, offset: int) -> bool:
         """Whether the start offset was already beyond a record when it was appended, as after a truncation."""
         batch = self.evidence.ledger.writes.appended_by(appender, offset)
         return batch is not None and self.cursor.passed_us(offset, batch.appended_us) == batch.appended_us
@@ -250,7 +290,10 @@ class _ShareAccounting(Struct):
         return passed(appender, start)
 
     def _subscription_offset(self, appender: Leadership) -> int:
-        """Return the offset below which records were written before the group subscribed, and were passed over."""
+        """Return the offset below which records were written before the group subscribed, and were passed over.
+
+        That is its first start offset. A partition that was created after the subscription has no such records.
+        """
         log = self.cursor.log
         is_newer_partition = bool(log.versions) and log.versions[0].time_us > self.subscribed_us
         return 0 if is_newer_partition else self.cursor.first_start or 0
@@ -267,8 +310,11 @@ class _ShareAccounting(Struct):
                 removed_below = max(removed_below, passed(appender, TimedOffset(below, deletion.time_us)))
         return removed_below
 
-    def _compacted(self, unfinished: Ranges) -> Ranges:
-        """Return the records that compaction has replaced, which no member needs, or that it may have."""
+    def _excuse_compacted(self, unfinished: Ranges) -> Ranges:
+        """Return the records that compaction has replaced, which no member needs, or that it may have.
+
+        If no replica's log can be read, all candidates count as unknown, and the check is inconclusive.
+        """
         log = self.cursor.log
         candidates = unfinished.below(log.compacted_below)
         replaced = compacted(self.evidence, log.key, candidates) if candidates and not log.removal else candidates
@@ -282,7 +328,7 @@ class _ShareAccounting(Struct):
             return candidates
         return replaced
 
-    def _skip(
+    def _count_skipped(
         self,
         anomaly: str,
         appender: Leadership,
@@ -292,22 +338,25 @@ class _ShareAccounting(Struct):
         done: Ranges | None = None,
         is_pending: bool = False,
     ) -> None:
-        """Count records as skipped, and report those that are not `done`."""
-        self.counts["skipped"] += len(records)
-        self._report(anomaly, appender, records - (done or Ranges()), text, is_pending=is_pending)
+        """Count records as skipped, and add findings for them, except for those that the application has `done`.
 
-    def _report(
+        `text` says what the group did, and has a placeholder for the records.
+        """
+        self.counts["skipped"] += len(records)
+        self._add_findings(anomaly, appender, records - (done or Ranges()), text, is_pending=is_pending)
+
+    def _add_findings(
         self, anomaly: str, appender: Leadership, records: Ranges, text: str, *, is_pending: bool = False
     ) -> None:
         """Add a finding for each range of consecutive records that have the same cause.
 
         `text` says what the group did, and has a placeholder for the records.
         """
-        key, group = self.cursor.log.key, self.cursor.group
+        partition, group = self.cursor.log.key, self.cursor.group
         template = Finding(
             anomaly,
             message="",
-            key=str(key),
+            key=str(partition),
             offset=0,
             value="",
             process="",
@@ -317,15 +366,15 @@ class _ShareAccounting(Struct):
             is_pending=is_pending,
         )
         for offsets in records:
-            per_record = (self._about_record(template, appender, offset) for offset in offsets)
-            for _, with_same_cause in groupby(per_record, self._reason):
+            per_record = (self._finding_for_record(template, appender, offset) for offset in offsets)
+            for _, with_same_cause in groupby(per_record, self._cause_text):
                 findings = list(with_same_cause)
                 first, count = findings[0], len(findings)
-                place = f"{key}@{span(first.offset, first.offset + count)}"
+                place = f"{partition}@{span(first.offset, first.offset + count)}"
                 message = f"share group {shown(group)} {text.format(place)}"
                 self.evidence.findings.add(replace(first, message=message, count=count))
 
-    def _about_record(self, finding: Finding, appender: Leadership, offset: int) -> Finding:
+    def _finding_for_record(self, finding: Finding, appender: Leadership, offset: int) -> Finding:
         """Return a finding for one record, with the time at which it was repeated, deleted or passed."""
         batch = self.evidence.ledger.writes.appended_by(appender, offset)
         if finding.anomaly == "share-repeat":
@@ -344,17 +393,23 @@ class _ShareAccounting(Struct):
             None,
         )
 
-    def _reason(self, finding: Finding) -> str:
+    def _cause_text(self, finding: Finding) -> str:
+        """Return the reason that explains a finding, or an empty string if there is none."""
         found = self.explain(finding)
         return "" if found is None else found.reason
 
     def _repeats_us(self, seen: SharedRecords) -> dict[int, int]:
         """Return when each offset was finished for the second time: by the group's reports if it has any."""
-        return seen.processed_again if self._is_reported else seen.accepted_again
+        return seen.processed_again if self._reports_processing else seen.accepted_again
 
     def _add_inconclusive(self, anomaly: str, reason: str, *, is_pending: bool = False) -> None:
+        """Record why an anomaly cannot be ruled out for this group. `is_pending`: waiting may still decide it."""
         group, topic = self.cursor.group, self.cursor.log.key.topic
         inconclusive = InconclusiveReason(
-            f"share group {shown(group)} {reason}", is_pending, topic, self._clients, group
+            f"share group {shown(group)} {reason}",
+            is_pending=is_pending,
+            topic=topic,
+            clients=self._clients,
+            group=group,
         )
         self.evidence.findings.add_inconclusive(anomaly, inconclusive)

@@ -44,11 +44,12 @@ def compare_reports(
     """
     missing, others = Findings(), Findings()
     writes.lost_writes(versions, missing)
-    if evidence.read_back or any(known.final_at for known in versions.values()):
+    # These two checks need a final read of the logs.
+    if evidence.read_back or any(known.final_read_at for known in versions.values()):
         writes.unseen(versions, missing)
         writes.vanished(versions, missing)
     for finding in missing.all():
-        yield from _with_outcome(finding, _outcome(evidence.ledger, versions, logs, finding))
+        yield from _with_outcome(finding, _missing_value_outcome(evidence.ledger, versions, logs, finding))
     writes.inconsistent_offsets(versions, others)
     writes.duplicates(versions, others, needs_sender=True)
     writes.aborted_reads(versions, operations, others)
@@ -58,7 +59,11 @@ def compare_reports(
 
 
 def history_findings(evidence: Evidence, history: HistoryReport, explain: Explain) -> Iterator[Finding]:
-    """Yield the findings of a run without a ledger. A missing record is lost, unless it is blocked or was removed."""
+    """Yield the findings of a run whose brokers were not traced.
+
+    A missing record is lost, unless it is `blocked` behind its partition's last stable offset, or was `removed` on
+    purpose. Other findings pass through unchanged.
+    """
     for finding in history.findings.all():
         is_missing = finding.anomaly in _MISSING
         blocked = evidence.blocked.get(finding.partition)
@@ -75,16 +80,18 @@ def batches_of(ledger: Ledger, versions: Versions, finding: Finding, offset: int
     Several leaders may have used the offset. What the read-back and the sender saw narrows their batches down.
     """
     candidates = ledger.writes.at(finding.partition, offset)
+    # A finding about a user's client names its batch. For its other offset, take the latest batch there.
     if finding.batch is not None:
         return [finding.batch] if finding.batch in candidates else candidates[-1:]
     key_versions = versions[finding.key]
-    was_read_back_there = key_versions.final_at.get(offset) == finding.value
+    was_read_back_there = key_versions.final_read_at.get(offset) == finding.value
     if was_read_back_there:
         candidates = [batch for batch in candidates if batch.survives and batch.log.removal is None]
     sender = key_versions.senders.get(finding.value)
     if sender is None:
         return candidates
 
+    # The record cannot be in a batch from before it was sent. Prefer the batches of its own client.
     candidates = [batch for batch in candidates if batch.appended_us >= sender.invoked_us]
     candidates = [batch for batch in candidates if batch.event.client == sender.process] or candidates
     acknowledged = [
@@ -96,8 +103,12 @@ def batches_of(ledger: Ledger, versions: Versions, finding: Finding, offset: int
     return candidates
 
 
-def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounting, finding: Finding) -> LogOutcome:
-    """Return the ledger's outcome of a missing value, at the offset where it was acknowledged or else first seen."""
+def _missing_value_outcome(ledger: Ledger, versions: Versions, logs: LogAccounting, finding: Finding) -> LogOutcome:
+    """Return the ledger's outcome of a missing value, at the offset where it was acknowledged or else first seen.
+
+    It is `removed` if it was deleted on purpose, `blocked` if it is committed but a consumer cannot reach it, and
+    otherwise `lost`.
+    """
     key_versions = versions[finding.key]
     sender = key_versions.senders.get(finding.value)
     acknowledged_at = -1
@@ -113,7 +124,7 @@ def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounting, finding: F
     if not logs.is_removed(batch, offset):
         return "blocked" if logs.is_blocked(batch) and ledger.transactions.is_visible(batch) else "lost"
     # The record was deleted on purpose. But the read-back must still have returned any other copy of it.
-    for other_offset in key_versions.repeats.get(finding.value, ()):
+    for other_offset in key_versions.duplicate_offsets.get(finding.value, ()):
         copies = batches_of(ledger, versions, finding, other_offset) if other_offset != offset else []
         if copies and copies[0].survives and not logs.is_removed(copies[0], other_offset):
             return "lost"
@@ -121,7 +132,10 @@ def _outcome(ledger: Ledger, versions: Versions, logs: LogAccounting, finding: F
 
 
 def _with_outcome(finding: Finding, outcome: LogOutcome) -> Iterator[Finding]:
-    """Yield the finding for a missing record. One that is not lost matters only if it was acknowledged."""
+    """Yield a finding unchanged if its record is lost, or else as the anomaly `removed` or `blocked`.
+
+    A record that is not lost gets a finding only if it was acknowledged.
+    """
     if outcome == "lost":
         yield finding
     elif finding.acknowledged:
@@ -152,36 +166,37 @@ def _is_order_across_deletion(evidence: Evidence, finding: Finding) -> bool:
     return has_predecessor_in_deleted_log and not has_predecessor_in_same_log
 
 
-def count_workloads(evidence: Evidence, by_key: Versions, counts: Counts) -> None:
+def count_workloads(evidence: Evidence, by_partition: Versions, counts: Counts) -> None:
     """Add the outcome of each record that a workload sent to its topic's counts.
 
-    A value that the read-back returned is stored. Any other has the outcome of its finding, or else that of `_unread`.
-    An extra copy of a value counts as another record.
+    A value that the read-back returned is stored. Any other has the outcome of its finding, or else one by how its send
+    ended. An extra copy of a value counts as another record.
     """
 
     def findings_of_workloads(anomaly: str) -> Iterator[Finding]:
         """The findings with a batch come from the ledger, and are about other clients' records."""
         return (finding for finding in evidence.findings.kept.get(anomaly, ()) if finding.batch is None)
 
-    missing = {
+    outcome_by_finding = {
         (finding.key, finding.value): outcome
         for anomaly, outcome in _OUTCOMES.items()
         for finding in findings_of_workloads(anomaly)
         if finding.acknowledged
     }
-    for key, versions in by_key.items():
-        partition = TopicPartition.parse(key)
-        unread = versions.senders.keys() - versions.read_finally.keys()
-        topic = counts[partition.topic]
-        topic["stored"] += len(versions.senders) - len(unread)
+    for partition_name, versions in by_partition.items():
+        partition = TopicPartition.parse(partition_name)
+        unread = versions.senders.keys() - versions.values_in_final_read.keys()
+        topic_counts = counts[partition.topic]
+        topic_counts["stored"] += len(versions.senders) - len(unread)
         for value in unread:
-            topic[missing.get((key, value)) or _unread(evidence, partition, versions.senders[value])] += 1
+            outcome_of_finding = outcome_by_finding.get((partition_name, value))
+            topic_counts[outcome_of_finding or _unread_outcome(evidence, partition, versions.senders[value])] += 1
     for duplicate in findings_of_workloads("duplicate"):
-        is_read_back = duplicate.again_at in by_key[duplicate.key].final_at
+        is_read_back = duplicate.again_at in by_partition[duplicate.key].final_read_at
         counts[duplicate.partition.topic]["stored" if is_read_back else "removed"] += 1
 
 
-def _unread(evidence: Evidence, partition: TopicPartition, send: HistoryOperation) -> LogOutcome:
+def _unread_outcome(evidence: Evidence, partition: TopicPartition, send: HistoryOperation) -> LogOutcome:
     """Return the outcome of a record that the read-back did not return, and that no finding concerns."""
     is_transactional = evidence.setting.client(send.process).transactional
     if send.outcome == FAIL:
@@ -189,14 +204,15 @@ def _unread(evidence: Evidence, partition: TopicPartition, send: HistoryOperatio
     timeline = evidence.ledger.timeline
     was_partition_read = evidence.read_back or partition in evidence.stable_offsets
     if not was_partition_read:
-        return "blocked" if send.outcome == OK and timeline.model.leader(partition) is None else "unknown"
+        is_waiting_for_leader = send.outcome == OK and timeline.model.leader(partition) is None
+        return "blocked" if is_waiting_for_leader else "unknown"
     if send.outcome == OK:
         return "removed" if evidence.read_back else "unknown"  # only compaction leaves no finding
 
     # Its producer never learned the outcome. Its absence shows that it was not stored, unless something else hides it.
     logs = timeline.logs.get(partition, ())
-    was_cleaned = any(log.deletions or log.removal or log.compacted_below for log in logs)
-    is_blocked = evidence.stable_offsets.get(partition, 0) < evidence.high_watermarks.get(partition, 0)
-    if was_cleaned or is_blocked:
+    was_deleted_or_compacted = any(log.deletions or log.removal or log.compacted_below for log in logs)
+    has_open_transaction = evidence.stable_offsets.get(partition, 0) < evidence.high_watermarks.get(partition, 0)
+    if was_deleted_or_compacted or has_open_transaction:
         return "unknown"
     return "aborted" if is_transactional else "dropped"

@@ -1,9 +1,9 @@
 """Finds anomalies in clients' histories alone, as Jepsen's Kafka tests do. It needs no trace of the brokers.
 
-A *history* is a client's record of its calls. In this package, a *key* is a partition, and every value is unique in its
-key. The checker follows three rules:
+A *history* is a client's record of its calls. Every value is unique in its partition. History files, findings and
+`KeyVersions` call a partition a *key*, as Jepsen does. The checker follows three rules:
 
-1. The offsets that sends and polls returned give each key's order of values (`versions`).
+1. The offsets that sends and polls returned give each partition's order of values (`versions`).
 2. Each client's sends and polls must agree with that order (`writes`, `reads`, `groups`, `cycles`).
 3. An acknowledged value is missing only if a read went past its offset, or was the final read.
 

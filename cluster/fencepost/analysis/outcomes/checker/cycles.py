@@ -16,9 +16,16 @@ from fencepost.analysis.outcomes.findings import Finding, Findings
 Edges = list[list[int]]
 """For each node, by its index: the nodes that must come after it."""
 
+_NO_NODE = -1
+"""Stands for a writer that is not one of the transactions in the graph."""
+
 
 def cycles(versions: Mapping[str, KeyVersions], operations: list[HistoryOperation], findings: Findings) -> None:
-    """Find g0, g1c and g1c-with-ww; a component counts once, by the strongest anomaly that it shows."""
+    """Add a finding for each set of transactions that depend on each other in a cycle.
+
+    The cycle consists of reads (g1c), of write order (g0), or of both (g1c-with-ww). A transaction is reported once,
+    for the first of these that it is part of.
+    """
     transactions = [
         operation
         for operation in operations
@@ -27,7 +34,9 @@ def cycles(versions: Mapping[str, KeyVersions], operations: list[HistoryOperatio
     if len(transactions) < 2:
         return
     node_of = {transaction.number: node for node, transaction in enumerate(transactions)}
-    last_writers = {key: _last_writers(key_versions, node_of) for key, key_versions in versions.items()}
+    last_writers = {
+        partition: _last_writers(partition_versions, node_of) for partition, partition_versions in versions.items()
+    }
     overwrites = _overwrite_edges(last_writers, len(transactions))
     reads, bridged = _read_edges(versions, transactions, node_of, last_writers)
     all_edges = [overwrites[node] + reads[node] + bridged[node] for node in range(len(transactions))]
@@ -39,21 +48,21 @@ def cycles(versions: Mapping[str, KeyVersions], operations: list[HistoryOperatio
                 findings.add(_finding(anomaly, [transactions[node] for node in sorted(component)]))
 
 
-def _finding(anomaly: str, members: Sequence[HistoryOperation]) -> Finding:
+def _finding(anomaly: str, transactions: Sequence[HistoryOperation]) -> Finding:
     """Return the finding for the transactions on a cycle. It names the first four by their first values."""
-    names = [f"{member.process}'s transaction of {member.sends[0][1]}" for member in members[:4]]
-    more = f" and {len(members) - 4} more" if len(members) > 4 else ""
-    key, value, offset = members[0].sends[0]
+    names = [f"{transaction.process}'s transaction of {transaction.sends[0][1]}" for transaction in transactions[:4]]
+    more = f" and {len(transactions) - 4} more" if len(transactions) > 4 else ""
+    partition, value, offset = transactions[0].sends[0]
     message = f"{', '.join(names)}{more} lie on a cycle"
-    return Finding(anomaly, message, key, offset, value, members[0].process, members[0].ended_us)
+    return Finding(anomaly, message, partition, offset, value, transactions[0].process, transactions[0].ended_us)
 
 
 def _overwrite_edges(last_writers: Mapping[str, list[int]], node_count: int) -> Edges:
-    """Return an edge from each transaction to the next one that wrote the same key."""
+    """Return an edge from each transaction to the next one that wrote the same partition."""
     edges: Edges = [[] for _ in range(node_count)]
     for writers in last_writers.values():
         for previous, writer in pairwise(writers):
-            if previous >= 0 and writer != previous:
+            if previous not in (_NO_NODE, writer):
                 edges[previous].append(writer)
     return edges
 
@@ -64,34 +73,41 @@ def _read_edges(
     node_of: Mapping[int, int],
     last_writers: Mapping[str, list[int]],
 ) -> tuple[Edges, Edges]:
-    """Return the edges to each reader from the writers of its values, and from the last writer that it read past."""
+    """Return the edges to each reader from the writers of its values, and from the last writer that it read past.
+
+    The second kind bridges single sends, which are not in the graph: a reader of one also comes after the last
+    transaction that wrote before it.
+    """
     reads: Edges = [[] for _ in transactions]
     bridged: Edges = [[] for _ in transactions]
     for reader, transaction in enumerate(transactions):
         if transaction.outcome != OK:
             continue
-        for key, records in transaction.polls:
+        for partition, records in transaction.polls:
             if not records:
                 continue
-            senders, indexes = versions[key].senders, versions[key].indexes
+            senders, rank_of_offset = versions[partition].senders, versions[partition].rank_of_offset
             # Add an edge for every value, not just the last: a path through write order would make a g1c look
             # permitted.
-            writers = [node_of.get(senders[value].number, -1) for _, value in records if value in senders]
+            writers = [node_of.get(senders[value].number, _NO_NODE) for _, value in records if value in senders]
             for writer in dict.fromkeys(writers):
-                if writer not in (-1, reader):
+                if writer not in (_NO_NODE, reader):
                     reads[writer].append(reader)
-            last_writer = last_writers[key][indexes[max(offset for offset, _ in records)]]
-            if last_writer not in (-1, reader):
+            last_writer = last_writers[partition][rank_of_offset[max(offset for offset, _ in records)]]
+            if last_writer not in (_NO_NODE, reader):
                 bridged[last_writer].append(reader)
     return reads, bridged
 
 
-def _last_writers(key_versions: KeyVersions, node_of: Mapping[int, int]) -> list[int]:
-    """Return, for every index, the last node that wrote at or below it; -1 for none."""
+def _last_writers(partition_versions: KeyVersions, node_of: Mapping[int, int]) -> list[int]:
+    """Return, for each seen offset in order, the last transaction that wrote at or below it, or `_NO_NODE`.
+
+    `node_of` maps the number of a transaction's operation to its node in the graph.
+    """
     writers: list[int] = []
-    last = -1
-    for offset in key_versions.sorted_offsets:
-        sender = key_versions.senders.get(key_versions.at[offset])
+    last = _NO_NODE
+    for offset in partition_versions.sorted_offsets:
+        sender = partition_versions.senders.get(partition_versions.value_at[offset])
         last = last if sender is None else node_of.get(sender.number, last)
         writers.append(last)
     return writers
@@ -101,7 +117,7 @@ def _components(edges: Edges) -> list[list[int]]:
     """Return the strongly connected components of two nodes or more (Tarjan 1972), in a fixed order."""
     search = _Search(edges)
     for root in range(len(edges)):
-        if search.order[root] < 0:
+        if search.order[root] < 0:  # not visited yet
             search.from_root(root)
     return search.found
 
@@ -128,7 +144,7 @@ class _Search:
         while work:
             node, successors = work[-1]
             for successor in successors:
-                if self.order[successor] < 0:
+                if self.order[successor] < 0:  # not visited yet
                     self._enter(successor)
                     work.append((successor, iter(self._edges[successor])))
                     break
@@ -139,10 +155,12 @@ class _Search:
                 if work:
                     parent = work[-1][0]
                     self._low[parent] = min(self._low[parent], self._low[node])
+                # A node that reaches no earlier one on the stack is the first of its component.
                 if self._low[node] == self.order[node]:
                     self._leave(node)
 
     def _enter(self, node: int) -> None:
+        """Give a new node the next number in the order of the search, and push it on the stack."""
         self.order[node] = self._low[node] = self._count
         self._count += 1
         self._stack.append(node)

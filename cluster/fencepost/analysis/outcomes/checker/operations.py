@@ -44,10 +44,11 @@ class HistoryOperation(msgspec.Struct, gc=False):
     """One operation, from invocation to completion. Times are microseconds on one clock.
 
     - `number` orders operations by invocation.
-    - `sends` are (key, value, offset), with offset -1 if the client received none. A key is a partition, such as
-      `orders-0`.
-    - `polls` are (key, records), with each record as (offset, value), in the order of delivery.
+    - `sends` are (partition, value, offset), with offset -1 if the client received none. A partition is a name such as
+      `orders-0`, which the file format calls a key.
+    - `polls` are (partition, records), with each record as (offset, value), in the order of delivery.
     - `final` marks the read-back at the end of the run.
+    - `is_open` marks an operation that never completed.
     - `record_keys` are the Kafka record keys, parallel to `sends`, or empty.
     - `tombstones` are the values that only name a record, whose value in the log is null.
     """
@@ -90,20 +91,20 @@ class HistoryReader:
             ended = self._read_line(line)
             if ended is not None:
                 yield ended
-        for left in self._open.values():
-            left.is_open = True
-            yield left
+        for incomplete in self._open.values():
+            incomplete.is_open = True
+            yield incomplete
         self._open.clear()
 
     def _read_line(self, line: str) -> HistoryOperation | None:
         """Apply one line, and return the operation that it completes, if any. Raises HistoryError."""
         try:
-            # A duplicate partition key in a poll would silently drop records, so polls use the slower, strict parser.
+            # A duplicate partition in a poll would silently drop records, so polls use the slower, strict parser.
             row = read_json(line) if _POLL.search(line) else json.loads(line)
         except ValueError as error:
             if line.strip() in ("{", "[") or line.lstrip().startswith("[{"):
                 raise self._error("is not JSON: a history has one object per line, and no list around them") from None
-            raise self._error(f"is not JSON: {_reason(line) or error}") from None
+            raise self._error(f"is not JSON: {_json_problem(line) or error}") from None
         except RecursionError:
             raise self._error("is not a history: it is nested too deeply") from None
         if not isinstance(row, dict):
@@ -117,42 +118,42 @@ class HistoryReader:
         if not row.keys() <= _FIELDS:
             self._check_fields(row)
         process = self._process(row)
-        key = (process, row.get("id"))
+        pairing_key = (process, row.get("id"))
         if kind == INVOKE:
-            self._begin(row, key, process)
+            self._begin(row, pairing_key, process)
             return None
         if kind not in _OUTCOMES:
             raise self._error(f"'type' must be invoke, ok, fail, unknown or setting, not {_shown(kind)}")
-        operation = self._open.pop(key, None)
+        operation = self._open.pop(pairing_key, None)
         if operation is None:
-            raise self._error(f"{_who(key)} ends an operation that it did not begin")
+            raise self._error(f"{_who(pairing_key)} ends an operation that it did not begin")
         if row.get("operation", operation.name) != operation.name:
-            raise self._error(f"{_who(key)} began {operation.name!r} and ends {row['operation']!r}")
+            raise self._error(f"{_who(pairing_key)} began {operation.name!r} and ends {row['operation']!r}")
         operation.outcome = _OUTCOMES[kind]
         operation.ended_us = self._time(row)
         if "send" in row:
-            operation.sends = self._sent(operation, self._sends(row["send"]))
+            operation.sends = self._completed_sends(operation, self._sends(row["send"]))
         if "poll" in row:
             operation.polls = self._polls(row["poll"])
         operation.final = self._final(row) or operation.final
         if "rebalanced" in row:
-            operation.rebalanced = self._keys(row["rebalanced"])
+            operation.rebalanced = self._rebalanced_partitions(row["rebalanced"])
         return operation
 
-    def _begin(self, row: dict[str, Any], key: tuple[str, object], process: str) -> None:
-        """Open the operation of an invocation. `key` is its process and its `id`, by which the completion finds it."""
+    def _begin(self, row: dict[str, Any], pairing_key: tuple[str, object], process: str) -> None:
+        """Open the operation of an invocation. Its completion finds it by `pairing_key`: its process and its `id`."""
         name = row.get("operation")
         if name not in _OPERATIONS:
             raise self._error(f"'operation' must be one of {', '.join(_OPERATIONS)}, not {_shown(name)}")
-        if key in self._open:
-            raise self._error(f"{_who(key)} begins an operation before its last one ended; give each an 'id'")
+        if pairing_key in self._open:
+            raise self._error(f"{_who(pairing_key)} begins an operation before its last one ended; give each an 'id'")
         time_us = self._time(row)
         sends = self._sends(row["send"]) if "send" in row else ()
         if name == "send" and not sends:
             raise self._error('a send needs "send": [[key, value]]')
         final = self._final(row)
         self._number += 1
-        begun = self._open[key] = HistoryOperation(
+        begun = self._open[pairing_key] = HistoryOperation(
             self._number, process, name, UNKNOWN, time_us, time_us, sends, final=final
         )
         if "record_keys" in row:
@@ -170,20 +171,21 @@ class HistoryReader:
                 raise self._error(f"unknown field {name!r}; did you mean {near[0]}?")
 
     def _final(self, row: dict[str, Any]) -> bool:
+        """Parse the flag that marks a poll as part of the read-back at the end of the run."""
         final = row.get("final", False)
         if isinstance(final, bool):
             return final
         raise self._error(f"'final' must be true or false, not {_shown(final)}")
 
-    def _sent(
+    def _completed_sends(
         self, operation: HistoryOperation, sends: tuple[tuple[str, Value, int], ...]
     ) -> tuple[tuple[str, Value, int], ...]:
         """Return a completion's sends, which must be among those of the invocation, if it listed any."""
         if operation.sends:
-            begun = [(key, value) for key, value, _ in operation.sends]
-            for key, value, _ in sends:
-                if (key, value) not in begun:
-                    raise self._error(f"{operation.process} did not begin to send {value!r} to {key}")
+            begun = [(partition, value) for partition, value, _ in operation.sends]
+            for partition, value, _ in sends:
+                if (partition, value) not in begun:
+                    raise self._error(f"{operation.process} did not begin to send {value!r} to {partition}")
         return sends
 
     def _process(self, row: dict[str, Any]) -> str:
@@ -206,30 +208,32 @@ class HistoryReader:
         return tuple([self._send(item) for item in given])
 
     def _send(self, item: object) -> tuple[str, Value, int]:
+        """Parse one send as (partition, value, offset). The offset is -1 if the client received none."""
         match item:
-            case [str(key), str() | int() as value]:
-                return key, str(value), -1
-            case [str(key), str() | int() as value, None]:
-                return key, str(value), -1
-            case [str(key), str() | int() as value, int(offset)]:
-                return key, str(value), offset
+            case [str(partition), str() | int() as value]:
+                return partition, str(value), -1
+            case [str(partition), str() | int() as value, None]:
+                return partition, str(value), -1
+            case [str(partition), str() | int() as value, int(offset)]:
+                return partition, str(value), offset
         raise self._error(f"a send is [key, value] or [key, value, offset], not {json.dumps(item)}")
 
     def _polls(self, given: object) -> tuple[tuple[str, tuple[tuple[int, Value], ...]], ...]:
         if not isinstance(given, dict):
             raise self._error("'poll' must be an object: {key: [[offset, value], ...]}")
-        return tuple([(key, self._records(key, records)) for key, records in given.items()])
+        return tuple([(partition, self._records(partition, records)) for partition, records in given.items()])
 
-    def _records(self, key: str, given: object) -> tuple[tuple[int, Value], ...]:
+    def _records(self, partition: str, given: object) -> tuple[tuple[int, Value], ...]:
         if not isinstance(given, list):
-            raise self._error(f"the poll of {key} must be a list of [offset, value]")
-        return tuple([self._record(key, item) for item in given])
+            raise self._error(f"the poll of {partition} must be a list of [offset, value]")
+        return tuple([self._record(partition, item) for item in given])
 
-    def _record(self, key: str, item: object) -> tuple[int, Value]:
+    def _record(self, partition: str, item: object) -> tuple[int, Value]:
+        """Parse one polled record as (offset, value). A number and its string are the same value."""
         match item:
             case [int(offset), str() | int() as value] if offset >= 0:
                 return offset, str(value)
-        raise self._error(f"a record of {key} is [offset, value], not {json.dumps(item)}")
+        raise self._error(f"a record of {partition} is [offset, value], not {json.dumps(item)}")
 
     def _record_keys(self, given: object, count: int) -> tuple[str | None, ...]:
         if (
@@ -245,7 +249,7 @@ class HistoryReader:
             return tuple(map(str, given))
         raise self._error("'tombstones' must be a list of values")
 
-    def _keys(self, given: object) -> tuple[str, ...]:
+    def _rebalanced_partitions(self, given: object) -> tuple[str, ...]:
         if isinstance(given, list) and all(isinstance(item, str) for item in given):
             return tuple(given)
         raise self._error("'rebalanced' must be a list of keys")
@@ -254,7 +258,7 @@ class HistoryReader:
         return HistoryError(self.line, problem)
 
 
-def _reason(line: str) -> str | None:
+def _json_problem(line: str) -> str | None:
     """Return a readable explanation of why a line is not valid JSON."""
     try:
         read_json(line)
@@ -268,8 +272,9 @@ def _shown(value: object) -> str:
     return shown(json.dumps(value, ensure_ascii=False))
 
 
-def _who(key: tuple[str, object]) -> str:
-    process, identity = key
+def _who(pairing_key: tuple[str, object]) -> str:
+    """Name the process of an operation for an error message, with the operation's `id` if it has one."""
+    process, identity = pairing_key
     return process if identity is None else f"{process} (id {identity})"
 
 
@@ -295,25 +300,26 @@ def to_lines(operations: Sequence[HistoryOperation]) -> Iterator[str]:
     for operation in sorted(numbered, key=attrgetter("invoked_us")):
         while unended and unended[-1].ended_us < operation.invoked_us:
             yield _completion_line(unended.pop())
-        sends = [(key, value) for key, value, _ in operation.sends] or None
-        keys, tombstones = operation.record_keys or None, operation.tombstones or None
         line = _Line(
-            operation.invoked_us,
-            operation.process,
-            INVOKE,
-            operation.name,
-            operation.number,
-            sends,
-            keys,
-            tombstones,
-            operation.final,
+            time_us=operation.invoked_us,
+            process=operation.process,
+            type=INVOKE,
+            operation=operation.name,
+            id=operation.number,
+            send=[(partition, value) for partition, value, _ in operation.sends] or None,
+            record_keys=operation.record_keys or None,
+            tombstones=operation.tombstones or None,
+            final=operation.final,
         )
         yield _encode(line).decode()
     yield from map(_completion_line, reversed(unended))
 
 
 def _completion_line(operation: HistoryOperation) -> str:
-    sends = [(key, value) if offset < 0 else (key, value, offset) for key, value, offset in operation.sends] or None
-    line = _Line(operation.ended_us, operation.process, operation.outcome, None, operation.number, sends)
+    """Serialize the completion of an operation. A send whose offset is unknown (-1) is written without one."""
+    sends = [
+        (partition, value) if offset < 0 else (partition, value, offset) for partition, value, offset in operation.sends
+    ] or None
+    line = _Line(operation.ended_us, operation.process, operation.outcome, id=operation.number, send=sends)
     line.poll, line.rebalanced = dict(operation.polls) or None, operation.rebalanced or None
     return _encode(line).decode()

@@ -52,7 +52,7 @@ def check_history(
 ) -> HistoryReport:
     """Find all anomalies. `setting` determines which records may be absent, and which consumers see aborted ones.
 
-    `read_us` is the time by which every key had been read back from start to end. Without it, a final read proves
+    `read_us` is the time by which every partition had been read back from start to end. Without it, a final read proves
     nothing about offsets before its first record.
     """
     history = list(operations)
@@ -72,20 +72,20 @@ def check_history(
     group_deliveries(versions, history, setting or Setting(), findings)
     send_orders(versions, history, findings)
     cycles(versions, history, findings)
-    outcomes = {OK: 0, FAIL: 0}
+    sends_by_outcome = {OK: 0, FAIL: 0}
     sent = 0
     for operation in history:
         count = len(operation.sends)
         sent += count
-        if operation.outcome in outcomes:
-            outcomes[operation.outcome] += count
+        if operation.outcome in sends_by_outcome:
+            sends_by_outcome[operation.outcome] += count
     return HistoryReport(
         findings=findings,
         operations=len(history),
         sent=sent,
-        acked=outcomes[OK],
-        failed=outcomes[FAIL],
-        unknown=sent - outcomes[OK] - outcomes[FAIL],
+        acked=sends_by_outcome[OK],
+        failed=sends_by_outcome[FAIL],
+        unknown=sent - sends_by_outcome[OK] - sends_by_outcome[FAIL],
         read=sum(len(records) for operation in history if operation.outcome == OK for _, records in operation.polls),
         has_final_reading=has_final_reading,
         history=history,

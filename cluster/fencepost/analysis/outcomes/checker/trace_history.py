@@ -52,12 +52,12 @@ class WorkloadOperations:
     """Builds the histories of the built-in workloads. It subscribes itself to the clients of a trace."""
 
     def __init__(self, clients: Clients) -> None:
-        self._done: list[HistoryOperation] = []
-        self._open: dict[Send, HistoryOperation] = {}
-        self._polls: dict[str, _Poll] = {}
-        self._free_us: dict[str, int] = {}
-        self._key = cache(TopicPartition.__str__)
-        self._records: dict[tuple[int, str], tuple[int, str]] = {}  # shared by all operations, to save memory
+        self._completed: list[HistoryOperation] = []
+        self._open_sends: dict[Send, HistoryOperation] = {}
+        self._open_polls: dict[str, _Poll] = {}
+        self._next_poll_began_us: dict[str, int] = {}
+        self._partition_name = cache(TopicPartition.__str__)
+        self._interned_records: dict[tuple[int, str], tuple[int, str]] = {}  # shared by all operations, to save memory
         self._numbers = count(1)
         clients.on.called.append(self._on_called)
         clients.on.ended.append(self._on_ended)
@@ -66,61 +66,73 @@ class WorkloadOperations:
 
     def finish(self) -> list[HistoryOperation]:
         """Return all operations in the order in which they ended. Sends without an outcome are last, and stay open."""
-        for node in list(self._polls):
-            self._flush(node)
-        for operation in self._open.values():
+        for node in list(self._open_polls):
+            self._finish_poll(node)
+        for operation in self._open_sends.values():
             operation.is_open = True
-        self._records = {}
-        return [*self._done, *self._open.values()]
+        self._interned_records = {}
+        return [*self._completed, *self._open_sends.values()]
 
     def _on_called(self, send: Send) -> None:
+        """Open an operation for a workload's send. Its offset is -1 until it is acknowledged.
+
+        Only a built-in workload's send has a `record`, so others are ignored.
+        """
         if (record := send.record) is None:
             return
-        time_us, sends = send.queued_us, ((self._key(send.partition), record.value, -1),)
+        time_us, sends = send.queued_us, ((self._partition_name(send.partition), record.value, -1),)
         operation = HistoryOperation(next(self._numbers), send.producer.name, "send", UNKNOWN, time_us, time_us, sends)
         if record.key:
             operation.record_keys = (record.key,)
             operation.tombstones = (record.value,) if record.tombstone else ()
-        self._open[send] = operation
+        self._open_sends[send] = operation
 
     def _on_ended(self, send: Send) -> None:
+        """Complete the operation of a workload's send with its outcome and, if it was acknowledged, its offset."""
         if send.record is None:
             return
-        operation = self._open.pop(send)
+        operation = self._open_sends.pop(send)
         operation.outcome, operation.ended_us = _OUTCOMES[send.outcome], send.ended_us
         if send.outcome == "acknowledged":
             record = send.offset, send.record.value
-            offset, value = self._records.setdefault(record, record)
-            operation.sends = ((self._key(send.partition), value, offset),)
-        self._done.append(operation)
+            offset, value = self._interned_records.setdefault(record, record)
+            operation.sends = ((self._partition_name(send.partition), value, offset),)
+        self._completed.append(operation)
 
     def _on_delivered(self, delivery: Delivery) -> None:
+        """Add a record that a workload received to its poll. One at another instant begins a new poll.
+
+        So does the first record of the final read, which reads the log back at the end of the run.
+        """
         if (consumed := delivery.record) is None:
             return
         node = delivery.consumer.name
-        poll = self._polls.get(node)
+        poll = self._open_polls.get(node)
         if poll is None or poll.time_us != delivery.time_us or poll.final != consumed.final:
-            self._flush(node)
-            poll = self._polls[node] = _Poll(delivery.time_us, consumed.final)
+            self._finish_poll(node)
+            poll = self._open_polls[node] = _Poll(delivery.time_us, consumed.final)
         record = consumed.offset, consumed.value
-        poll.records[delivery.partition].append(self._records.setdefault(record, record))
+        poll.records[delivery.partition].append(self._interned_records.setdefault(record, record))
 
     def _on_assigned(self, workload: Client, time_us: int, by_group: bool) -> None:
-        self._flush(workload.name)
+        """Add the operation in which a consumer got its partitions: from its group, or by assigning them itself."""
+        self._finish_poll(workload.name)
         name = "subscribe" if by_group else "assign"
-        self._done.append(HistoryOperation(next(self._numbers), workload.name, name, OK, time_us, time_us))
-        self._free_us[workload.name] = time_us
+        self._completed.append(HistoryOperation(next(self._numbers), workload.name, name, OK, time_us, time_us))
+        self._next_poll_began_us[workload.name] = time_us
 
-    def _flush(self, node: str) -> None:
+    def _finish_poll(self, node: str) -> None:
         """Turn the records that a consumer has received at one instant into a finished poll."""
-        poll = self._polls.pop(node, None)
+        poll = self._open_polls.pop(node, None)
         if poll is None:
             return
-        began_us = self._free_us.get(node, poll.time_us)
+        began_us = self._next_poll_began_us.get(node, poll.time_us)
         operation = HistoryOperation(next(self._numbers), node, "poll", OK, began_us, poll.time_us, final=poll.final)
-        operation.polls = tuple([(self._key(key), tuple(records)) for key, records in poll.records.items()])
-        self._done.append(operation)
-        self._free_us[node] = poll.time_us
+        operation.polls = tuple(
+            [(self._partition_name(partition), tuple(records)) for partition, records in poll.records.items()]
+        )
+        self._completed.append(operation)
+        self._next_poll_began_us[node] = poll.time_us
 
 
 class _Poll:

@@ -1,7 +1,7 @@
-"""The version order of each key: the observed offsets, numbered without gaps, and their values.
+"""The version order of each partition: the observed offsets, numbered without gaps, and their values.
 
 It is built from acknowledged sends and from all polls (Jepsen's `version-orders`). An offset's position in the order is
-its index. Indexes are needed because control records and aborted records leave offset gaps that are not losses.
+its rank. Ranks are needed because control records and aborted records leave offset gaps that are not losses.
 """
 
 from __future__ import annotations
@@ -17,64 +17,79 @@ from fencepost.analysis.outcomes.findings import Value
 
 
 class KeyVersions:
-    """One key: the values seen at each offset, the offsets of each value, its sender and its readers."""
+    """What clients saw in one partition: the values at each offset, the offsets of each value, and its sender.
+
+    Jepsen calls a partition a key, and the order of its values a version order. Each value identifies one record.
+    """
 
     __slots__ = (
-        "_compaction", "_sorted", "at", "final_at", "final_from", "indexes", "offsets", "others", "proven", "read",
-        "read_finally", "repeats", "senders", "uncertain",
+        "_compaction", "_sorted_offsets", "duplicate_offsets", "final_read_at", "final_read_start", "known_committed",
+        "offset_of", "other_values_at", "possibly_aborted", "rank_of_offset", "senders", "value_at",
+        "values_in_final_read", "values_read",
     )  # fmt: skip
 
     def __init__(self) -> None:
-        self.at: dict[int, Value] = {}
+        """Begin with no observations. A dict of None serves as an ordered set, and takes half the memory of a set."""
+        self.value_at: dict[int, Value] = {}
         """The first value seen at an offset."""
-        self.others: dict[int, dict[Value, str]] = {}
+        self.other_values_at: dict[int, dict[Value, str]] = {}
         """Other values that were seen at an offset, and the clients that saw them."""
-        self.offsets: dict[Value, int] = {}
+        self.offset_of: dict[Value, int] = {}
         """The first known offset of a value."""
-        self.repeats: dict[Value, dict[int, None]] = {}
+        self.duplicate_offsets: dict[Value, dict[int, None]] = {}
         """All offsets of each value that has more than one."""
         self.senders: dict[Value, HistoryOperation] = {}
-        self.read: dict[Value, None] = {}  # a large dict takes half the memory of a set
-        self.proven: dict[Value, None] = {}
+        """The operation that sent each value, whatever its outcome."""
+        self.values_read: dict[Value, None] = {}
+        """Values that any successful poll returned."""
+        self.known_committed: dict[Value, None] = {}
         """Values that a read_committed consumer has read."""
-        self.uncertain: set[Value] = set()
+        self.possibly_aborted: set[Value] = set()
         """Values of transactions with an unknown outcome, which may have been aborted."""
-        self.read_finally: dict[Value, None] = {}
-        self.final_at: dict[int, Value] = {}
+        self.values_in_final_read: dict[Value, None] = {}
+        """Values that the final read returned. That is the read-back of the log at the end of the run."""
+        self.final_read_at: dict[int, Value] = {}
         """The values that the final read returned, by offset."""
-        self.final_from = -1
-        """The lowest offset of the final read, or -1 if there was none."""
-        self.indexes: dict[int, int] | range = {}
-        self._sorted: list[int] = []
+        self.final_read_start = -1
+        """The lowest offset that the final read covered, or -1 if there was none."""
+        self.rank_of_offset: dict[int, int] | range = {}
+        """Each seen offset's position among all seen offsets, from 0. Unlike offsets, ranks have no gaps."""
+        self._sorted_offsets: list[int] = []
+        """The seen offsets, by rank."""
         self._compaction: _Compaction | None = None
+        """Which records compaction may have removed. It is None if the partition was not compacted."""
 
     def see(self, offset: int, value: Value, process: str) -> None:
         """Record that a client observed this value at this offset."""
-        first = self.at.setdefault(offset, value)
-        if first != value:
-            self.others.setdefault(offset, {}).setdefault(value, process)
-        known = self.offsets.setdefault(value, offset)
-        if known != offset:
-            self.repeats.setdefault(value, {known: None})[offset] = None
+        first_value = self.value_at.setdefault(offset, value)
+        if first_value != value:
+            self.other_values_at.setdefault(offset, {}).setdefault(value, process)
+        first_offset = self.offset_of.setdefault(value, offset)
+        if first_offset != offset:
+            self.duplicate_offsets.setdefault(value, {first_offset: None})[offset] = None
 
     def order(self, topic: TopicSetting, read_us: int | None, compacted_below: int | None) -> None:
-        """Assign indexes once all offsets are known. `compacted_below` is how far compaction ran, if that is known."""
-        self._sorted = sorted(self.at)
+        """Rank the offsets, once all are known: number them from 0, without gaps.
+
+        `read_us` is the time of the final read, and `compacted_below` is how far compaction ran. Each is None if it is
+        not known.
+        """
+        self._sorted_offsets = sorted(self.value_at)
         may_be_compacted = topic.is_compacted if compacted_below is None else compacted_below > 0
         if may_be_compacted:
             self._compaction = _Compaction(self, topic, read_us, compacted_below)
-        indexes = range(len(self._sorted))
-        is_dense = not indexes or (self._sorted[0], self._sorted[-1]) == (0, indexes[-1])
-        # Without gaps, each offset is its own index, and a range saves the memory of a dict.
-        self.indexes = indexes if is_dense else dict(zip(self._sorted, indexes, strict=True))
+        ranks = range(len(self._sorted_offsets))
+        is_dense = not ranks or (self._sorted_offsets[0], self._sorted_offsets[-1]) == (0, ranks[-1])
+        # Without gaps, each offset is its own rank, and a range saves the memory of a dict.
+        self.rank_of_offset = ranks if is_dense else dict(zip(self._sorted_offsets, ranks, strict=True))
 
     @property
     def sorted_offsets(self) -> list[int]:
-        """All offsets in order."""
-        return self._sorted
+        """All offsets that clients saw, in order. The position of each is its rank."""
+        return self._sorted_offsets
 
     def may_skip(self, start: int, end: int) -> bool:
-        """Whether a consumer may skip all indexes from `start` to `end`, exclusive. False for an empty range.
+        """Whether a consumer may skip all records with ranks from `start` to `end`, exclusive. False if there are none.
 
         It may skip:
 
@@ -82,47 +97,49 @@ class KeyVersions:
         - values that were not committed, which only read_uncommitted consumers receive;
         - values that compaction may have removed.
         """
-        return start < end and not any(self._is_expected(self._sorted[index]) for index in range(start, end))
+        return start < end and not any(self._is_expected(self._sorted_offsets[rank]) for rank in range(start, end))
 
     def expected_between(self, after: int, before: int) -> list[int]:
         """Return the offsets between two known ones that every consumer should receive."""
         return [
             offset
-            for offset in self._sorted[self.indexes[after] + 1 : self.indexes[before]]
+            for offset in self._sorted_offsets[self.rank_of_offset[after] + 1 : self.rank_of_offset[before]]
             if self._is_expected(offset)
         ]
 
     def _is_expected(self, offset: int) -> bool:
         """Whether every consumer should receive an offset: one has read a value there that cannot be absent."""
-        values = (self.at[offset], *self.others.get(offset, ()))
+        values = (self.value_at[offset], *self.other_values_at.get(offset, ()))
         return any(
-            value in self.read and not (self.may_have_failed(value) or self.may_be_compacted(value)) for value in values
+            value in self.values_read and not (self.may_have_failed(value) or self.may_be_compacted(value))
+            for value in values
         )
 
     def may_have_failed(self, value: Value) -> bool:
         """Whether a value may be absent, because its send failed or its transaction may have been aborted."""
         sender = self.senders.get(value)
-        return value in self.uncertain or (sender is not None and sender.outcome == FAIL)
+        return value in self.possibly_aborted or (sender is not None and sender.outcome == FAIL)
 
     def may_be_compacted(self, value: Value) -> bool:
         """Whether compaction may have removed a value's record, because a later one with its key may exist."""
-        return self._compaction is not None and self._compaction.may_remove(value, self.offsets.get(value, -1))
+        return self._compaction is not None and self._compaction.may_remove(value, self.offset_of.get(value, -1))
 
     def is_stored_at(self, offset: int, value: Value) -> bool:
         """Whether a value seen at an offset is still there at the end, or may have been until it was compacted."""
-        if self.final_from < 0 or offset < self.final_from or self._compaction is not None:
+        is_outside_final_read = self.final_read_start < 0 or offset < self.final_read_start
+        if is_outside_final_read or self._compaction is not None:  # nothing shows that it was lost
             return True
-        return self.final_at.get(offset) == value
+        return self.final_read_at.get(offset) == value
 
-    def first_index(self, value: Value) -> int:
-        """Return the index of a value's first offset, or -1 if none is known."""
-        offset = min(self.repeats[value]) if value in self.repeats else self.offsets.get(value)
-        return -1 if offset is None else self.indexes[offset]
+    def first_rank(self, value: Value) -> int:
+        """Return the position of a value's lowest offset among all seen offsets, or -1 if it has none."""
+        offset = min(self.duplicate_offsets[value]) if value in self.duplicate_offsets else self.offset_of.get(value)
+        return -1 if offset is None else self.rank_of_offset[offset]
 
-    def last_index(self, value: Value) -> int:
-        """Return the index of a value's last offset, or -1 if none is known."""
-        offset = max(self.repeats[value]) if value in self.repeats else self.offsets.get(value)
-        return -1 if offset is None else self.indexes[offset]
+    def last_rank(self, value: Value) -> int:
+        """Return the position of a value's highest offset among all seen offsets, or -1 if it has none."""
+        offset = max(self.duplicate_offsets[value]) if value in self.duplicate_offsets else self.offset_of.get(value)
+        return -1 if offset is None else self.rank_of_offset[offset]
 
 
 class _Compaction:
@@ -141,27 +158,31 @@ class _Compaction:
         self._with_unlocated_record: set[str] = set()
         """The record keys that were sent once more, and may be stored at an unknown offset."""
         retention_us = topic.delete_retention_ms * 1000
+
+        # Find each value's record key, and the tombstones that are old enough to be removed.
         for value, sender in versions.senders.items():
-            for (_, sent_value, _), key in zip(sender.sends, sender.record_keys, strict=False):
-                if sent_value != value or key is None:
+            for (_, sent_value, _), record_key in zip(sender.sends, sender.record_keys, strict=False):
+                if sent_value != value or record_key is None:
                     continue
-                self._record_keys[value] = key
+                self._record_keys[value] = record_key
                 if value in sender.tombstones and (read_us is None or sender.invoked_us <= read_us - retention_us):
                     self._old_tombstones.add(value)
-                if value not in versions.offsets and sender.outcome != FAIL:
-                    self._with_unlocated_record.add(key)
-        for value, offset in versions.offsets.items():
-            key = self._record_keys.get(value)
-            if key is not None:
-                last_offset = max(versions.repeats[value]) if value in versions.repeats else offset
-                self._last_offsets[key] = max(last_offset, self._last_offsets.get(key, -1))
+                if value not in versions.offset_of and sender.outcome != FAIL:
+                    self._with_unlocated_record.add(record_key)
+
+        # Find the highest offset of each record key. Compaction may remove the key's records below it.
+        for value, offset in versions.offset_of.items():
+            record_key = self._record_keys.get(value)
+            if record_key is not None:
+                last_offset = max(versions.duplicate_offsets[value]) if value in versions.duplicate_offsets else offset
+                self._last_offsets[record_key] = max(last_offset, self._last_offsets.get(record_key, -1))
 
     def may_remove(self, value: Value, offset: int) -> bool:
         """Whether compaction reached a record, and that is an old tombstone or may have a successor with its key."""
-        key = self._record_keys.get(value)
-        if key is None or (self._compacted_below is not None and offset >= self._compacted_below):
+        record_key = self._record_keys.get(value)
+        if record_key is None or (self._compacted_below is not None and offset >= self._compacted_below):
             return False
-        may_be_superseded = self._last_offsets.get(key, -1) > offset or key in self._with_unlocated_record
+        may_be_superseded = self._last_offsets.get(record_key, -1) > offset or record_key in self._with_unlocated_record
         return may_be_superseded or value in self._old_tombstones
 
 
@@ -171,58 +192,72 @@ def version_orders(
     read_us: int | None = None,
     compacted: Mapping[str, int] | None = None,
 ) -> dict[str, KeyVersions]:
-    """Build the version order of every key in the operations, in order of first appearance."""
-    keys: dict[str, KeyVersions] = {}
+    """Build the version order of every partition in the operations, in order of first appearance.
+
+    `read_us` is when every log had been read back, and `compacted` is how far compaction ran in each partition. Each is
+    None if it is not known.
+    """
+    by_partition: dict[str, KeyVersions] = {}
     reads_committed = cache(lambda process: setting.client(process).isolation == "read_committed")
     for operation in operations:
-        for key, value, offset in operation.sends:
-            versions = keys.get(key)
+        for partition, value, offset in operation.sends:
+            versions = by_partition.get(partition)
             if versions is None:
-                versions = keys[key] = KeyVersions()
+                versions = by_partition[partition] = KeyVersions()
             versions.senders[value] = operation
             if offset >= 0 and operation.outcome == OK:
                 versions.see(offset, value, operation.process)
         if operation.polls:
-            _see_polls(keys, operation, is_proof=reads_committed(operation.process))
+            _see_polls(by_partition, operation, is_read_committed=reads_committed(operation.process))
     for operation in operations:
         if operation.outcome == UNKNOWN:
-            _see_unknown(keys, operation, setting)
-    for key, versions in keys.items():
-        versions.order(setting.topic_of(key), read_us, None if compacted is None else compacted.get(key, 0))
+            _resolve_unknown_outcome(by_partition, operation, setting)
+    for partition, versions in by_partition.items():
+        versions.order(setting.topic_of(partition), read_us, None if compacted is None else compacted.get(partition, 0))
         if read_us is not None:
-            versions.final_from = 0  # every log was read from its start offset, whatever that is
-    return keys
+            versions.final_read_start = 0  # every log was read from its start offset, whatever that is
+    return by_partition
 
 
-def _see_unknown(keys: dict[str, KeyVersions], operation: HistoryOperation, setting: Setting) -> None:
-    """Resolve an unknown outcome: committed if read_committed returned any of its values, else uncertain."""
-    if any(value in keys[key].proven for key, value, _ in operation.sends):
-        for key, value, offset in operation.sends:
+def _resolve_unknown_outcome(
+    by_partition: dict[str, KeyVersions], operation: HistoryOperation, setting: Setting
+) -> None:
+    """Decide what an operation with an unknown outcome shows about the values that it sent.
+
+    If a read_committed consumer received any of them, it was committed, and its offsets count as seen. Otherwise the
+    values of a transaction may have been aborted.
+    """
+    if any(value in by_partition[partition].known_committed for partition, value, _ in operation.sends):
+        for partition, value, offset in operation.sends:
             if offset >= 0:
-                keys[key].see(offset, value, operation.process)
+                by_partition[partition].see(offset, value, operation.process)
     elif operation.name == "txn" or setting.client(operation.process).transactional:
-        for key, value, _ in operation.sends:
-            keys[key].uncertain.add(value)
+        for partition, value, _ in operation.sends:
+            by_partition[partition].possibly_aborted.add(value)
 
 
-def _see_polls(keys: dict[str, KeyVersions], operation: HistoryOperation, *, is_proof: bool) -> None:
-    """Add the records of a poll to their keys. `is_proof`: it read with read_committed, so they were committed."""
+def _see_polls(by_partition: dict[str, KeyVersions], operation: HistoryOperation, *, is_read_committed: bool) -> None:
+    """Add the records of a poll to their partitions. Those of a failed poll show offsets, but do not count as read."""
     process = operation.process
     is_ok = operation.outcome == OK
-    for key, records in operation.polls:
-        versions = keys.get(key)
+    for partition, records in operation.polls:
+        versions = by_partition.get(partition)
         if versions is None:
-            versions = keys[key] = KeyVersions()
-        for offset, value in filterfalse(versions.at.items().__contains__, records):  # most were acknowledged before
+            versions = by_partition[partition] = KeyVersions()
+        for offset, value in filterfalse(
+            versions.value_at.items().__contains__, records
+        ):  # most were acknowledged before
             versions.see(offset, value, process)
         if not is_ok:
             continue
         values = dict.fromkeys(map(itemgetter(1), records))
-        versions.read |= values
-        if is_proof:
-            versions.proven |= values
+        versions.values_read |= values
+        if is_read_committed:
+            versions.known_committed |= values
         if operation.final and records:
-            versions.read_finally |= values
-            versions.final_at.update(records)
+            versions.values_in_final_read |= values
+            versions.final_read_at.update(records)
             lowest = min(map(itemgetter(0), records))
-            versions.final_from = lowest if versions.final_from < 0 else min(lowest, versions.final_from)
+            versions.final_read_start = (
+                lowest if versions.final_read_start < 0 else min(lowest, versions.final_read_start)
+            )

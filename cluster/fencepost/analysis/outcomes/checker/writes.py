@@ -20,51 +20,54 @@ def lost_writes(versions: Versions, findings: Findings) -> None:
     A consumer does not return to offsets that it has passed, so no final read is needed. A transaction with an unknown
     outcome counts as committed if a read_committed consumer received any of its values.
     """
-    for key, known in versions.items():
-        unread = list(filterfalse(known.read.__contains__, known.senders))
-        highest_read_index = max(map(known.first_index, known.read), default=-1) if unread else -1
+    for partition, known in versions.items():
+        unread = list(filterfalse(known.values_read.__contains__, known.senders))
+        highest_read_rank = max(map(known.first_rank, known.values_read), default=-1) if unread else -1
         for value in unread:
-            operation, index = known.senders[value], known.last_index(value)
-            if not 0 <= index <= highest_read_index or not _is_committed(versions, operation):
+            operation, rank = known.senders[value], known.last_rank(value)
+            was_read_past = 0 <= rank <= highest_read_rank  # a rank orders offsets, and is -1 without one
+            if not (was_read_past and _is_committed(versions, operation)):
                 continue
             if known.may_be_compacted(value):
                 continue
-            offset = known.sorted_offsets[index]
-            message = f"{value} was acknowledged to {operation.process} at {key}@{offset} and never read"
+            offset = known.sorted_offsets[rank]
+            message = f"{value} was acknowledged to {operation.process} at {partition}@{offset} and never read"
             time_us = operation.ended_us
-            findings.add(Finding("lost-write", message, key, offset, value, operation.process, time_us))
+            findings.add(Finding("lost-write", message, partition, offset, value, operation.process, time_us))
 
 
 def _is_committed(versions: Versions, operation: HistoryOperation) -> bool:
     """Whether an operation succeeded, or has an unknown outcome and a read_committed consumer got one of its values."""
     if operation.outcome == OK:
         return True
-    return operation.outcome == UNKNOWN and any(value in versions[key].proven for key, value, _ in operation.sends)
+    return operation.outcome == UNKNOWN and any(
+        value in versions[partition].known_committed for partition, value, _ in operation.sends
+    )
 
 
 def unseen(versions: Versions, findings: Findings) -> None:
     """Find acknowledged values that no consumer had read by the end. The history must have a final read."""
-    for key, known in versions.items():
-        for value in filterfalse(known.read.__contains__, known.senders):
+    for partition, known in versions.items():
+        for value in filterfalse(known.values_read.__contains__, known.senders):
             operation = known.senders[value]
             if operation.outcome == OK and not known.may_be_compacted(value):
-                offset = known.offsets.get(value, -1)
-                message = f"{value} was acknowledged to {operation.process} at {key}@{offset} and is gone"
+                offset = known.offset_of.get(value, -1)
+                message = f"{value} was acknowledged to {operation.process} at {partition}@{offset} and is gone"
                 if offset < 0:  # with acks=0, no broker has acknowledged it
-                    message = f"{operation.process} counted {value} as delivered, and it is not in {key}"
+                    message = f"{operation.process} counted {value} as delivered, and it is not in {partition}"
                 time_us = operation.ended_us
                 process = operation.process
-                findings.add(Finding("unseen", message, key, offset, value, process, time_us, acknowledged=True))
+                findings.add(Finding("unseen", message, partition, offset, value, process, time_us, acknowledged=True))
 
 
 def vanished(versions: Versions, findings: Findings) -> None:
     """Find values that a consumer read but that are missing from the final read, although it started below them."""
-    for key, known in versions.items():
-        if known.final_from < 0:
+    for partition, known in versions.items():
+        if known.final_read_start < 0:  # this partition had no final read
             continue
-        for value in filterfalse(known.read_finally.__contains__, known.offsets):
-            offset = known.offsets[value]
-            if value not in known.read or offset < known.final_from:
+        for value in filterfalse(known.values_in_final_read.__contains__, known.offset_of):
+            offset = known.offset_of[value]
+            if value not in known.values_read or offset < known.final_read_start:
                 continue
             if known.may_be_compacted(value):
                 continue
@@ -74,26 +77,28 @@ def vanished(versions: Versions, findings: Findings) -> None:
             process = "" if sender is None else sender.process
             time_us = 0 if sender is None else sender.ended_us
             is_acked = sender is not None and sender.outcome == OK
-            message = f"{value} was read at {key}@{offset} and is gone"
+            message = f"{value} was read at {partition}@{offset} and is gone"
             if is_acked:
-                message = f"{value} was acknowledged to {process} at {key}@{offset}, was read, and is gone"
-            findings.add(Finding("vanished", message, key, offset, value, process, time_us, acknowledged=is_acked))
+                message = f"{value} was acknowledged to {process} at {partition}@{offset}, was read, and is gone"
+            findings.add(
+                Finding("vanished", message, partition, offset, value, process, time_us, acknowledged=is_acked)
+            )
 
 
 def inconsistent_offsets(versions: Versions, findings: Findings) -> None:
     """Find offsets at which two values were seen."""
-    for key, known in versions.items():
-        for offset, others in known.others.items():
+    for partition, known in versions.items():
+        for offset, others in known.other_values_at.items():
             for value, process in others.items():
-                if value == probe_value(key):
+                if value == probe_value(partition):
                     continue  # the run wrote it after its clients had stopped
-                first = known.at[offset]
-                message = f"{key}@{offset} was {first}, and {process} was shown {value}"
+                first = known.value_at[offset]
+                message = f"{partition}@{offset} was {first}, and {process} was shown {value}"
                 # Attribute the anomaly to the sender of the value that was overwritten.
-                gone = first if value in known.read_finally else value
+                gone = first if value in known.values_in_final_read else value
                 sender = known.senders.get(gone)
                 owner, time_us = (process, 0) if sender is None else (sender.process, sender.ended_us)
-                findings.add(Finding("inconsistent-offsets", message, key, offset, gone, owner, time_us))
+                findings.add(Finding("inconsistent-offsets", message, partition, offset, gone, owner, time_us))
 
 
 def duplicates(versions: Versions, findings: Findings, *, needs_sender: bool) -> None:
@@ -102,8 +107,8 @@ def duplicates(versions: Versions, findings: Findings, *, needs_sender: bool) ->
     A moved value was lost in a truncation and sent again. Without a final read, a value counts as stored at every
     offset at which it was seen. With `needs_sender`, values that the history did not send are left out.
     """
-    for key, known in versions.items():
-        for value, offsets in known.repeats.items():
+    for partition, known in versions.items():
+        for value, offsets in known.duplicate_offsets.items():
             operation = known.senders.get(value)
             if operation is None and needs_sender:
                 continue
@@ -115,22 +120,23 @@ def duplicates(versions: Versions, findings: Findings, *, needs_sender: bool) ->
                 continue
             first, *copies = stored
             for offset in copies:
-                message = f"{value} is at {key}@{first} and again at @{offset}"
-                findings.add(Finding("duplicate", message, key, first, value, process, time_us, again_at=offset))
+                message = f"{value} is at {partition}@{first} and again at @{offset}"
+                findings.add(Finding("duplicate", message, partition, first, value, process, time_us, again_at=offset))
             if not copies:
                 before = next(offset for offset in seen if offset != first)
-                message = f"{value} was at {key}@{before} and is at @{first}"
-                findings.add(Finding("moved", message, key, before, value, process, time_us, again_at=first))
+                message = f"{value} was at {partition}@{before} and is at @{first}"
+                findings.add(Finding("moved", message, partition, before, value, process, time_us, again_at=first))
 
 
 def aborted_reads(versions: Versions, operations: list[HistoryOperation], findings: Findings) -> None:
     """Find polls that returned failed writes (Adya's G1a), and transactions that read their own writes."""
     any_failed = FAIL in map(attrgetter("outcome"), operations)
     for operation in filter(attrgetter("polls"), operations):
+        # If no operation failed, only a poll in a transaction that also sends can show an anomaly.
         if operation.outcome != OK or not (any_failed or operation.sends):
             continue
-        for key, records in operation.polls:
-            senders = versions[key].senders
+        for partition, records in operation.polls:
+            senders = versions[partition].senders
             for offset, value in records:
                 sender = senders.get(value)
                 if sender is None:
@@ -139,46 +145,46 @@ def aborted_reads(versions: Versions, operations: list[HistoryOperation], findin
                     message = f"{operation.process} read {value}, which it had sent in the same transaction"
                     anomaly = "precommitted-read"
                 elif sender.outcome == FAIL:
-                    message = f"{operation.process} read {value} at {key}@{offset}, which had failed"
+                    message = f"{operation.process} read {value} at {partition}@{offset}, which had failed"
                     anomaly = "aborted-read"
                 else:
                     continue
                 process, time_us = operation.process, operation.ended_us
-                findings.add(Finding(anomaly, message, key, offset, value, process, time_us))
+                findings.add(Finding(anomaly, message, partition, offset, value, process, time_us))
 
 
 def send_orders(versions: Versions, operations: list[HistoryOperation], findings: Findings) -> None:
     """Find sends of one client that are stored out of order.
 
     The order of sending is the invocation order, because a producer may have many sends in flight. A value whose sender
-    received no offset may still be located by a read. For a value at several offsets, the first counts.
+    received no offset may still be located by a read. For a value at several offsets, the first counts. A rank is an
+    offset's position among all offsets that clients saw.
     """
-    last_indexes: dict[tuple[str, str], int] = {}  # by client and key: the index of its previous send
+    last_ranks: dict[tuple[str, str], int] = {}  # by client and partition: the rank of its previous send
     in_order = sorted(
         (operation for operation in operations if operation.sends and operation.outcome != FAIL),
         key=attrgetter("number"),
     )
     for operation in in_order:
         process, time_us = operation.process, operation.ended_us
-        keys_of_operation: set[str] = set()
-        for key, value, _ in operation.sends:
-            known = versions[key]
-            index = known.first_index(value)
-            if index < 0:
+        partitions_of_operation: set[str] = set()
+        for partition, value, _ in operation.sends:
+            known = versions[partition]
+            rank = known.first_rank(value)
+            if rank < 0:  # no client saw its offset
                 continue
-            previous_index = last_indexes.get((process, key), -1)
-            last_indexes[process, key] = index
-            if (
-                key in keys_of_operation and index != previous_index + 1
-            ):  # a transaction's records of one key must be consecutive
-                offset = known.sorted_offsets[index]
-                anomaly = "int-nonmonotonic-send" if index <= previous_index else "int-send-skip"
-                message = f"{process} sent {value} after another record of its transaction, to {key}@{offset}"
-                findings.add(Finding(anomaly, message, key, offset, value, process, time_us))
-            elif index <= previous_index:
-                offset, previous = known.sorted_offsets[index], known.sorted_offsets[previous_index]
-                message = f"{value} at {key}@{offset} overtook a record that {process} sent earlier"
+            previous_rank = last_ranks.get((process, partition), -1)
+            last_ranks[process, partition] = rank
+            # A transaction's records in one partition should be consecutive.
+            if partition in partitions_of_operation and rank != previous_rank + 1:
+                offset = known.sorted_offsets[rank]
+                anomaly = "int-nonmonotonic-send" if rank <= previous_rank else "int-send-skip"
+                message = f"{process} sent {value} after another record of its transaction, to {partition}@{offset}"
+                findings.add(Finding(anomaly, message, partition, offset, value, process, time_us))
+            elif rank <= previous_rank:
+                offset, previous = known.sorted_offsets[rank], known.sorted_offsets[previous_rank]
+                message = f"{value} at {partition}@{offset} overtook a record that {process} sent earlier"
                 findings.add(
-                    Finding("nonmonotonic-send", message, key, offset, value, process, time_us, previous=previous)
+                    Finding("nonmonotonic-send", message, partition, offset, value, process, time_us, previous=previous)
                 )
-            keys_of_operation.add(key)
+            partitions_of_operation.add(partition)
