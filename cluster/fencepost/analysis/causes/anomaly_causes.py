@@ -41,7 +41,7 @@ _UNREADABLE_VALUE = ""
 """What the trace has as the first value of a compressed batch."""
 
 
-class _Stored(NamedTuple):
+class _StoredRecord(NamedTuple):
     batch: LedgerBatch
     offset: int
 
@@ -69,27 +69,27 @@ class Causes:
             **dict.fromkeys(("nonmonotonic-poll", "int-nonmonotonic-poll"), consumers.rewound),
             "inconsistent-offsets": self._overwritten,
             "duplicate": self._duplicated,
-            "moved": lambda finding: self._removed(finding, finding.offset),
+            "moved": lambda finding: self._missing_at(finding, finding.offset),
             "nonmonotonic-send": self._producers.reordered,
             "aborted-read": self._aborted_or_failed,
-            **dict.fromkeys(("group-skip", "group-repeat"), self._of_group),
+            **dict.fromkeys(("group-skip", "group-repeat"), self._skipped_or_repeated),
             "blocked": self._blocked,
-            "share-aborted-read": lambda finding: shares.read_uncommitted(finding) or self._transaction_lost(finding),
+            "share-aborted-read": lambda finding: shares.read_uncommitted(finding) or self._broken_transaction(finding),
             **shares.explainers,
         }
 
     def explain(self, finding: Finding) -> PermittedAnomaly | None:
         """Return why a finding is permitted, or None if nothing explains it."""
-        return self._explainers.get(finding.anomaly, self._by_client)(finding)
+        return self._explainers.get(finding.anomaly, self._by_client_config)(finding)
 
-    def _of_group(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain a skip or a repeat by the histories of the group's members, or without them by its fetches."""
+    def _skipped_or_repeated(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a group's skip or repeat by its members' recorded calls, or without them by its fetches."""
         cursor = self._cursors.get((finding.consumer_group, finding.partition))
         if isinstance(cursor, RecordedCursor):
             return self._recorded.explain(finding, cursor)
         return (self._consumers.skipped if finding.anomaly == "group-skip" else self._consumers.repeated)(finding)
 
-    def _by_client(self, finding: Finding) -> PermittedAnomaly | None:
+    def _by_client_config(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain anomalies that need no fault, such as a read_uncommitted consumer that sees an aborted record."""
         client = self._setting.client(finding.process)
         return permission(finding.anomaly, Circumstances(client, TopicSetting(), self._setting, DiskFault()))
@@ -97,15 +97,15 @@ class Causes:
     def _aborted_or_failed(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain why a consumer received a record whose send failed, or whose transaction was aborted."""
         retried = first_permission(map(self._producers.failed_retry, self._batches(finding, finding.offset)))
-        return retried or self._read_uncommitted(finding) or self._transaction_lost(finding)
+        return retried or self._read_uncommitted(finding) or self._broken_transaction(finding)
 
     def _read_uncommitted(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain an aborted record that was read by the fetch that returned it, if that asked for all records."""
+        """Explain the read of an aborted record by a fetch that returned it with isolation.level=read_uncommitted."""
         if finding.committed_only:
             return None
         fetches = self._consumers.events.fetches(finding.partition, finding.offset, [finding.process], finding.time_us)
         if not fetches:  # the trace lacks them, so only the configuration is known
-            by_setting = self._by_client(finding)
+            by_setting = self._by_client_config(finding)
             return by_setting and by_setting.unproven()
         for fetch in fetches:
             if not fetch.committed_only:
@@ -113,15 +113,19 @@ class Causes:
         return None
 
     def _batches(self, finding: Finding, offset: int) -> list[LedgerBatch]:
+        """Return the batches that may have held a finding's record at an offset. A truncation lets it be reused."""
         return batches_of(self._evidence.ledger, self._versions, finding, offset)
 
     def _lost(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain a missing record. If it was stored several times, each copy needs a cause."""
-        if finding.offset < 0:
+        """Explain a missing record. If it was stored several times, each copy needs a cause.
+
+        Only a workload's value is followed across offsets. A finding with a `batch` is about a user's client.
+        """
+        if finding.offset < 0:  # its producer got no offset
             return self._lost_without_offset(finding)
-        copies = () if finding.batch else self._versions[finding.key].repeats.get(finding.value, ())
-        causes = [self._removed(finding, offset) for offset in copies or [finding.offset]]
-        return causes[0] if all(causes) else self._discarded(finding)
+        copies = () if finding.batch else self._versions[finding.key].duplicate_offsets.get(finding.value, ())
+        causes = [self._missing_at(finding, offset) for offset in copies or [finding.offset]]
+        return causes[0] if all(causes) else self._taken_for_retry(finding)
 
     def _lost_without_offset(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a missing record whose send succeeded without an offset: with acks=0, or as a supposed duplicate."""
@@ -137,33 +141,36 @@ class Causes:
         sender = self._versions[finding.key].senders.get(finding.value)
         if sender is None:
             return contract.ACKS_0.unproven()
-        stream = finding.process, finding.partition
+        client_partition = finding.process, finding.partition
 
         # If it was committed before an election dropped it, any setting of acks would have lost it.
-        committed = self._committed_without_acks.get(stream, {})
+        committed = self._committed_acks_0_losses.get(client_partition, {})
         if stored := committed.get(finding.value):
             return self._producers.dropped(stored.batch, stored.offset)
+        # It may also be in such a batch whose values the trace lacks, so acks=0 is not proven to be the cause.
         unreadable = committed.get(_UNREADABLE_VALUE)
         if unreadable and unreadable.batch.appended_us >= sender.invoked_us:
             return contract.ACKS_0.unproven()
 
         when = self._losses.at(sender.invoked_us, RecordSent, node=finding.process, value=finding.value)
-        may_be_deleted = self._cleaned_us.get(stream, -1) >= sender.invoked_us
+        may_be_deleted = self._last_cleaned_append_us.get(client_partition, -1) >= sender.invoked_us
         reason = contract.ACKS_0_OR_DELETED if may_be_deleted else contract.ACKS_0
         cause = reason.because(facts.SentWithoutAcks(when, str(finding.value)))
-        attempts = self._attempts.get(stream, [])
+
+        # If a broker rejected the first batch that arrived after the send, add that to the proof.
+        attempts = self._attempts.get(client_partition, [])
         next_index = bisect_left(attempts, sender.invoked_us, key=lambda attempt: attempt.arrived_us)
         if next_index < len(attempts) and isinstance(rejection := attempts[next_index], Rejection):
             return cause.because(self._producers.attempted("the next batch", rejection))
         return cause
 
     @cached_property
-    def _committed_without_acks(self) -> Mapping[tuple[str, TopicPartition], dict[object, _Stored]]:
+    def _committed_acks_0_losses(self) -> Mapping[tuple[str, TopicPartition], dict[object, _StoredRecord]]:
         """By client, partition and value: the acks=0 records that an election dropped after they were committed.
 
         The trace has only a batch's first value. Its other records are the ones that the client sent next.
         """
-        by_stream: dict[tuple[str, TopicPartition], dict[object, _Stored]] = {}
+        by_client_partition: dict[tuple[str, TopicPartition], dict[object, _StoredRecord]] = {}
         for (client, partition), attempts in self._attempts.items():
             batches = (batch for batch in attempts if isinstance(batch, LedgerBatch) and batch.event.acks == 0)
             dropped = (batch for batch in batches if not batch.survives)
@@ -173,13 +180,13 @@ class Causes:
             senders = self._versions[str(partition)].senders
             sent_values = [value for value, send in senders.items() if send.process == client and send.outcome == OK]
             index_of = {value: index for index, value in enumerate(sent_values)}
-            by_value = by_stream[client, partition] = {}
+            by_value = by_client_partition[client, partition] = {}
             for batch in lost:
                 first = index_of.get(batch.event.value)
                 values = [_UNREADABLE_VALUE] if first is None else sent_values[first : first + batch.event.count]
                 for value, offset in zip(values, batch.offsets, strict=False):
-                    by_value[value] = _Stored(batch, offset)
-        return by_stream
+                    by_value[value] = _StoredRecord(batch, offset)
+        return by_client_partition
 
     @cached_property
     def _attempts(self) -> Mapping[tuple[str, TopicPartition], list[Attempt]]:
@@ -191,12 +198,12 @@ class Causes:
         return found
 
     @cached_property
-    def _cleaned_us(self) -> Mapping[tuple[str, TopicPartition], int]:
+    def _last_cleaned_append_us(self) -> Mapping[tuple[str, TopicPartition], int]:
         """By client and partition: when the last batch that deletion or compaction may have removed was appended."""
         cleaned = (batch for batch in self._writes.batches if batch.is_cleaned(batch.event.base_offset))
         return {(batch.event.client, batch.log.key): batch.appended_us for batch in cleaned}
 
-    def _removed(self, finding: Finding, offset: int) -> PermittedAnomaly | None:
+    def _missing_at(self, finding: Finding, offset: int) -> PermittedAnomaly | None:
         """Explain why the record at an offset cannot be read: an election dropped it, or it is deleted or hidden."""
         for batch in self._batches(finding, offset):
             if batch.survives:
@@ -209,28 +216,34 @@ class Causes:
 
     def _deleted_or_hidden(self, finding: Finding, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
         """Explain a missing record that every leader had: by a deletion, or by the state of a transaction."""
-        is_visible = self._transactions.is_visible(batch)
-        lacks_marker = self._transactions.decision(batch) and not is_visible
-        if finding.anomaly == "removed" or not lacks_marker:  # or else it is lost even without a deletion
+        is_visible = self._transactions.is_visible(batch)  # to read_committed consumers; None if no marker follows it
+        is_committed = self._transactions.decision(batch)
+        lacks_commit_marker = is_committed and not is_visible
+        # Without its commit marker, a record is lost whether or not it was deleted later.
+        if finding.anomaly == "removed" or not lacks_commit_marker:
             deleted = self._losses.deleted(batch, offset, self._evidence.time_us)
             if found := deleted or self._compacted_without_key(batch, offset):
                 return found
-        is_blocked = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
-        if is_visible and not is_blocked:
+        is_behind_open_transaction = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
+        if is_visible and not is_behind_open_transaction:
             return None
-        may_be_due_to_earlier_loss = is_blocked or self._transactions.missed_commit_marker(batch)
-        return self._transaction_lost(finding, since_us=0 if may_be_due_to_earlier_loss else batch.appended_us)
+        # A transaction that began before this batch may be at fault, so older losses of state count too.
+        may_be_due_to_earlier_loss = is_behind_open_transaction or self._transactions.missed_commit_marker(batch)
+        return self._broken_transaction(finding, since_us=0 if may_be_due_to_earlier_loss else batch.appended_us)
 
     def _compacted_without_key(self, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
         """Explain a record without a key, in a topic that was changed to compaction afterwards."""
-        key, found = batch.log.key, batch.compaction_without_key(offset)
+        partition, found = batch.log.key, batch.compaction_without_key(offset)
         if found is None:
             return None
-        when = self._losses.at(found.time_us, KeylessRecordsCompacted, node=found.node, **key._asdict())
-        return contract.KEYLESS_COMPACTED.because(facts.Compacted(when, key, found.below))
+        when = self._losses.at(found.time_us, KeylessRecordsCompacted, node=found.node, **partition._asdict())
+        return contract.KEYLESS_COMPACTED.because(facts.Compacted(when, partition, found.below))
 
     def _blocked(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain records behind a transaction that its producer has left open, or that hangs."""
+        """Explain records that read_committed consumers cannot reach, because an earlier transaction is open.
+
+        If its coordinator also has it as ongoing, its producer has left it open. Otherwise the transaction hangs.
+        """
         model = self._timeline.model
         partition = model.partitions.get(finding.partition)
         if partition is not None and partition.transactions.unstable:
@@ -241,25 +254,31 @@ class Causes:
                     append = self._producers.append_of(batches[-1])
                     left_open = facts.LeftOpen(append, state.transactional_id, oldest.first_offset)
                     return contract.OPEN_TRANSACTION.because(left_open)
-        return self._transaction_lost(finding)
+        return self._broken_transaction(finding)
 
     def _overwritten(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain why clients saw two different records at one offset."""
+        """Explain why clients saw two different records at one offset.
+
+        Either the first one left the log, or a leader acknowledged one of them without appending it.
+        """
         batches = self._writes.at(finding.partition, finding.offset)
         dropped = first_permission(self._producers.dropped(batch, finding.offset) for batch in batches)
-        return dropped or self._discarded(finding)
+        return dropped or self._taken_for_retry(finding)
 
-    def _discarded(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain a record that a leader took for a retry, because its producer was given an epoch that was in use."""
+    def _taken_for_retry(self, finding: Finding) -> PermittedAnomaly | None:
+        """Explain a record that a leader took for a retry, because its producer was given an epoch that was in use.
+
+        Only a loss of the transaction coordinator's state permits that.
+        """
         for batch in self._writes.discarded:
             if batch.log.key == finding.partition and finding.offset in batch.offsets:
-                state = self._timeline.coordinating(TRANSACTION_TOPIC, [batch.event.transactional_id])
-                found = self._losses.state_lost(state, 0)
+                state_partitions = self._timeline.coordinating(TRANSACTION_TOPIC, [batch.event.transactional_id])
+                loss = self._losses.state_lost(state_partitions, since_us=0)
                 when = self._losses.at(batch.appended_us, ProduceCompleted, duplicate=True, **batch.log.key._asdict())
-                return found and found.because(facts.TakenForRetry(when))
+                return loss and loss.because(facts.TakenForRetry(when))
         return None
 
-    def _transaction_lost(self, finding: Finding, since_us: int = 0) -> PermittedAnomaly | None:
+    def _broken_transaction(self, finding: Finding, since_us: int = 0) -> PermittedAnomaly | None:
         """Explain a transaction that hangs or has the wrong outcome, or a record that is behind such a transaction.
 
         A loss of the coordinator's state counts only if it happened after `since_us`.
@@ -267,6 +286,7 @@ class Causes:
         record_batches = self._batches(finding, finding.offset)
         suspects = [batch for batch in record_batches if batch.event.transactional_id]
         suspects += self._blocking_batches(finding)
+        # In this legacy mode, a leader does not verify that a batch belongs to an ongoing transaction.
         is_unverified = "transaction-verification" in self._setting.legacy
         if is_unverified and (late := next(filter(self._is_outside_transaction, suspects), None)):
             appended = self._producers.appended("a late record", late, late.offsets[0])
@@ -291,7 +311,7 @@ class Causes:
         return [batch for offset in ahead for batch in self._writes.at(finding.partition, offset)]
 
     def _marker_lost(self, batch: LedgerBatch) -> PermittedAnomaly | None:
-        """Explain a transaction whose records have outlived its committed marker."""
+        """Explain a transaction whose records are in the log, although an election dropped its replicated marker."""
         marker, log = self._transactions.marker(batch), batch.log
         if marker is None or not batch.survives or log.survives(marker.leader, marker.event.offset):
             return None
@@ -311,6 +331,8 @@ class Causes:
         }
         if not removed_us:
             return None
+
+        # Find a leader that, as a follower, copied the marker's offset from a `source` that had compacted it away.
         for leader in log.leaders:
             had_batch_us = self._copied_us(leader, log.key, batch.event.base_offset)
             passed_marker_us = self._copied_us(leader, log.key, offset)
@@ -323,12 +345,12 @@ class Causes:
                 return contract.MARKER_EXPIRED.because(removed, self._losses.took_over(log.key, leader, offset))
         return None
 
-    def _copied_us(self, leader: Leadership, key: TopicPartition, offset: int) -> int:
-        """Return when a leader's log last grew past an offset before it took over, or -1."""
+    def _copied_us(self, leader: Leadership, partition: TopicPartition, offset: int) -> int:
+        """Return when a future leader's replica last grew past an offset before it took over, or -1 if it never did."""
         copied_us, log_end = -1, 0
         for traced in select(self._evidence.trace, BatchAppended):
             event = traced.event
-            is_its_replica = traced.node == leader.node and (event.topic, event.partition) == key
+            is_its_replica = traced.node == leader.node and (event.topic, event.partition) == partition
             if is_its_replica and traced.time_us <= leader.began_us:
                 if min(log_end, event.base_offset) <= offset <= event.last_offset:  # a compacted log has gaps
                     copied_us = traced.time_us
@@ -336,7 +358,10 @@ class Causes:
         return copied_us
 
     def _is_outside_transaction(self, batch: LedgerBatch) -> bool:
-        """Whether a batch was created before its producer's last transaction ended, and appended afterwards."""
+        """Whether a batch was created before its producer's last transaction ended, and appended afterwards.
+
+        Such a batch arrived late, and belongs to a transaction that is already over.
+        """
         created_us = batch.created_us - 1000  # its age is rounded down
         return any(
             isinstance(traced.event, TransactionStateChanged)
@@ -349,8 +374,13 @@ class Causes:
     def _aborted_by_operator(self, batch: LedgerBatch) -> PermittedAnomaly | None:
         """Explain an abort marker that no coordinator had decided on, if it was the first after an operator's step."""
         marker = self._transactions.marker(batch)
-        if marker is None or marker.event.is_commit or not marker.is_replayed:
+        if marker is None or marker.event.is_commit:
             return None
+        is_from_coordinator_decision = not marker.is_replayed
+        if is_from_coordinator_decision:
+            return None
+
+        # Follow the trace up to the marker, to see whether an operator's request was outstanding then.
         is_requested = False
         for traced in select(self._evidence.trace, StepFired, TransactionEnded):
             event = traced.event
@@ -368,7 +398,10 @@ class Causes:
         return contract.OPERATOR_ABORT.because(facts.AbortedByOperator(when, batch.log.key, marker.event.offset))
 
     def _ended_early(self, batch: LedgerBatch) -> PermittedAnomaly | None:
-        """Explain a transaction that got an earlier one's outcome after a fault had affected its producer's traffic."""
+        """Explain a transaction that got an earlier one's outcome after a fault had affected its producer's traffic.
+
+        In version 1 of the transaction protocol, a delayed EndTxn request ends the producer's next transaction.
+        """
         marker, client = self._transactions.marker(batch), batch.event.client
         if marker is None or marker.event.producer_epoch != batch.event.producer_epoch:
             return None  # a timeout, a successor and protocol version 2 all raise the epoch

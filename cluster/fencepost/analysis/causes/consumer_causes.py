@@ -48,23 +48,29 @@ class ConsumerCauses(ABC):
         self, finding: Finding, cursor: ReadCursor, changes: Sequence[PositionChange]
     ) -> PermittedAnomaly | None:
         """Explain a skip: by what the log did to the record, or else by the jump or commit that passed it."""
-        event = passing_event(cursor, changes, finding.offset, finding.appended_us)
-        if by_log := self._skipped_by_log(finding, cursor, event):
-            return self._with_position(by_log, cursor, event)
-        if event is None:  # a built-in consumer never skips on its own, so that would be a bug
+        passing = passing_event(cursor, changes, finding.offset, finding.appended_us)
+        if by_log := self._skipped_by_log(finding, cursor, passing):
+            return self._with_position(by_log, cursor, passing)
+        if passing is None:  # a built-in consumer never skips on its own, so that would be a bug
             return None if self._reads.is_built_in(cursor) else contract.UNPROCESSED
-        if isinstance(event, PositionChange) and event.cause != "committed-offset":
-            return self._moved(finding, cursor, event)
-        if isinstance(event, LedgerCommit) and event.is_by_operator:
-            return contract.OPERATOR_RESET.because(self.events.operator_reset(cursor, event.offset, event.time_us))
-        commit_us = event.time_us if isinstance(event, LedgerCommit) else event.cause_us
-        commit = self.events.last_commit(cursor, commit_us, event.offset)
-        return self._committed_ahead(finding, cursor, event, commit)
+        if isinstance(passing, PositionChange) and passing.cause != "committed-offset":
+            return self._moved(finding, cursor, passing)
+
+        # A commit passed the record, either directly or because a consumer resumed at it.
+        if isinstance(passing, LedgerCommit) and passing.is_by_operator:
+            return contract.OPERATOR_RESET.because(self.events.operator_reset(cursor, passing.offset, passing.time_us))
+        commit_us = passing.time_us if isinstance(passing, LedgerCommit) else passing.cause_us
+        commit = self.events.last_commit(cursor, commit_us, passing.offset)
+        return self._committed_ahead(finding, cursor, passing, commit)
 
     def _skipped_by_log(
         self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit | None
     ) -> PermittedAnomaly | None:
-        """Explain a skip by the record's deletion, or by a loss that reused its offset. `event` passed the record."""
+        """Explain a skip by the record's deletion, or by a loss that reused its offset.
+
+        `event` is the jump or commit that passed the record. A jump is a reset if its offset came from a ListOffsets
+        lookup.
+        """
         offset = finding.offset
         batches = [batch for batch in self._writes.at(cursor.key, offset) if batch.appended_us == finding.appended_us]
         was_fetched = any(offset in cursor.delivered.get(batch.leader, ()) for batch in batches)
@@ -79,7 +85,9 @@ class ConsumerCauses(ABC):
             return deleted
 
         # The group kept a position from before a loss, so it passed the new records at the reused offsets.
-        kept_position = not is_reset and not is_by_operator and (not was_fetched or self._is_stale(cursor, event))
+        kept_position = (
+            not is_reset and not is_by_operator and (not was_fetched or self._follows_lost_record(cursor, event))
+        )
         loss = self._changed_by_loss(finding, batches) if kept_position else None
         if loss is None:
             return None
@@ -88,7 +96,10 @@ class ConsumerCauses(ABC):
         return loss if loss.code in REMOVALS else replace(loss, code="truncation")
 
     def _changed_by_loss(self, finding: Finding, batches: Sequence[LedgerBatch]) -> PermittedAnomaly | None:
-        """Return the data loss before which a record's offset had held another record, or an aborted one."""
+        """Return the data loss before which a record's offset had held another record, or an aborted one.
+
+        In the second case, the log lost the abort marker that had hidden the record from the group.
+        """
         if reused := self._losses.rewritten(finding.partition, finding.offset, finding.appended_us):
             return reused
         for batch in batches:
@@ -133,7 +144,7 @@ class ConsumerCauses(ABC):
     # --- position changes --------------------------------------------------------------------------
 
     def _moved(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
-        """Return the cause of a position change."""
+        """Explain a jump of a consumer's position, by the kind of cause that the ledger has given it."""
         resumed = self.events.positioned(cursor, change)
         match change.cause:
             case "committed-offset":
@@ -147,28 +158,31 @@ class ConsumerCauses(ABC):
             case "offset-expired" | "offset-deleted":
                 return self._reset(cursor, change).because(self.events.offset_gone(cursor, change), resumed)
             case "offset-lost":
-                state = self._evidence.ledger.timeline.offsets_partitions(cursor.group)
-                loss = self._losses.state_lost(state, change.cause_us, change.time_us)
+                # The group's partition of __consumer_offsets lost the commit, or its coordinator was behind.
+                offsets_partitions = self._evidence.ledger.timeline.offsets_partitions(cursor.group)
+                loss = self._losses.state_lost(offsets_partitions, change.cause_us, change.time_us)
                 if loss is not None:
                     return self._reset(cursor, change).because(*loss.proof, resumed)
-                return self._stale(cursor, change)
+                return self._by_stale_coordinator(cursor, change)
             case "out-of-range" | "truncation":
-                return self._left_the_log(finding, cursor, change)
+                return self._position_outside_log(finding, cursor, change)
             case _:
                 return self._sought(finding, cursor, change)
 
-    def _stale(self, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
+    def _by_stale_coordinator(self, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
         """Explain a position change by the response of a coordinator that did not have the group's last commit."""
         response = self.events.stale_offset(cursor, change)
         if response is None:
             return None
         found = contract.STALE_OFFSET
-        if response.offset < 0:
+        if response.offset < 0:  # it returned no offset at all, so the consumer reset its position
             found = replace(self._reset(cursor, change, _COORDINATOR_BEHIND), code=found.code)
         committed, resumed = self.events.last_commit(cursor, change.cause_us), self.events.positioned(cursor, change)
         return found.because(committed, response, resumed)
 
-    def _left_the_log(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
+    def _position_outside_log(
+        self, finding: Finding, cursor: ReadCursor, change: PositionChange
+    ) -> PermittedAnomaly | None:
         """Explain a position change after the consumer's position was out of range, or was truncated."""
         resumed = self.events.positioned(cursor, change)
         is_reset = change.cause == "out-of-range"
@@ -197,9 +211,12 @@ class ConsumerCauses(ABC):
         """Whether a reset to one end of the log is known to follow from auto.offset.reset."""
 
     def _reset(self, cursor: ReadCursor, change: PositionChange, reason: str = "") -> PermittedAnomaly:
-        """Return the cause of a reset. It names the policy only if that is known."""
+        """Return the cause of a position that was reset to one end of the log.
+
+        The reason names auto.offset.reset only if that is known to have applied, because a seek can look the same.
+        """
         reason = reason or _RESET_REASONS.get(change.cause, "the log no longer had the consumer's last record")
-        if policy := ENDS.get(change.lookup or 0):
+        if policy := ENDS.get(change.lookup or 0):  # it looked up the earliest or the latest offset
             if self._has_policy(cursor, policy):
                 reason += f", so auto.offset.reset={policy} applied"
             else:
@@ -216,8 +233,11 @@ class ConsumerCauses(ABC):
 
     # --- commits -----------------------------------------------------------------------------------
 
-    def _is_stale(self, cursor: ReadCursor, event: PositionChange | LedgerCommit | None) -> bool:
-        """Whether a committed offset follows a record that a member had fetched before the log lost it."""
+    def _follows_lost_record(self, cursor: ReadCursor, event: PositionChange | LedgerCommit | None) -> bool:
+        """Whether a commit or a new position directly follows a record that a member fetched and the log then lost.
+
+        Such an offset refers to the log as it was before the loss.
+        """
         if event is None:
             return False
         last_covered = event.offset - 1
@@ -234,7 +254,7 @@ class ConsumerCauses(ABC):
     # --- records that a consumer could not get -----------------------------------------------------
 
     def _invalidated(self, finding: Finding, position: int) -> PermittedAnomaly | None:
-        """Explain why a consumer could not continue at a position."""
+        """Explain why a consumer could not continue at a position: a record at or near it was deleted or lost."""
         nearby = position, position + 1, position - 1, position - 2  # a marker may be next to the position
         return first_permission(self._unavailable(finding, offset) for offset in nearby)
 

@@ -93,7 +93,10 @@ MISSING = ("lost-write", "unseen", "vanished", "removed", "poll-skip", "int-poll
 
 
 def _copies_lost(case: Circumstances) -> int:
-    """Count the replicas that may have restarted without some records that they had acknowledged."""
+    """Count the replicas that may have restarted without some records that they had acknowledged.
+
+    A power loss takes only unsynced data, of which there is none with flush.messages=1.
+    """
     unsynced = 0 if case.topic.flush_messages == 1 else case.disk_faults.power_losses
     return unsynced + case.disk_faults.damaged_disks
 

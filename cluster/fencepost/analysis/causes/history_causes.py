@@ -30,8 +30,9 @@ def explain_in_history(
     The settings that cannot have applied to this record are first replaced by strict ones, so that they permit nothing.
     """
     client, topic = setting.client(finding.process), setting.topic_of(finding.key)
+    has_retention = topic.is_deleted
     may_have_expired = (
-        finding.anomaly in contract.MISSING and topic.is_deleted and _may_have_expired(finding, report, topic)
+        finding.anomaly in contract.MISSING and has_retention and _may_have_expired(finding, report, topic)
     )
     if not may_have_expired:  # retention cannot have removed it
         topic = replace(topic, retention_ms=None, retention_bytes=None)
@@ -42,7 +43,10 @@ def explain_in_history(
 
 
 def _last_missing(finding: Finding, report: HistoryReport) -> int:
-    """Return the highest offset that a finding says is missing."""
+    """Return the highest offset that a finding says is missing.
+
+    A poll that skipped has the offsets before and after its gap, so the missing records lie between them.
+    """
     if finding.anomaly in ("poll-skip", "int-poll-skip"):
         return report.versions[finding.key].expected_between(finding.previous, finding.offset)[-1]
     return finding.offset
@@ -51,11 +55,11 @@ def _last_missing(finding: Finding, report: HistoryReport) -> int:
 def _may_have_expired(finding: Finding, report: HistoryReport, topic: TopicSetting) -> bool:
     """Whether retention can have removed the missing records, by their age and by what the read-back found."""
     versions, offset = report.versions[finding.key], _last_missing(finding, report)
-    if versions.final_at and next(iter(versions.final_at)) <= offset:
+    if versions.final_read_at and next(iter(versions.final_read_at)) <= offset:
         return False  # this record or an older one was still there at the end
-    sender = versions.senders.get(versions.at.get(offset, finding.value))
+    sender = versions.senders.get(versions.value_at.get(offset, finding.value))
     if topic.retention_ms is None or topic.retention_bytes is not None or sender is None:
-        return True
+        return True  # retention by size does not depend on its age, and without a sender its age is not known
     missed_us = finding.time_us if finding.anomaly.endswith("skip") else report.end_us
     return missed_us - sender.invoked_us >= topic.retention_ms * 1000
 
@@ -66,11 +70,12 @@ class PolledCauses:
     def __init__(self, evidence: Evidence, report: HistoryReport) -> None:
         self._evidence = evidence
         self._report = report
+        # Times in explanations are counted from the start of the faults phase.
         start_us = next(
             (traced.time_us for traced in select(evidence.trace, PhaseBegan) if traced.event == PhaseBegan("faults")), 0
         )
         self._losses = LossCauses(evidence.ledger.timeline, evidence.setting, start_us)
-        self._operations = list(select(evidence.trace, RecordsDeleted, OffsetsReset))
+        self._operator_steps = list(select(evidence.trace, RecordsDeleted, OffsetsReset))
 
     def explain(self, finding: Finding) -> PermittedAnomaly | None:
         """Return why a finding is permitted, or None."""
@@ -99,7 +104,11 @@ class PolledCauses:
         )
 
     def _by_restart(self, finding: Finding) -> PermittedAnomaly | None:
-        """Permit a duplicate if a broker started and became the leader while the record was unanswered."""
+        """Permit a duplicate if a broker that later led the partition started while the send awaited its response.
+
+        A broker that reloads its log remembers only each producer's last batch, so a retry may be stored again. Nothing
+        shows that this happened, so the cause is unproven.
+        """
         sender = self._report.versions[finding.key].senders.get(finding.value)
         if finding.anomaly != "duplicate" or sender is None:
             return None
@@ -118,7 +127,7 @@ class PolledCauses:
         """Explain missing records by a step that deleted them, or that reset the group's offset past them."""
         if finding.anomaly not in contract.MISSING:
             return None
-        for traced in self._operations:
+        for traced in self._operator_steps:
             event = traced.event
             assert isinstance(event, RecordsDeleted | OffsetsReset)
             when = self._losses.at(traced.time_us, type(event), topic=event.topic, partition=event.partition)
@@ -126,10 +135,11 @@ class PolledCauses:
                 continue
             if isinstance(event, RecordsDeleted) and _last_missing(finding, self._report) < event.before:
                 return contract.DELETE_RECORDS.because(LogDeleted(when, "a step", finding.partition, event.before))
+            resumed_at = finding.again_at  # the next record that the group received
             if (
                 isinstance(event, OffsetsReset)
                 and event.group == finding.consumer_group
-                and finding.offset < event.offset <= finding.again_at
+                and finding.offset < event.offset <= resumed_at
             ):
                 return contract.OPERATOR_RESET.because(ResetByOperator(when, finding.partition, event.offset))
         return None

@@ -82,20 +82,21 @@ class LossCauses:
     def dropped(self, log: PartitionLog, appender: Leadership, offset: int, acks: int = -1) -> PermittedAnomaly | None:
         """Explain why an election dropped the record that `appender` appended at an offset.
 
-        acks=0 or acks=1 explains that only for a record that was never committed. Otherwise it takes an unsafe event.
+        acks=0 or acks=1 explains that only for a record that was never committed. Otherwise, and with acks=all (-1), it
+        takes a disk fault, an unclean election or legacy behavior.
         """
-        for dropper in log.droppers(appender, offset):
+        for successor in log.droppers(appender, offset):  # each leader that lacked what its predecessor had
             if acks != -1 and not log.was_committed(appender, offset):
                 cause: PermittedAnomaly | None = ACKS_1 if acks == 1 else ACKS_0
             else:
-                predecessor = log.leaders[log.leaders.index(dropper) - 1]
-                elections = range(predecessor.epoch + 1, dropper.epoch + 1)
+                predecessor = log.leaders[log.leaders.index(successor) - 1]
+                elections = range(predecessor.epoch + 1, successor.epoch + 1)
                 appended_us = appender.appended_us(offset)
-                cause = self._unsafe(
-                    log, appender.node, appended_us, dropper.began_us, elections, successor=dropper.node
+                cause = self._committed_loss_cause(
+                    log, appender.node, appended_us, successor.began_us, elections, successor=successor.node
                 )
             if cause is not None:
-                return cause.because(self.took_over(log.key, dropper, offset))
+                return cause.because(self.took_over(log.key, successor, offset))
         return None
 
     def rewritten(self, partition: TopicPartition, offset: int, until_us: int) -> PermittedAnomaly | None:
@@ -103,7 +104,7 @@ class LossCauses:
         for log in self._timeline.logs.get(partition, ()):
             for appender in log.appenders(offset):
                 if log.removal is not None and log.removal.time_us <= until_us:
-                    return self._describe(log, log.removal)
+                    return self._deletion_cause(log, log.removal)
                 # The first leader without it may learn of its election only after its successor has taken over.
                 is_gone = any(
                     leader.began_us <= until_us and not has_record
@@ -123,24 +124,28 @@ class LossCauses:
     def _committed_losses(self, log: PartitionLog, since_us: int, until_us: float) -> Iterator[PermittedAnomaly | None]:
         """Yield the cause of each loss of committed records that may have happened in a period."""
         for appender, offset in log.dropped_commits():
-            droppers = log.droppers(appender, offset)
-            latest_us = max(appender.appended_us(offset), droppers[-1].began_us)
-            if latest_us >= since_us and droppers[0].began_us <= until_us:
+            leaders_without_record = log.droppers(appender, offset)
+            latest_us = max(appender.appended_us(offset), leaders_without_record[-1].began_us)
+            if latest_us >= since_us and leaders_without_record[0].began_us <= until_us:
                 yield self.dropped(log, appender, offset)
 
     def deleted(self, batch: LedgerBatch, offset: int, until_us: int) -> PermittedAnomaly | None:
         """Explain why a record was deleted by a time. Retention explains it only if it was due."""
         for deletion in batch.log.deletions:
             is_covered = deletion.below > offset and batch.appended_us <= deletion.time_us <= until_us
-            if is_covered and (deletion.reason == "delete-records" or self._is_due(batch, deletion)):
-                return self._describe(batch.log, deletion)
+            if is_covered and (deletion.reason == "delete-records" or self._was_retention_due(batch, deletion)):
+                return self._deletion_cause(batch.log, deletion)
         removal = batch.log.removal
-        return self._describe(batch.log, removal) if removal is not None and removal.time_us <= until_us else None
+        return self._deletion_cause(batch.log, removal) if removal is not None and removal.time_us <= until_us else None
 
     def violation(
         self, anomaly: str, partition: TopicPartition | None, offset: int, time_us: int
     ) -> PermittedAnomaly | None:
-        """Explain the violation of a broker invariant, which may be noticed before a new leader takes over."""
+        """Explain the violation of a broker invariant, or return None if nothing permits it.
+
+        The loss of a committed record may be noticed before the leader that lacks it takes over, so elections that are
+        still pending count too.
+        """
         logs = [] if partition is None else self._timeline.logs.get(partition, [])
         log = next((log for log in logs if log.removal is None or log.removal.time_us >= time_us), None)
         if anomaly != COMMITTED_LOST or log is None:  # only damaged controllers and legacy behavior can permit it
@@ -156,19 +161,20 @@ class LossCauses:
         pending_epochs = range(last_led_epoch + 1, last_elected_epoch + 1)
         appends = [(leader.node, leader.appended_us(offset)) for leader in log.appenders(offset)] or [("", time_us)]
         return first_permission(
-            self._unsafe(log, node, appended_us, time_us, pending_epochs) for node, appended_us in appends
+            self._committed_loss_cause(log, node, appended_us, time_us, pending_epochs) for node, appended_us in appends
         )
 
-    def _unsafe(
+    def _committed_loss_cause(
         self, log: PartitionLog, node: str, since_us: int, time_us: int, epochs: range, *, successor: str = ""
     ) -> PermittedAnomaly | None:
-        """Explain why a record that `node` wrote at `since_us` could be lost by `time_us`, in elections of `epochs`.
+        """Explain why a committed record could be lost: by disk faults, an unclean election or legacy behavior.
 
-        `successor` is the leader that lacked the record. Unless its own disk was hit, a disk fault explains that only
+        `node` appended it at `since_us`, and it was gone by `time_us`, after the elections of `epochs`. `successor` is
+        the leader that lacked it. Unless that leader's own disk was hit, a disk fault explains the loss only
         indirectly, so every other cause comes first.
         """
         faults = self._timeline.unrepaired(log, time_us)
-        topic = self._weakest(log, node, min(since_us, time_us), max(since_us, time_us))
+        topic = self._least_durable_setting(log, node, min(since_us, time_us), max(since_us, time_us))
         if topic.flush_messages == 1:  # every record is synced, so a power loss takes none
             faults = [fault for fault in faults if fault.is_damage]
         setting = replace(self._setting, eligible_leader_replicas=self._timeline.has_elr(since_us, time_us))
@@ -178,7 +184,7 @@ class LossCauses:
 
         # Disk faults are a cause only if the configuration permits something else with them than without them.
         counts = self._timeline.count(faults, time_us)
-        by_legacy = permitted(DiskFault())
+        by_legacy = permitted(DiskFault())  # without any fault, only legacy behavior permits a loss
         with_replica_faults = permitted(structs.replace(counts, damaged_voters=0))
         by_disks = None
         if with_replica_faults != by_legacy:
@@ -194,7 +200,11 @@ class LossCauses:
         return by_election or by_legacy or by_disks
 
     def _unclean_election(self, log: PartitionLog, epochs: range, faults: list[DiskEvent]) -> PermittedAnomaly | None:
-        """Return why a replica outside the ISR could be elected in one of some epochs, or None if none was."""
+        """Return why a replica outside the ISR could be elected in one of some epochs, or None if none was.
+
+        The topic's config allowed it, an operator requested it, or the last known leader returned after a disk fault
+        when no eligible leader replica (ELR) was left.
+        """
         for before, after in log.unclean_elections():
             if after.state.leader_epoch not in epochs:
                 continue
@@ -214,16 +224,16 @@ class LossCauses:
                 return LAST_LEADER.because(*self._disk_facts(leader_faults), election)
         return None
 
-    def _was_election_requested(self, key: TopicPartition, elected_us: int) -> bool:
+    def _was_election_requested(self, partition: TopicPartition, elected_us: int) -> bool:
         """Whether an operator had just asked for an unclean election, in this partition or in all."""
         all_partitions = "", -1
         return any(
             0 <= elected_us - requested_us <= _ELECTION_REQUEST_US
-            and (request.topic, request.partition) in (key, all_partitions)
+            and (request.topic, request.partition) in (partition, all_partitions)
             for requested_us, request in self._timeline.unclean_requests
         )
 
-    def _weakest(self, log: PartitionLog, node: str, since_us: int, until_us: int) -> TopicSetting:
+    def _least_durable_setting(self, log: PartitionLog, node: str, since_us: int, until_us: int) -> TopicSetting:
         """Return the least durable replication settings that a partition had in a period."""
         configs = self._timeline.configs.during(log.key.topic, node, since_us, until_us)
         sizes = [len(version.state.replicas) for version in log.versions_during(since_us, until_us)]
@@ -233,8 +243,11 @@ class LossCauses:
             flush_messages=1 if all(config.flush_messages == 1 for config in configs) else None,
         )
 
-    def _is_due(self, batch: LedgerBatch, deletion: Deletion) -> bool:
-        """Whether the topic's retention allowed a batch's deletion. With a skewed clock, any age is possible."""
+    def _was_retention_due(self, batch: LedgerBatch, deletion: Deletion) -> bool:
+        """Whether the topic's retention allowed a batch's deletion. With a skewed clock, any age is possible.
+
+        The size of the log is not checked, so retention.bytes allows any deletion.
+        """
         age_ms = batch.event.age_ms + (deletion.time_us - batch.appended_us) // 1000 + _CLOCK_TOLERANCE_MS
         clocks = self._timeline.clock_faults
         is_skewed = any(
@@ -244,11 +257,12 @@ class LossCauses:
             batch.event.topic, deletion.node, deletion.time_us, deletion.time_us
         ):
             is_old = topic.retention_ms is not None and (is_skewed or age_ms >= topic.retention_ms)
-            if topic.is_deleted and (is_old or topic.retention_bytes is not None):
+            has_retention = topic.is_deleted
+            if has_retention and (is_old or topic.retention_bytes is not None):
                 return True
         return False
 
-    def _describe(self, log: PartitionLog, deletion: Deletion) -> PermittedAnomaly:
+    def _deletion_cause(self, log: PartitionLog, deletion: Deletion) -> PermittedAnomaly:
         """Return the cause that a deletion stands for: its topic's deletion, a DeleteRecords request, or retention."""
         if deletion is log.removal:
             when = self.at(deletion.time_us, TopicDeleted, node=deletion.node, topic=log.key.topic)

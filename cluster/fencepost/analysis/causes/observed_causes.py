@@ -33,14 +33,14 @@ class ObservedCauses(ConsumerCauses):
     def skipped(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that a group did not process. The next one that it did is at `again_at`, if there is one."""
         cursor = self._cursor(finding)
-        if cursor.ambiguity.is_shared:
+        if cursor.ambiguity.is_shared:  # its fetches cannot be told from those of another reader
             return contract.SHARED_CLIENT_ID
         return self._skipped(finding, cursor, self._reads.changes(cursor))
 
     def repeated(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that a group processed again."""
         cursor = self._cursor(finding)
-        if cursor.ambiguity.is_shared:
+        if cursor.ambiguity.is_shared:  # its fetches cannot be told from those of another reader
             return contract.SHARED_CLIENT_ID
         change = repeating_change(cursor, finding.offset, finding.time_us)
         if change is None:
@@ -54,7 +54,11 @@ class ObservedCauses(ConsumerCauses):
         return former_owner or self._returned(finding, cursor, change)
 
     def _processed_twice_by_successor(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
-        """Describe a repeat that only resembles a redelivery: the first consumer had closed without processing it."""
+        """Describe a repeat that only resembles a redelivery: the first consumer had closed without processing it.
+
+        If both reports came after the last fetch, and the earlier consumers had closed by then, the last consumer may
+        have made both. So the cause is unknown.
+        """
         first_report = self.events.earlier_report(cursor, finding.offset, finding.time_us)
         if first_report is None:
             return None
@@ -103,12 +107,14 @@ class ObservedCauses(ConsumerCauses):
         """Explain a built-in consumer that continued at `offset` after `previous`, and left records out."""
         cursor = self._cursor(finding)
         skipped = self._versions[finding.key].expected_between(finding.previous, finding.offset)
-        causes = [self._withheld(finding, cursor, offset) for offset in skipped]
+        causes = [self._withheld_by_log(finding, cursor, offset) for offset in skipped]
         if causes and all(causes):
             return causes[0]  # the log withheld every one of them
         last_skipped = max(skipped, default=finding.previous)
         changes = (change for change in self._own_changes(finding, cursor) if change.offset > last_skipped)
-        return first_permission(self._moved(finding, cursor, change) for change in changes) or self._by_legacy(finding)
+        return first_permission(self._moved(finding, cursor, change) for change in changes) or self._by_legacy_fencing(
+            finding
+        )
 
     def rewound(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a built-in consumer that went back to `offset` after `previous`."""
@@ -124,15 +130,19 @@ class ObservedCauses(ConsumerCauses):
             explains_only_start = rewind.cause == "no-offset" and rewind.cause_us < first_fetch_us
             if by_rewind and not explains_only_start:
                 return by_rewind
-        return self._invalidated(finding, finding.previous + 1) or by_rewind or self._by_legacy(finding)
+        return self._invalidated(finding, finding.previous + 1) or by_rewind or self._by_legacy_fencing(finding)
 
     def _cursor(self, finding: Finding) -> ReadCursor:
+        """Return the progress in a finding's partition: of its group or, if it names none, of its client."""
         if finding.consumer_group:
             return self._reads.cursor(finding.consumer_group, *finding.partition)
         return self._reads.cursor_of_client(finding.process, finding.partition)
 
     def _own_changes(self, finding: Finding, cursor: ReadCursor) -> list[PositionChange]:
-        """Return the position changes that can have led a finding's consumer to its record, latest first."""
+        """Return the position changes that can have led a finding's consumer to its record, latest first.
+
+        A `refetch` is left out, because it only repeats the consumer's previous Fetch request.
+        """
         return [
             change
             for change in reversed(self._reads.changes(cursor))
@@ -162,13 +172,19 @@ class ObservedCauses(ConsumerCauses):
         """Explain a record that the group's own commit has passed."""
         if self._reads.is_built_in(cursor):
             return self._committed_before_processing(finding, cursor, commit)
+
+        # Empty fetches are not traced, so a seek that appears just after the commit may have preceded it.
         seek = seek_after_commit(self._reads.changes(cursor), event)
         if seek is not None and seek.previous <= finding.offset < seek.offset:
             return self._sought(finding, cursor, seek)
+
+        # The consumer may have looked up the end of the log, and committed that.
         end_lookup = None if commit is None else self.events.end_lookup(cursor, commit)
         was_fetched = cursor.latest_delivery(finding.offset) is not None
         if end_lookup is not None and not was_fetched:
             return contract.END_COMMITTED.because(end_lookup, commit)
+
+        # A seek over prefetched records looks the same as an application that drops them, so that cause is unknown.
         may_be_seek = may_have_sought_over(cursor, finding.offset, finding.again_at, event.offset, seek)
         return (contract.PASSED_OVER if may_be_seek else contract.UNPROCESSED_COMMIT).because(commit)
 
@@ -187,16 +203,16 @@ class ObservedCauses(ConsumerCauses):
             return None
         return self._with_position(contract.EARLY_COMMIT.because(commit), cursor, resumption)
 
-    def _withheld(self, finding: Finding, cursor: ReadCursor, offset: int) -> PermittedAnomaly | None:
-        """Explain why a consumer skipped an offset.
+    def _withheld_by_log(self, finding: Finding, cursor: ReadCursor, offset: int) -> PermittedAnomaly | None:
+        """Explain why the log did not give a consumer the record at an offset: it was deleted, lost or hidden.
 
         The loss of an earlier record at that offset is no explanation if the consumer fetched the new one.
         """
         batches = self._writes.at(finding.partition, offset)
         appended_by_then = [batch for batch in batches if batch.appended_us <= finding.time_us]
-        if len(appended_by_then) < len(batches) and all(
-            self._transactions.decision(batch) is False for batch in appended_by_then
-        ):
+        was_reused_later = len(appended_by_then) < len(batches)
+        are_aborted = (self._transactions.decision(batch) is False for batch in appended_by_then)
+        if was_reused_later and all(are_aborted):
             # The consumer passed a marker or an aborted record, whose offset was reused later.
             return self._losses.rewritten(finding.partition, offset, batches[-1].appended_us)
         if len(batches) > 1:  # the offset was reused
@@ -206,18 +222,19 @@ class ObservedCauses(ConsumerCauses):
             if batch.appended_us <= finding.time_us and was_fetched:
                 deleted = self._losses.deleted(batch, offset, finding.time_us)
                 return deleted or self._losses.dropped(batch.log, batch.leader, offset, batch.event.acks)
-        return self._unavailable(finding, offset) or self._commit_lost(finding, offset)
+        return self._unavailable(finding, offset) or self._commit_marker_lost(finding, offset)
 
-    def _commit_lost(self, finding: Finding, offset: int) -> PermittedAnomaly | None:
+    def _commit_marker_lost(self, finding: Finding, offset: int) -> PermittedAnomaly | None:
         """Explain a record that outlived its commit marker, and was aborted with its producer's next transaction."""
         if self._setting.client(finding.process).isolation == "read_committed":
             for batch in self._writes.at(finding.partition, offset):
                 marker = self._transactions.marker(batch)
+                # The first marker that was written is a commit, but the one that now follows the batch is not.
                 if marker is not None and marker.event.is_commit and self._transactions.is_visible(batch) is False:
                     return self._losses.dropped(batch.log, marker.leader, marker.event.offset)
         return None
 
-    def _by_legacy(self, finding: Finding) -> PermittedAnomaly | None:
+    def _by_legacy_fencing(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a finding by legacy consumer fencing, with which a consumer does not detect log truncation."""
         logs = self._evidence.ledger.timeline.logs.get(finding.partition, ())
         case = Circumstances(self._setting.client(finding.process), TopicSetting(), self._setting, DiskFault())

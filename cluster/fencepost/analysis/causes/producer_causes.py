@@ -25,7 +25,7 @@ from fencepost.base.trace.events import LogTruncated, NodeStarted
 from fencepost.base.trace.histories import SendEnded
 from fencepost.base.trace.selection import select
 
-_STATE_ERRORS = ("OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID", "INVALID_PRODUCER_EPOCH")
+_PRODUCER_STATE_ERRORS = ("OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID", "INVALID_PRODUCER_EPOCH")
 """Errors about a producer's state. They explain nothing by themselves, because a broker's bug causes them too."""
 
 
@@ -45,11 +45,11 @@ class ProducerCauses:
         return self._losses.at(batch.appended_us, ProduceAppended, node=batch.leader.node, **fields)
 
     def appended(self, role: str, batch: LedgerBatch, offset: int) -> facts.Appended:
-        """Return the fact that a leader appended a record."""
+        """Return the fact that a leader appended a record. `role` names the record in its text, such as `the copy`."""
         return facts.Appended(self.append_of(batch), role, batch.event.client, offset)
 
     def attempted(self, role: str, attempt: Attempt) -> facts.Fact:
-        """Return what a broker did with a batch."""
+        """Return the fact that a broker appended or rejected a batch. `role` names the batch in the fact's text."""
         if not isinstance(attempt, Rejection):
             return self.appended(role, attempt, attempt.event.base_offset)
         event, node = attempt.event, attempt.connection.node
@@ -58,7 +58,10 @@ class ProducerCauses:
         return facts.Rejected(when, role, event.client, event.error)
 
     def dropped(self, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
-        """Explain why a batch's record left the log, so that its offset was reused."""
+        """Explain why a batch's record left the log, so that its offset was reused.
+
+        Either its topic was deleted, or a new leader started without it.
+        """
         if batch.survives and batch.log.removal is not None:
             return self._losses.rewritten(batch.log.key, offset, self._evidence.time_us)
         return self._losses.dropped(batch.log, batch.leader, offset, batch.event.acks)
@@ -68,39 +71,43 @@ class ProducerCauses:
         last = batch.attempts[-1] if batch.attempts else None
         if batch.event.transactional_id or not isinstance(last, Rejection) or not is_final_error(last):
             return None
-        if last.event.error in _STATE_ERRORS:
+        if last.event.error in _PRODUCER_STATE_ERRORS:  # a broker's bug causes these too
             return None
         return contract.FAILED_RETRY.because(self.attempted("its batch", batch), self.attempted("the retry", last))
 
     # --- duplicates --------------------------------------------------------------------------------
 
     def duplicated_by_user(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain a stored copy of a record of a user's client."""
+        """Explain a stored copy of a record of a user's client.
+
+        The finding says whether the client library retried it (`retry`), or the application sent it again (`resend`).
+        If neither is known, the cause is unknown.
+        """
         repetition = finding.repetition
         is_in_same_log = finding.again_at >= 0  # or else the finding has neither the copy's partition nor its offset
-        copy = self._by_arrival.get((finding.process, finding.time_us, finding.key if is_in_same_log else ""))
+        copy = self._batches_by_arrival.get((finding.process, finding.time_us, finding.key if is_in_same_log else ""))
         if repetition is None or copy is None or not isinstance(original := repetition.earlier, LedgerBatch):
             return contract.SENT_AGAIN
         if original.log is copy.log and _has_same_sequence(original, copy):
             return self._not_deduplicated(finding, original, copy)
 
         if is_in_same_log:
-            copy_fact: facts.Fact = self.appended("the copy", copy, finding.again_at)
+            copy_appended: facts.Fact = self.appended("the copy", copy, finding.again_at)
         else:
-            copy_fact = self.attempted("the copy's batch", copy)
-        both_appends = self.appended("it", original, finding.offset), copy_fact
+            copy_appended = self.attempted("the copy's batch", copy)
+        both_appends = self.appended("it", original, finding.offset), copy_appended
         if repetition.kind == "resend":
             return contract.SENT_TWICE.because(*both_appends)
         if by_reload := self._producer_reloaded(original, copy):
             return by_reload
-        if repetition.kind == "retry" and original.event.producer_id < 0:  # without idempotence
+        if repetition.kind == "retry" and not _is_idempotent(original):
             return contract.RETRIES.because(facts.Resent(self.append_of(copy), copy.event.client))
         if repetition.kind == "retry" and _is_in_new_epoch(original, copy):
             return contract.RETRY_IN_NEW_EPOCH.because(*both_appends)
         return contract.SENT_AGAIN.because(*both_appends)
 
     @cached_property
-    def _by_arrival(self) -> Mapping[tuple[str, int, str], LedgerBatch]:
+    def _batches_by_arrival(self) -> Mapping[tuple[str, int, str], LedgerBatch]:
         """The batches of users' clients by client, time and partition. An empty partition stands for any."""
         batches = self._evidence.observed
         return {
@@ -119,15 +126,17 @@ class ProducerCauses:
         sender = self._versions[finding.key].senders.get(finding.value)
         ended_us = None if sender is None else sender.ended_us
         is_retry = self._repetitions.is_retry_by_workload(original, finding.offset, copy, finding.again_at, ended_us)
-        if original.event.producer_id < 0 and is_retry:
+        if not _is_idempotent(original) and is_retry:
             return contract.RETRIES.because(facts.Resent(self.append_of(copy), copy.event.client))
 
         # With idempotence, a retry is stored again only if its producer began a new epoch. Find out why it did.
         if may_be_retry(original, copy) and (overtaken := self._first_batch_overtaken(original, copy)):
             return overtaken.because(facts.Resent(self.append_of(copy), copy.event.client))
-        return self._producer_reloaded(original, copy) or (self._after_failure(original, copy) if is_retry else None)
+        return self._producer_reloaded(original, copy) or (
+            self._new_epoch_after_failure(original, copy) if is_retry else None
+        )
 
-    def _after_failure(self, original: LedgerBatch, copy: LedgerBatch) -> PermittedAnomaly | None:
+    def _new_epoch_after_failure(self, original: LedgerBatch, copy: LedgerBatch) -> PermittedAnomaly | None:
         """Explain a retry in a new epoch, which a producer begins when another of its batches has failed for good.
 
         An error about its sequence or its ID is no explanation, because a broker's bug causes those too.
@@ -137,7 +146,8 @@ class ProducerCauses:
         for rejection in self._writes.rejections:
             is_own = _sequence_owner(rejection.event) == _sequence_owner(original.event)
             is_between = original.appended_us <= rejection.arrived_us <= copy.appended_us
-            if is_own and is_between and is_final_error(rejection) and rejection.event.error not in _STATE_ERRORS:
+            is_other_final_error = is_final_error(rejection) and rejection.event.error not in _PRODUCER_STATE_ERRORS
+            if is_own and is_between and is_other_final_error:
                 resent = facts.Resent(self.append_of(copy), copy.event.client)
                 return contract.RETRY_IN_NEW_EPOCH.because(self.attempted("another batch", rejection), resent)
         return None
@@ -145,7 +155,8 @@ class ProducerCauses:
     def _not_deduplicated(self, finding: Finding, original: LedgerBatch, copy: LedgerBatch) -> PermittedAnomaly | None:
         """Explain an idempotent retry that was stored: the producer's state was deleted, or had expired.
 
-        Expiry uses record timestamps, and skips open transactions.
+        The state goes with the producer's last batch when that is deleted. Kafka expires it by the timestamps of
+        records, and never during an open transaction.
         """
         when, client = self.append_of(copy), copy.event.client
         if deleted := self._losses.deleted(original, finding.offset, copy.appended_us):
@@ -178,30 +189,44 @@ class ProducerCauses:
                 return contract.PRODUCER_STATE_RELOADED.because(reloaded, facts.RetryRejected(when), resent)
         return None
 
-    def _first_batch_overtaken(self, stored: LedgerBatch, renewed: LedgerBatch) -> PermittedAnomaly | None:
+    def _first_batch_overtaken(self, in_old_epoch: LedgerBatch, in_new_epoch: LedgerBatch) -> PermittedAnomaly | None:
         """Explain a producer's new epoch: its first stored batch was a later one, so an earlier one was rejected.
 
         Kafka checks no sequence number for a producer that it does not know (`ProducerAppendInfo.checkSequence`).
         """
-        if stored.log is not renewed.log or not stored.survives or not _is_in_new_epoch(stored, renewed):
+        if (
+            in_old_epoch.log is not in_new_epoch.log
+            or not in_old_epoch.survives
+            or not _is_in_new_epoch(in_old_epoch, in_new_epoch)
+        ):
             return None
-        own = (batch for batch in self._writes.batches if batch.event.producer_id == stored.event.producer_id)
-        first = next((batch for batch in own if batch.log is stored.log and batch.survives), stored)
+        of_producer = (
+            batch for batch in self._writes.batches if batch.event.producer_id == in_old_epoch.event.producer_id
+        )
+        first_stored = next(
+            (batch for batch in of_producer if batch.log is in_old_epoch.log and batch.survives), in_old_epoch
+        )
         for rejection in self._writes.rejections:
             retry = rejection.event
             is_out_of_order = retry.error == "OUT_OF_ORDER_SEQUENCE_NUMBER"
-            is_same_epoch = _sequence_owner(retry) == _sequence_owner(first.event) == _sequence_owner(stored.event)
-            was_overtaken = is_same_epoch and retry.base_sequence < first.event.base_sequence
-            is_between = first.appended_us <= rejection.arrived_us <= renewed.appended_us
+            is_same_epoch = (
+                _sequence_owner(retry) == _sequence_owner(first_stored.event) == _sequence_owner(in_old_epoch.event)
+            )
+            was_overtaken = is_same_epoch and retry.base_sequence < first_stored.event.base_sequence
+            is_between = first_stored.appended_us <= rejection.arrived_us <= in_new_epoch.appended_us
             if is_out_of_order and was_overtaken and is_between:
                 return contract.FIRST_BATCH_OVERTAKEN.because(
-                    self.appended("a later batch", first, first.event.base_offset),
+                    self.appended("a later batch", first_stored, first_stored.event.base_offset),
                     self.attempted("an earlier batch", rejection),
                 )
         return None
 
     def _reload_before(self, retry: ProduceCompleted, node: str, until_us: int) -> facts.Reloaded | None:
-        """Return a node's first reload of a log in which the retried batch was no longer its producer's last."""
+        """Return a node's first reload of a log in which the retried batch was no longer its producer's last.
+
+        A broker reloads a log when it starts, and when it truncates it. It then remembers only each producer's last
+        batch, and does not recognize the retry of an earlier one.
+        """
         has_successor = False
         for traced in select(self._evidence.trace, ProduceAppended, NodeStarted, LogTruncated):
             event = traced.event
@@ -223,12 +248,12 @@ class ProducerCauses:
     def reordered(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a record whose predecessor in the order of sending is at the later offset `previous`."""
         late_batches = self._writes.at(finding.partition, finding.previous)
-        if finding.batch is None:
+        if finding.batch is None:  # only a finding about a user's client comes with its batch
             return self._reordered_by_workload(finding, late_batches)
         stored = [batch for batch in late_batches if batch.survives and batch.log.removal is None] or late_batches
-        if finding.send is not None:
-            return self._late_send(finding.send, finding.batch, stored[-1], finding.previous)
-        return self._sent_late(finding, finding.repetition, stored[-1]) if finding.repetition and stored else None
+        if finding.send is not None:  # its producer's calls were recorded
+            return self._late_by_history(finding.send, finding.batch, stored[-1], finding.previous)
+        return self._late_by_trace(finding, finding.repetition, stored[-1]) if finding.repetition and stored else None
 
     def _reordered_by_workload(self, finding: Finding, late_batches: list[LedgerBatch]) -> PermittedAnomaly | None:
         """Explain a workload's records that are out of order: by a loss that reused their offsets, or by a retry."""
@@ -247,7 +272,9 @@ class ProducerCauses:
             or first_permission(self.dropped(batch, offset) for batch, offset in at_either_offset)
         )
 
-    def _late_send(self, send: Send, overtaker: LedgerBatch, late: LedgerBatch, offset: int) -> PermittedAnomaly | None:
+    def _late_by_history(
+        self, send: Send, overtaker: LedgerBatch, late: LedgerBatch, offset: int
+    ) -> PermittedAnomaly | None:
         """Explain a late record by its producer's history. `send` is the call that gives it its place in the order."""
         appended, failure = self.appended("it", late, offset), None
         if send.has_failed:
@@ -264,19 +291,20 @@ class ProducerCauses:
         first_attempt = self.attempted("the first attempt", late.attempts[0]) if is_retry else None
         if _is_in_new_epoch(overtaker, late):
             return contract.RETRY_IN_NEW_EPOCH.because(first_attempt, appended)
-        if late.event.producer_id >= 0:
+        if _is_idempotent(late):
             is_out_of_sequence = late.event.base_sequence < overtaker.event.base_sequence  # a broker must reject that
             return None if is_out_of_sequence else contract.ARRIVED_LATE.because(first_attempt, appended)
+        # Without idempotence, it is taken for a retry unless it has neither an earlier attempt nor a known batch.
         if not is_retry and send.batch is None:
             return contract.ARRIVED_LATE.because(failure, appended)
         return contract.RETRIES.because(first_attempt, appended)
 
-    def _sent_late(self, finding: Finding, repetition: Repetition, late: LedgerBatch) -> PermittedAnomaly:
+    def _late_by_trace(self, finding: Finding, repetition: Repetition, late: LedgerBatch) -> PermittedAnomaly:
         """Explain a record of a user's client that was stored after later ones, because its first attempt failed."""
         proof = self.attempted("the first attempt", repetition.earlier), self.appended("it", late, finding.previous)
         if repetition.kind == "resend":
             return contract.SENT_LATE.because(*proof)
-        if repetition.kind == "retry" and late.event.producer_id < 0:
+        if repetition.kind == "retry" and not _is_idempotent(late):
             return contract.RETRIES.because(*proof)
         if repetition.kind == "retry" and _is_in_new_epoch(repetition.earlier, late):
             return contract.RETRY_IN_NEW_EPOCH.because(*proof)
@@ -287,11 +315,16 @@ class ProducerCauses:
         is_of_sender = overtaker.event.client == late.event.client == finding.process
         if not is_of_sender or overtaker is late:
             return None
-        if late.event.producer_id >= 0:
+        if _is_idempotent(late):
             return self._first_batch_overtaken(overtaker, late)
         if self._repetitions.is_late_retry_by_workload(overtaker, late, self._writes.rejections):
             return contract.RETRIES.because(self.appended("an earlier batch", late, finding.previous))
         return None
+
+
+def _is_idempotent(batch: LedgerBatch) -> bool:
+    """Whether a batch comes from an idempotent producer. Any other sends the producer ID -1."""
+    return batch.event.producer_id >= 0
 
 
 def _sequence_owner(batch: ProduceAppended | ProduceCompleted) -> tuple[str, int, int, int]:
@@ -302,7 +335,7 @@ def _sequence_owner(batch: ProduceAppended | ProduceCompleted) -> tuple[str, int
 def _has_same_sequence(original: LedgerBatch, copy: LedgerBatch) -> bool:
     """Whether a broker should have recognized a batch as an idempotent producer's retry."""
     is_identical = compare(original.event, copy.event) is Match.CHECKSUM
-    return original is not copy and original.event.producer_id >= 0 and is_identical
+    return original is not copy and _is_idempotent(original) and is_identical
 
 
 def _is_in_new_epoch(earlier: Attempt, later: LedgerBatch) -> bool:

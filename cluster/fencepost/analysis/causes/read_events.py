@@ -55,7 +55,10 @@ class Fetch(Struct, frozen=True):
     host: str
 
     def is_of_other_instance(self, other: Fetch) -> bool:
-        """Whether two fetches came from different consumers. A consumer that reconnects looks like another one."""
+        """Whether two fetches came from different consumers. A consumer that reconnects looks like another one.
+
+        They differ in client ID or host, or reached the same broker over different connections.
+        """
         is_other_connection = self.fact.when.node == other.fact.when.node and self.connection != other.connection
         return (self.fact.client, self.host) != (other.fact.client, other.host) or is_other_connection
 
@@ -66,55 +69,62 @@ class ReadEvents:
     def __init__(self, evidence: Evidence, losses: LossCauses) -> None:
         self._trace = evidence.trace
         self._at = losses.at
-        self._indexes: dict[type[TraceEvent], defaultdict[tuple[str, int], list[Traced]]] = {}
+        self._by_kind_and_partition: dict[type[TraceEvent], defaultdict[tuple[str, int], list[Traced]]] = {}
 
-    def _in(self, kind: type[_E], key: TopicPartition, until_us: int) -> Iterator[tuple[Traced, _E]]:
+    def _events_in(self, kind: type[_E], partition: TopicPartition, until_us: int) -> Iterator[tuple[Traced, _E]]:
         """Yield the events of one kind in a partition, up to a time."""
-        if kind not in self._indexes:
-            index = self._indexes[kind] = defaultdict(list)
+        if kind not in self._by_kind_and_partition:
+            index = self._by_kind_and_partition[kind] = defaultdict(list)
             for selected in select(self._trace, kind):
                 index[selected.event.topic, selected.event.partition].append(selected)
-        for traced in self._indexes[kind][key]:
+        for traced in self._by_kind_and_partition[kind][partition]:
             if traced.time_us <= until_us and isinstance(traced.event, kind):
                 yield traced, traced.event
 
-    def _of_members(self, kind: type[_C], cursor: ReadCursor, until_us: int) -> Iterator[tuple[Traced, _C]]:
-        """Like `_in`, but without the requests from hosts on which the group has no member."""
-        for traced, event in self._in(kind, cursor.key, until_us):
+    def _member_requests(self, kind: type[_C], cursor: ReadCursor, until_us: int) -> Iterator[tuple[Traced, _C]]:
+        """Yield the requests of one kind in a group's partition up to a time, except from hosts without a member.
+
+        A reader on another host may have the same client ID as the group's consumers.
+        """
+        for traced, event in self._events_in(kind, cursor.key, until_us):
             if cursor.may_be_member(ObservedConnection(traced.node, event.client, self._host(traced, event))):
                 yield traced, event
 
     def _refer(self, traced: Traced, **fields: object) -> facts.Reference:
+        """Return a reference to a trace event, by its time, kind, node and some of its fields."""
         return self._at(traced.time_us, type(traced.event), node=traced.node, **fields)
 
     # --- positions ---------------------------------------------------------------------------------
 
     def positioned(self, cursor: ReadCursor, change: PositionChange) -> facts.Positioned:
-        """Return a position change. A reset happens at its lookup, and any other shows in the next fetch, if any."""
+        """Return the fact that a consumer's position jumped.
+
+        A reset is dated at its ListOffsets lookup, if that is in the trace. Any other jump has the time at which it was
+        noticed.
+        """
         kinds = RecordsFetched, OffsetFetched, OffsetListed, OffsetCommitted, OffsetsReset, RecordsPolled, SeekCalled
         time_us = change.time_us
         if change.lookup is not None and change.cause != "seek":
-            for traced, event in self._of_members(OffsetListed, cursor, change.time_us):
+            for traced, event in self._member_requests(OffsetListed, cursor, change.time_us):
                 if (event.client, event.timestamp, event.offset) == (change.client, change.lookup, change.offset):
                     time_us = traced.time_us
         when = self._at(time_us, *kinds, client=change.client, **cursor.key._asdict())
-        return facts.Positioned(
-            when, change.client, cursor.key, change.offset, change.cause in ("seek", "refetch", "unknown")
-        )
+        has_moved_itself = change.cause in ("seek", "refetch", "unknown")
+        return facts.Positioned(when, change.client, cursor.key, change.offset, is_seek=has_moved_itself)
 
     def lookups(self, cursor: ReadCursor, change: PositionChange) -> list[facts.LookedUp]:
         """Return a consumer's lookups of the log's ends between its previous fetch and a position change."""
-        fetches = self._of_members(RecordsFetched, cursor, change.time_us - 1)
+        fetches = self._member_requests(RecordsFetched, cursor, change.time_us - 1)
         since_us = max((traced.time_us for traced, event in fetches if event.client == change.client), default=0)
         return [
             facts.LookedUp(self._refer(traced, client=event.client, **cursor.key._asdict()), event.client, end)
-            for traced, event in self._of_members(OffsetListed, cursor, change.time_us)
+            for traced, event in self._member_requests(OffsetListed, cursor, change.time_us)
             if event.client == change.client and traced.time_us >= since_us and (end := ENDS.get(event.timestamp))
         ]
 
     def end_lookup(self, cursor: ReadCursor, commit: facts.Committed) -> facts.LookedUp | None:
         """Return the lookup of the log's end from which a consumer took the offset that it committed."""
-        listings = self._of_members(OffsetListed, cursor, commit.when.time_us)
+        listings = self._member_requests(OffsetListed, cursor, commit.when.time_us)
         for traced, event in reversed(list(listings)):
             if (event.client, event.timestamp, event.offset) == (commit.client, LATEST, commit.offset):
                 return facts.LookedUp(
@@ -126,25 +136,28 @@ class ReadEvents:
         """Whether the client had closed the connection of a fetch by a time."""
         closed = ClientDisconnected(fetch.fact.client, fetch.connection)
         when = fetch.fact.when
-        return any(when.time_us <= time_us <= until_us for time_us in self._closings.get((when.node, closed), ()))
+        return any(when.time_us <= time_us <= until_us for time_us in self._disconnects_us.get((when.node, closed), ()))
 
     @cached_property
-    def _closings(self) -> Mapping[tuple[str, ClientDisconnected], list[int]]:
+    def _disconnects_us(self) -> Mapping[tuple[str, ClientDisconnected], list[int]]:
+        """When each connection was closed, by broker and event. A broker reuses connection numbers."""
         found = defaultdict(list)
         for traced in select(self._trace, ClientDisconnected):
             found[traced.node, traced.event].append(traced.time_us)
         return found
 
-    def fetches(self, key: TopicPartition, offset: int, clients: Collection[str], until_us: int) -> list[Fetch]:
+    def fetches(self, partition: TopicPartition, offset: int, clients: Collection[str], until_us: int) -> list[Fetch]:
         """Return the responses in which some clients got an offset."""
         return [
             Fetch(
-                facts.Fetched(self._refer(traced, client=event.client, **key._asdict()), event.client, key, offset),
+                facts.Fetched(
+                    self._refer(traced, client=event.client, **partition._asdict()), event.client, partition, offset
+                ),
                 event.committed_only,
                 event.connection,
                 self._host(traced, event),
             )
-            for traced, event in self._in(RecordsFetched, key, until_us)
+            for traced, event in self._events_in(RecordsFetched, partition, until_us)
             if event.client in clients and event.first_offset <= offset <= event.last_offset
         ]
 
@@ -163,13 +176,17 @@ class ReadEvents:
 
     @cached_property
     def _connections(self) -> Mapping[tuple[str, int, str], list[tuple[int, str]]]:
+        """The time and the client's host of each new connection, by broker, connection number and client ID."""
         found = defaultdict(list)
         for traced in select(self._trace, ClientConnected):
             found[traced.node, traced.event.connection, traced.event.client].append((traced.time_us, traced.event.host))
         return found
 
     def earlier_report(self, cursor: ReadCursor, offset: int, until_us: int) -> facts.Processed | None:
-        """Return the last report of a record by a group's application before the one at a time, which repeats it."""
+        """Return the second to last report, by a time, that a group's application processed a record.
+
+        The last one is the repeat that is being explained. A report that names no group counts too.
+        """
         reports = [
             report
             for group in (cursor.group, "")
@@ -189,6 +206,7 @@ class ReadEvents:
 
     @cached_property
     def _consumed(self) -> Mapping[tuple[str, int, int], list[Traced[RecordConsumed]]]:
+        """The events in which a built-in workload consumed a record, by topic, partition and offset."""
         found = defaultdict(list)
         for traced in select(self._trace, RecordConsumed):
             found[traced.event.topic, traced.event.partition, traced.event.offset].append(traced)
@@ -196,6 +214,7 @@ class ReadEvents:
 
     @cached_property
     def _reports(self) -> Mapping[RecordProcessed, list[Traced[RecordProcessed]]]:
+        """The reports that a record was processed, by group, topic, partition and offset. The group may be empty."""
         found = defaultdict(list)
         for traced in select(self._trace, RecordProcessed):
             event = traced.event
@@ -239,7 +258,7 @@ class ReadEvents:
                     return facts.RejectedByFollower(when, event.client, change.previous, end)
         return None
 
-    def _follower_log_end(self, node: str, key: TopicPartition, time_us: int) -> int | None:
+    def _follower_log_end(self, node: str, partition: TopicPartition, time_us: int) -> int | None:
         """Return a replica's log end offset at a time, or None if it was no follower then."""
         role, end = "", 0
         for traced in select(self._trace, PartitionRoleChanged, BatchAppended, LogTruncated):
@@ -247,7 +266,7 @@ class ReadEvents:
             assert isinstance(event, PartitionRoleChanged | BatchAppended | LogTruncated)
             if traced.time_us > time_us:
                 break
-            if traced.node != node or (event.topic, event.partition) != key:
+            if traced.node != node or (event.topic, event.partition) != partition:
                 continue
             if isinstance(event, LogTruncated):
                 end = event.to_offset
@@ -262,9 +281,9 @@ class ReadEvents:
         """Return a group's last commit by a time. A commit of a given offset counts even if it got no response."""
         commits = [commit for commit in self._commits(cursor, until_us) if offset in (None, commit.offset)]
         if not commits and offset is not None:
-            requests = self._in(OffsetCommitAsked, cursor.key, until_us)
+            requests = self._events_in(OffsetCommitAsked, cursor.key, until_us)
             commits = [
-                self._committed(traced, event, event.client)
+                self._commit_fact(traced, event, event.client)
                 for traced, event in requests
                 if (event.group, event.offset) == (cursor.group, offset)
             ]
@@ -281,55 +300,58 @@ class ReadEvents:
     def _commits(self, cursor: ReadCursor, until_us: int) -> list[facts.Committed]:
         """Return a group's plain and transactional commits up to a time, in order."""
         plain = [
-            self._committed(traced, event, event.client)
-            for traced, event in self._in(OffsetCommitted, cursor.key, until_us)
+            self._commit_fact(traced, event, event.client)
+            for traced, event in self._events_in(OffsetCommitted, cursor.key, until_us)
             if event.group == cursor.group
         ]
         transactional = [
-            self._committed(traced, event, "")
-            for traced, event in self._in(TxnOffsetResolved, cursor.key, until_us)
+            self._commit_fact(traced, event, client="")  # the event does not name one
+            for traced, event in self._events_in(TxnOffsetResolved, cursor.key, until_us)
             if event.group == cursor.group and event.is_commit
         ]
         return sorted(plain + transactional, key=lambda commit: commit.when.time_us)
 
-    def _committed(
+    def _commit_fact(
         self, traced: Traced, event: OffsetCommitAsked | OffsetCommitted | TxnOffsetResolved, client: str
     ) -> facts.Committed:
         when = self._refer(traced, group=event.group, topic=event.topic, partition=event.partition)
         return facts.Committed(when, event.group, client, event.offset)
 
     def operator_reset(self, cursor: ReadCursor, offset: int, time_us: int) -> facts.ResetByOperator:
-        """Return an operator's commit."""
-        when = self._of_group(cursor, time_us, OffsetCommitted, OffsetsReset, OffsetFetched)
+        """Return the fact that an operator set a group's committed offset."""
+        when = self._refer_to_group(cursor, time_us, OffsetCommitted, OffsetsReset, OffsetFetched)
         return facts.ResetByOperator(when, cursor.key, offset)
 
     def no_offset(self, cursor: ReadCursor, change: PositionChange) -> facts.FoundNoOffset:
-        """Return the response that made a consumer reset its first position."""
-        return facts.FoundNoOffset(self._of_group(cursor, change.cause_us, OffsetFetched), cursor.group, cursor.key)
+        """Return the fact that a group had no committed offset, which made a consumer reset its position."""
+        return facts.FoundNoOffset(
+            self._refer_to_group(cursor, change.cause_us, OffsetFetched), cursor.group, cursor.key
+        )
 
     def stale_offset(self, cursor: ReadCursor, change: PositionChange) -> facts.StaleOffsetReturned | None:
         """Return the response behind a position change, if its coordinator was catching up or had been replaced."""
-        commits = self._in(OffsetCommitted, cursor.key, change.cause_us)
+        commits = self._events_in(OffsetCommitted, cursor.key, change.cause_us)
         # Each new coordinator of a group has a higher epoch.
         commit_epoch = max((event.epoch for _, event in commits if event.group == cursor.group), default=0)
         returned_offset = change.offset if change.lookup is None else -1  # without an offset, it made a lookup
         responses = [
             (traced, event)
-            for traced, event in self._in(OffsetFetched, cursor.key, change.time_us)
+            for traced, event in self._events_in(OffsetFetched, cursor.key, change.time_us)
             if (event.group, event.client) == (cursor.group, change.client) and traced.time_us >= change.cause_us
             if event.offset == returned_offset
         ]
         if not responses:
             return None
         traced, event = responses[-1]
-        if event.epoch >= commit_epoch:
+        if event.epoch >= commit_epoch:  # that coordinator was up to date
             return None
         return facts.StaleOffsetReturned(self._refer(traced, group=event.group, **cursor.key._asdict()), event.offset)
 
     def offset_gone(self, cursor: ReadCursor, change: PositionChange) -> facts.OffsetGone:
         """Return the removal of the offset that a consumer would have resumed at."""
-        when = self._of_group(cursor, change.cause_us, OffsetRemoved)
+        when = self._refer_to_group(cursor, change.cause_us, OffsetRemoved)
         return facts.OffsetGone(when, cursor.group, has_expired=change.cause == "offset-expired")
 
-    def _of_group(self, cursor: ReadCursor, time_us: int, *kinds: type[TraceEvent]) -> facts.Reference:
+    def _refer_to_group(self, cursor: ReadCursor, time_us: int, *kinds: type[TraceEvent]) -> facts.Reference:
+        """Return a reference to the events of some kinds that concern a group's partition at a time."""
         return self._at(time_us, *kinds, group=cursor.group, **cursor.key._asdict())

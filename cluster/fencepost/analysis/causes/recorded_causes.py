@@ -25,13 +25,15 @@ class RecordedCauses(ConsumerCauses):
 
     @cached_property
     def _steps(self) -> Steps:
+        """The clients' recorded calls and the brokers' errors, numbered in the order of the trace."""
         return Steps(self._evidence.trace, self._evidence.since_us)
 
     def explain(self, finding: Finding, cursor: RecordedCursor) -> PermittedAnomaly | None:
-        """Explain a skip or a repeat."""
+        """Explain a skip or a repeat by a group whose members' calls were recorded."""
         assert finding.appender is not None
         record = finding.appender, finding.offset
         if finding.anomaly == "group-repeat":
+            # Find the two consecutive reports of processing, of which the second is the repeat.
             first, second = next(
                 (first, second)
                 for first, second in pairwise(cursor.work[record])
@@ -39,8 +41,13 @@ class RecordedCauses(ConsumerCauses):
             )
             return self._repeated(finding, cursor, first, second)
 
-        changes = [change for change in _without_replaced_seeks(cursor) if not _leaves_record(change, finding, cursor)]
+        changes = [
+            change
+            for change in _without_replaced_seeks(cursor)
+            if not _is_seek_past_held_record(change, finding, cursor)
+        ]
         cause = self._skipped(finding, cursor, changes)
+        # The record was processed, but only in a transaction that was aborted, and a later commit passed it.
         if record in cursor.undone and cause is not None and cause.code == "committed-offset":
             work, transaction = cursor.undone[record]
             aborted = facts.BeganAborted(self._refer(transaction.began), transaction.producer.client_id)
@@ -76,10 +83,14 @@ class RecordedCauses(ConsumerCauses):
         return self._returned(finding, cursor, change)
 
     def _failed_commit(self, cursor: RecordedCursor, work: Work, again: PolledOffset) -> facts.Fact | None:
-        """Return the error of a member's first commit after some work. Only brokers see an automatic commit."""
+        """Return the error of a member's first commit after it processed a record, or None if there was none.
+
+        `again` is the poll that returned the record for the second time. An automatic commit is not a recorded call, so
+        only the brokers show its error.
+        """
         consumer, client = work.delivery.consumer, work.delivery.client
         # Once a consumer has received the record again, its commits are for the repeat.
-        end_step = again.poll.number if again.consumer is consumer else END_OF_LOG
+        end_step = again.poll.number if again.consumer is consumer else END_OF_LOG  # no limit
         calls = (step for step in self._steps.by_instance[consumer.name] if isinstance(step.event, CommitEnded))
         if call := next((step for step in calls if work.report.number < step.number < end_step), None):
             return facts.CommitFailed(self._refer(call), client, call.event.error) if call.event.error else None
@@ -108,7 +119,8 @@ class RecordedCauses(ConsumerCauses):
         return contract.UNEXPLAINED_MOVE.because(positioned)
 
     def _has_policy(self, cursor: ReadCursor, policy: str) -> bool:
-        return True  # the history has no seek there
+        """A history shows every seek, so a reset that is not one must follow from auto.offset.reset."""
+        return True
 
     def _committed_ahead(
         self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit, commit: facts.Committed | None
@@ -121,15 +133,15 @@ class RecordedCauses(ConsumerCauses):
         seeks = (change for change in cursor.changes if change.cause == "seek" and change.time_us >= event.time_us)
         if seek := next((change for change in seeks if 0 <= change.previous <= finding.offset < change.offset), None):
             return self._sought(finding, cursor, seek)
-        if self._names_offset(cursor.key, event.offset):
+        if self._was_committed_explicitly(cursor.key, event.offset):
             return contract.UNPROCESSED_COMMIT.because(commit)
         return contract.UNEXPLAINED_MOVE.because(commit)  # a library commits its position, so that had jumped
 
-    def _names_offset(self, key: TopicPartition, offset: int) -> bool:
+    def _was_committed_explicitly(self, partition: TopicPartition, offset: int) -> bool:
         """Whether an application asked to commit a certain offset, rather than its consumer's position."""
         calls = (step.event for steps in self._steps.by_instance.values() for step in steps)
         commits = (call for call in calls if isinstance(call, CommitEnded | OffsetsSent))
-        return any((str(key), offset) in zip(call.partitions, call.offsets, strict=True) for call in commits)
+        return any((str(partition), offset) in zip(call.partitions, call.offsets, strict=True) for call in commits)
 
     def _refer(self, step: Step) -> facts.Reference:
         return self._losses.at(step.time_us, type(step.event), node=step.node)
@@ -143,12 +155,13 @@ class RecordedCauses(ConsumerCauses):
         return facts.Processed(when, cursor.key, offset)
 
 
-def _leaves_record(change: PositionChange, finding: Finding, cursor: RecordedCursor) -> bool:
+def _is_seek_past_held_record(change: PositionChange, finding: Finding, cursor: RecordedCursor) -> bool:
     """Whether a change is a seek past a record that the application already has. Such a seek does not take it away."""
     if change.cause != "seek" or change.offset <= finding.offset:
         return False
     polls = cursor.polls.get(finding.offset, ())
     holders = (polled.consumer for polled in polls if polled.appender is finding.appender)
+    # An offset is abandoned if the consumers that polled it have ended, and a successor has sought past it.
     return any(finding.offset not in cursor.abandoned or not holder.has_ended(change.time_us) for holder in holders)
 
 
@@ -162,15 +175,26 @@ def _other_causes(cursor: RecordedCursor, first: Work, second: Work) -> set[str]
 
 
 def _other_polls(cursor: RecordedCursor, work: Work) -> Iterator[Work]:
-    """Yield a report with each other poll that it can be for. A report names its host, but not its consumer or poll."""
+    """Yield copies of some work, each paired with another poll of the record that its report can be for.
+
+    A report of processing names its host, but not its consumer or poll. So any earlier poll fits whose consumer was
+    still running on that host, and had yet to report the record.
+    """
     own, report = work.delivery, work.report
     reported_later = {
         later.delivery for later in cursor.work[own.appender, own.offset] if later.report.number > report.number
     }
     for polled in cursor.polls[own.offset]:
-        is_waiting = not polled.is_reported or (polled in reported_later and polled.consumer is not own.consumer)
-        is_nearby = polled.consumer.host == own.consumer.host and not polled.consumer.has_ended(report.time_us)
-        if polled.appender is own.appender and polled.poll.number < report.number and is_waiting and is_nearby:
+        was_unreported = not polled.is_reported or (polled in reported_later and polled.consumer is not own.consumer)
+        was_running_on_host = polled.consumer.host == own.consumer.host and not polled.consumer.has_ended(
+            report.time_us
+        )
+        if (
+            polled.appender is own.appender
+            and polled.poll.number < report.number
+            and was_unreported
+            and was_running_on_host
+        ):
             yield work._replace(delivery=polled)
 
 

@@ -56,12 +56,15 @@ class ShareCauses:
             "share-archived": self._archived,
             "share-removed": self._removed,
             "share-unprocessed": self._unprocessed,
-            "share-skip": self._passed,
+            "share-skip": self._start_offset_passed,
             "share-repeat": self._repeated,
         }
 
     def read_uncommitted(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain an aborted record by a delivery that did not filter it."""
+        """Explain an aborted record by a delivery without share.isolation.level=read_committed.
+
+        An old trace does not have the isolation level, which leaves the cause unproven.
+        """
         for traced, event in self._acquisitions(finding):
             if event.isolation != "read_committed":
                 found = contract.SHARE_READ_UNCOMMITTED
@@ -90,9 +93,9 @@ class ShareCauses:
             return contract.UNPROCESSED
         return contract.ACCEPTED_UNPROCESSED.because(self._acknowledged(finding, accepted[0], "accepted"))
 
-    def _passed(self, finding: Finding) -> PermittedAnomaly | None:
+    def _start_offset_passed(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain why the start offset is beyond a record that no member finished."""
-        events = self._of_partition(finding)
+        events = self._partition_events(finding)
         starts = [
             traced for traced in events if isinstance(traced.event, SharePartitionLoaded | ShareStartOffsetStored)
         ]
@@ -108,15 +111,18 @@ class ShareCauses:
         if reused := self._reused_offset(finding, passing):
             return reused.because(moved)
         if isinstance(passing.event, SharePartitionLoaded):
-            if reset := self._reset(finding, since_us, passing.time_us):
+            if reset := self._operator_reset(finding, since_us, passing.time_us):
                 return reset.because(moved)
             if passing.event.is_reset:  # the coordinator had no start offset: it never had one, or has lost it
-                loss = self._state_lost(since_us) if self._was_stored(earlier_starts) else None
+                loss = self._state_lost(since_us) if self._was_start_offset_stored(earlier_starts) else None
                 return contract.NO_START_OFFSET.because(*(loss.proof if loss else ()), moved)
-        return contract.UNPROCESSED.because(moved) if self._had_failover(finding) else None
+        return contract.UNPROCESSED.because(moved) if self._may_lack_decisions(finding) else None
 
     def _reused_offset(self, finding: Finding, passing: Traced) -> PermittedAnomaly | None:
-        """Explain a record that took the offset of a lost one, which the group had passed or finished."""
+        """Explain a record that took the offset of a lost one, which the group had passed or finished.
+
+        `passing` is the event that set the group's start offset beyond the record.
+        """
         if finding.batch is None:
             return None
         appended_us = finding.batch.appended_us
@@ -127,14 +133,19 @@ class ShareCauses:
         found = self._losses.rewritten(finding.partition, finding.offset, appended_us)
         return found and replace(found, code="truncation")
 
-    def _had_failover(self, finding: Finding) -> bool:
-        """Whether the partition or a share coordinator changed its leader. Otherwise the trace has every decision."""
+    def _may_lack_decisions(self, finding: Finding) -> bool:
+        """Whether the trace may lack one of a leader's decisions, so that an unexplained skip need not be a bug.
+
+        That is so while the cluster is running, and after a change of leader or a topic deletion in this partition or
+        in the share coordinators' topic.
+        """
         logs = self._evidence.ledger.timeline.logs
         concerned = (log for key in logs if key == finding.partition or key.topic == _SHARE_STATE for log in logs[key])
         return self._evidence.is_running or any(len(log.leaders) > 1 or log.removal for log in concerned)
 
     @staticmethod
-    def _was_stored(starts: list[Traced]) -> bool:
+    def _was_start_offset_stored(starts: list[Traced]) -> bool:
+        """Whether a share coordinator stored any of these start offsets, as opposed to a leader only loading them."""
         return any(isinstance(traced.event, ShareStartOffsetStored) for traced in starts)
 
     # --- records that were processed again ---------------------------------------------------------
@@ -144,29 +155,33 @@ class ShareCauses:
 
         A report names no delivery. If those that it can be for ended in different ways, the cause is unknown.
         """
-        done = self._reports(finding) or self._acknowledgements(finding, "accept")
+        completions = self._reports(finding) or self._acknowledgements(finding, "accept")
         deliveries = [
             (traced, lock) for traced, lock in self._acquisitions(finding) if traced.time_us <= finding.time_us
         ]
         observed = [self._delivered(finding, *delivery) for delivery in deliveries[-2:]]
-        if len(deliveries) < 2 or len(done) < 2:
+        if len(deliveries) < 2 or len(completions) < 2:
             return contract.PROCESSED_TWICE.because(*observed)
         periods = self._work_periods(finding, [traced for traced, _ in deliveries])
         # The deliveries that each of the first two reports can be for, by their index.
         for_first, for_second = (
-            [index for index, period in enumerate(periods) if report.time_us in period] for report in done[:2]
+            [index for index, period in enumerate(periods) if report.time_us in period] for report in completions[:2]
         )
         causes = []
         earlier_of_each_pair = {min(first, second) for first in for_first for second in for_second if first != second}
         for index in sorted(earlier_of_each_pair):
             (earlier, earlier_lock), (again, next_lock) = deliveries[index : index + 2]
-            cause = self._unlocked(finding, earlier, earlier_lock, again)
+            cause = self._lock_ended(finding, earlier, earlier_lock, again)
             causes.append(cause and cause.because(self._delivered(finding, again, next_lock)))
         is_certain = len({cause and cause.code for cause in causes}) == 1
         return (causes[-1] if is_certain else None) or contract.FETCHED_TWICE.because(*observed)
 
     def _work_periods(self, finding: Finding, deliveries: list[Traced]) -> list[range]:
-        """Return when a member may have worked on each delivery. Only its acknowledgement ends that period."""
+        """Return when a member may have worked on each delivery. Only its acknowledgement ends that period.
+
+        A release ends it at once, and an acceptance at the next delivery. A member whose lock expired may still be
+        working, so its period lasts until the repeat.
+        """
         periods = []
         for traced, again in pairwise(deliveries):
             ends_us = [release.time_us for release in self._acknowledgements_of(finding, traced, again, "release")]
@@ -176,8 +191,11 @@ class ShareCauses:
         return [*periods, range(deliveries[-1].time_us, finding.time_us + 1)]
 
     def _acknowledgements_of(self, finding: Finding, delivery: Traced, again: Traced, *kinds: str) -> list[Traced]:
-        """Return the acknowledgements of one delivery before the next. A former leader may take those of another."""
-        events, holder = list(self._of_record(finding)), (delivery.node, _member(delivery))
+        """Return the acknowledgements that the holder of one `delivery` made before the record was delivered `again`.
+
+        Both the member and the broker must match, because a former leader may still accept another member's.
+        """
+        events, holder = list(self._record_events(finding)), (delivery.node, _member(delivery))
         between = events[events.index(delivery) : events.index(again)]  # one request's events have the same time
         return [
             traced
@@ -185,7 +203,7 @@ class ShareCauses:
             if traced in between and (traced.node, _member(traced)) == holder
         ]
 
-    def _unlocked(
+    def _lock_ended(
         self, finding: Finding, delivery: Traced, lock: ShareRecordsAcquired, again: Traced
     ) -> PermittedAnomaly | None:
         """Return what made a record available between one `delivery` and the next.
@@ -196,7 +214,7 @@ class ShareCauses:
         expiry_us = max(grant.time_us for grant in (delivery, *renewals)) + lock.lock_ms * 1000
         decisions = self._acknowledgements_of(finding, delivery, again, "accept", "release")
         between = [
-            traced for traced in self._of_partition(finding) if delivery.time_us < traced.time_us <= again.time_us
+            traced for traced in self._partition_events(finding) if delivery.time_us < traced.time_us <= again.time_us
         ]
         loads = [traced for traced in between if isinstance(traced.event, SharePartitionLoaded)]
         closes = [traced for traced in between if traced.node == delivery.node and _closes_session(traced, lock.member)]
@@ -214,7 +232,7 @@ class ShareCauses:
             return contract.RELEASED.because(self._acknowledged(finding, end, "released"))
         if end in closes:
             return contract.SESSION_CLOSED.because(facts.SessionClosed(self._refer(finding, end)))
-        reset = self._reset(finding, delivery.time_us, end.time_us)
+        reset = self._operator_reset(finding, delivery.time_us, end.time_us)
         return reset or contract.LOCKS_LOST.because(self._loaded(finding, end))
 
     def _acceptance_undone(self, finding: Finding, accepted: Traced, loads: list[Traced]) -> PermittedAnomaly | None:
@@ -222,7 +240,7 @@ class ShareCauses:
         if not loads:
             return None
         load = loads[-1]
-        if reset := self._reset(finding, accepted.time_us, load.time_us):
+        if reset := self._operator_reset(finding, accepted.time_us, load.time_us):
             return reset
         acceptance = self._acknowledged(finding, accepted, "accepted")
         confirmations = self._acknowledgements(finding, "accept", is_confirmed=True)
@@ -232,9 +250,9 @@ class ShareCauses:
         loss = self._state_lost(accepted.time_us)
         return loss and contract.SHARE_STATE_LOST.because(acceptance, *loss.proof)
 
-    def _reset(self, finding: Finding, since_us: int, until_us: int) -> PermittedAnomaly | None:
+    def _operator_reset(self, finding: Finding, since_us: int, until_us: int) -> PermittedAnomaly | None:
         """Return an operator's last reset of the group's state in a period, as a cause."""
-        for traced in reversed(self._of_partition(finding)):
+        for traced in reversed(self._partition_events(finding)):
             if isinstance(traced.event, ShareStateReset) and since_us <= traced.time_us <= until_us:
                 return contract.OPERATOR_RESET.because(
                     facts.ShareReset(self._refer(finding, traced), finding.partition)
@@ -268,10 +286,10 @@ class ShareCauses:
     def _events_of(self, finding: Finding) -> _Events:
         return self._events[finding.consumer_group, *finding.partition]
 
-    def _of_partition(self, finding: Finding) -> list[Traced]:
+    def _partition_events(self, finding: Finding) -> list[Traced]:
         return self._events_of(finding).partition
 
-    def _of_record(self, finding: Finding) -> Iterator[Traced]:
+    def _record_events(self, finding: Finding) -> Iterator[Traced]:
         """Yield the events of a finding's record, without those of an earlier record at its offset."""
         since_us = 0 if finding.batch is None else finding.batch.appended_us
         return (
@@ -279,9 +297,10 @@ class ShareCauses:
         )
 
     def _acquisitions(self, finding: Finding) -> list[tuple[Traced, ShareRecordsAcquired]]:
+        """Return each event in which a leader locked a finding's record for a member, in order."""
         return [
             (traced, traced.event)
-            for traced in self._of_record(finding)
+            for traced in self._record_events(finding)
             if isinstance(traced.event, ShareRecordsAcquired)
         ]
 
@@ -289,19 +308,20 @@ class ShareCauses:
         """Return a record's acknowledgements of some kinds: as the leader received them, or as it confirmed them."""
         return [
             traced
-            for traced in self._of_record(finding)
+            for traced in self._record_events(finding)
             if isinstance(traced.event, ShareRecordsAcknowledged)
             and traced.event.acknowledgement in kinds
             and traced.event.is_confirmed == is_confirmed
         ]
 
     def _reports(self, finding: Finding) -> list[Traced]:
-        """Return the reports of a record's processing. One without a group is the only group's."""
-        own = self._of_record(finding), self._of_record(replace(finding, consumer_group=""))
+        """Return the reports that a record was processed, in order. One that names no group is the only group's."""
+        own = self._record_events(finding), self._record_events(replace(finding, consumer_group=""))
         reports = (traced for events in own for traced in events if _is_report(traced))
         return sorted(reports, key=lambda traced: traced.time_us)
 
     def _refer(self, finding: Finding, traced: Traced) -> facts.Reference:
+        """Return a reference to a trace event of a finding's group and partition."""
         fields = {"group": finding.consumer_group, **finding.partition._asdict()}
         return self._losses.at(traced.time_us, type(traced.event), node=traced.node, **fields)
 
@@ -331,6 +351,7 @@ def _closes_session(traced: Traced, member: str) -> bool:
 
 
 def _is_report(traced: Traced) -> bool:
+    """Whether an event says that a record was processed. A workload's counts only if it accepted the record."""
     event = traced.event
     return isinstance(event, RecordProcessed) or (
         isinstance(event, ShareRecordProcessed) and event.acknowledgement == "accept"

@@ -80,7 +80,7 @@ class AnomalySummary:
         verdict = "permitted" if self.permitted else "NOT PERMITTED"
         records = self.records or self.count
         subject = f"{records:,} {singular if records == 1 else plural}"
-        if records < self.count:
+        if records < self.count:  # it happened to some records more than once
             subject = _REPETITIONS[self.anomaly].format(count=self.count, records=subject)
         return f"{subject}: {verdict}, {self.reason}"
 
@@ -105,18 +105,18 @@ def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> t
 def _summary(findings: list[Finding], cause: PermittedAnomaly | None) -> AnomalySummary:
     """Return the summary of findings with one reason. `cause` is that of the first, which serves as the example."""
     first = findings[0]
-    why = cause or PermittedAnomaly("unknown", NOT_PERMITTED, "")
+    explanation = cause or PermittedAnomaly("unknown", NOT_PERMITTED, "")
     return AnomalySummary(
         anomaly=first.anomaly,
         count=sum(finding.count for finding in findings),
         permitted=cause is not None,
-        reason=why.reason,
-        source=why.source,
+        reason=explanation.reason,
+        source=explanation.source,
         first=first.message,
         first_finding=first,
-        event=why.event,
-        cause=why.code,
-        proof=why.proof,
+        event=explanation.event,
+        cause=explanation.code,
+        proof=explanation.proof,
         records=(_count_records(findings) or None) if first.anomaly in _REPETITIONS else None,
     )
 
@@ -126,9 +126,9 @@ def _count_records(findings: Iterable[Finding]) -> int:
     records: set[tuple[object, ...]] = set()
     for finding in findings:
         group = finding.consumer_group if finding.anomaly == "group-repeat" else ""
-        origin = finding.appender or finding.batch or finding.value  # an offset may have held several records
+        identity = finding.appender or finding.batch or finding.value  # an offset may have held several records
         offsets = range(finding.offset, finding.offset + finding.count)
-        records.update((finding.key, group, origin, offset) for offset in offsets)
+        records.update((finding.key, group, identity, offset) for offset in offsets)
     return len(records)
 
 
