@@ -244,9 +244,8 @@ def _see_polls(by_partition: dict[str, KeyVersions], operation: HistoryOperation
         versions = by_partition.get(partition)
         if versions is None:
             versions = by_partition[partition] = KeyVersions()
-        for offset, value in filterfalse(
-            versions.value_at.items().__contains__, records
-        ):  # most were acknowledged before
+        # Skip the records that are already known at their offsets. Most are, from their acknowledgements.
+        for offset, value in filterfalse(versions.value_at.items().__contains__, records):
             versions.see(offset, value, process)
         if not is_ok:
             continue
