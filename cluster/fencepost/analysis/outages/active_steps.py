@@ -54,7 +54,10 @@ class Step(NamedTuple):
         return self.ended_us == self.fired_us
 
     def is_active_during(self, period: Period) -> bool:
-        """Whether it had an effect at any time in a period. An instant counts for a second, as for a restart."""
+        """Whether it had an effect at any time in a period.
+
+        An instantaneous step, such as a restart, counts as active for a second, or for good if its change stays.
+        """
         if self.is_rejected or self.fired_us > period.ended_us:
             return False
         if self.is_instantaneous:
@@ -87,19 +90,19 @@ def _has_duration(execution: StepExecution) -> bool:
 
 
 def last_to_end(steps: Sequence[Step], period: Period, absent_brokers: Collection[str]) -> Step | None:
-    """Return the last step that ended during an outage, and not in its first moments.
+    """Return the last step that ended during an outage, or just after it, but not in its first moments.
 
-    A step on `absent_brokers`, without which service resumed, does not count, nor does one on their links. Neither
-    does a rolling restart, whose nodes return without help.
+    A step on `absent_brokers`, without which service resumed, does not count, nor does one on their links. Neither does
+    a rolling restart, whose nodes return without help.
     """
     first_us, last_us = period.began_us + min(OUTAGE_US, period.length_us) // 2, period.ended_us + HANDOVER_US
 
-    def are_absent(names: Sequence[str]) -> bool:
+    def are_all_absent(names: Sequence[str]) -> bool:
         return bool(names) and all(name in absent_brokers for name in names)
 
-    def counts(step: Step) -> bool:
+    def may_have_ended_outage(step: Step) -> bool:
         has_ended_inside = step.ended_us is not None and first_us < step.ended_us <= last_us
-        is_on_absent_brokers = are_absent(step.targets) or any(map(are_absent, step.link_ends))
+        is_on_absent_brokers = are_all_absent(step.targets) or any(map(are_all_absent, step.link_ends))
         return has_ended_inside and not (is_on_absent_brokers or step.is_rejected or step.action == "rolling-restart")
 
-    return max(filter(counts, steps), key=lambda step: step.ended_us or 0, default=None)
+    return max(filter(may_have_ended_outage, steps), key=lambda step: step.ended_us or 0, default=None)

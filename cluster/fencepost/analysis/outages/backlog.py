@@ -35,34 +35,35 @@ class ReadyRecords:
         self.ends = array("q")
         """The offset after each batch."""
         self.times_us = array("q")
-        self._totals = array("q", [0])
+        self._records_before = array("q", [0])
         """The number of records before each batch, and then the number in all."""
 
     def add(self, end: int, count: int, now_us: int) -> None:
-        """Add a batch that ends before the offset `end`."""
+        """Add a batch of `count` records that ends before the offset `end`, and is ready for consumers from now on."""
         if not self.ends or end > self.ends[-1]:
             self.ends.append(end)
             self.times_us.append(now_us)
-            self._totals.append(self._totals[-1] + count)
+            self._records_before.append(self._records_before[-1] + count)
             return
-        # A transaction has committed behind later batches, which have waited since before it.
+        # A transaction has committed after later batches became ready. Its batch takes the time of the next one,
+        # because a consumer at its position has had a record waiting since then.
         index = bisect_left(self.ends, end)
         if self.ends[index] != end:
             self.ends.insert(index, end)
             self.times_us.insert(index, self.times_us[index])
-            self._totals[index + 1 :] = array("q", [total + count for total in self._totals[index:]])
+            self._records_before[index + 1 :] = array("q", [total + count for total in self._records_before[index:]])
 
     def truncate(self, end: int) -> None:
         """Remove the batches beyond an offset."""
         index = bisect_right(self.ends, end)
-        del self.ends[index:], self.times_us[index:], self._totals[index + 1 :]
+        del self.ends[index:], self.times_us[index:], self._records_before[index + 1 :]
 
     def since_us(self, position: int) -> int | None:
         """Return since when a record has waited for a consumer at a position, if any has."""
         return self.times_us[bisect_right(self.ends, position)] if self.ends and position < self.ends[-1] else None
 
     def end_at(self, time_us: int) -> int:
-        """Return the end offset at a time."""
+        """Return the offset after the last batch that was ready at a time, or 0 if there was none."""
         index = bisect_right(self.times_us, time_us)
         return self.ends[index - 1] if index else 0
 
@@ -71,36 +72,45 @@ class ReadyRecords:
         first_unread, ready_batches = bisect_right(self.ends, position), bisect_right(self.times_us, time_us)
         if ready_batches <= first_unread:
             return 0
-        first_batch_size = self._totals[first_unread + 1] - self._totals[first_unread]
+        first_batch_size = self._records_before[first_unread + 1] - self._records_before[first_unread]
         in_first_batch = min(first_batch_size, self.ends[first_unread] - position)  # the position may be inside it
-        in_later_batches = self._totals[ready_batches] - self._totals[first_unread + 1]
+        in_later_batches = self._records_before[ready_batches] - self._records_before[first_unread + 1]
         return in_first_batch + in_later_batches
 
 
 class PartitionBacklog:
-    """One partition. `committed` is the same object as `all` until it has a transaction."""
+    """One partition's ready records: `all` for read_uncommitted consumers, and `committed` for read_committed ones.
+
+    The two are the same object until the partition has a transaction.
+    """
 
     def __init__(self) -> None:
         self.all = self.committed = ReadyRecords()
-        self.appended: deque[tuple[int, ProduceAppended | TransactionEnded]] = deque()
-        """What is above the high watermark, by end offset."""
-        self.undecided: dict[int, list[ProduceAppended]] = {}
+        self.above_high_watermark: deque[tuple[int, ProduceAppended | TransactionEnded]] = deque()
+        """The batches and transaction markers that are not committed yet, each with its end offset."""
+        self.open_transactions: dict[int, list[ProduceAppended]] = {}
         """By producer ID, oldest first: the batches below the high watermark whose transaction is open."""
-        self.blocker: ProduceAppended | None = None
+        self.blocking_batch: ProduceAppended | None = None
         """The first batch of the oldest open transaction, while ready records wait behind it."""
         self.blocked = Track()
+        """The periods in which ready records waited behind an open transaction."""
         self.sent = SendTimes()
-        self.passed_end = 0
+        self.furthest_read_end = 0
         """No reader has finished a record at this offset or beyond."""
         self.elected_us = 0
         """When the latest leader took over."""
 
     def awaited(self, position: int, *, committed_only: bool) -> list[tuple[int, int]]:
-        """Return the ranges of offsets that a reader waits for. A record of an open transaction may yet be aborted."""
+        """Return the ranges of offsets (first, end) that a reader at a position waits for.
+
+        With `committed_only`, the batches of open transactions are left out, because they may yet be aborted.
+        """
         ranges = []
         if committed_only:
-            uncommitted = [event for _, event in self.appended if isinstance(event, ProduceAppended)]
-            batches = chain(*self.undecided.values(), (batch for batch in uncommitted if batch.transactional_id))
+            uncommitted = [event for _, event in self.above_high_watermark if isinstance(event, ProduceAppended)]
+            batches = chain(
+                *self.open_transactions.values(), (batch for batch in uncommitted if batch.transactional_id)
+            )
             for first, end in sorted((batch.base_offset, batch.base_offset + batch.count) for batch in batches):
                 if first > position:
                     ranges.append((position, first))
@@ -112,53 +122,70 @@ class PartitionBacklog:
         return min(self.sent.oldest_us(*offsets) for offsets in self.awaited(position, committed_only=committed_only))
 
     def truncate(self, end: int) -> None:
-        """Remove what a new leader lacks."""
+        """Remove the records from the offset `end` on, which a new leader lacks."""
         self.all.truncate(end)
         self.committed.truncate(end)
         self.sent.truncate(end)
-        self.appended = deque((event_end, event) for event_end, event in self.appended if event_end <= end)
-        kept = {key: [batch for batch in batches if batch.base_offset < end] for key, batches in self.undecided.items()}
-        self.undecided = {key: batches for key, batches in kept.items() if batches}
+        self.above_high_watermark = deque(
+            (event_end, event) for event_end, event in self.above_high_watermark if event_end <= end
+        )
+        kept = {
+            producer_id: [batch for batch in batches if batch.base_offset < end]
+            for producer_id, batches in self.open_transactions.items()
+        }
+        self.open_transactions = {producer_id: batches for producer_id, batches in kept.items() if batches}
 
     def commit(self, high_watermark: int, now_us: int) -> None:
-        """Make the records below the high watermark ready."""
+        """Make the records below the high watermark ready for consumers.
+
+        A transaction's records enter `all` at once, but enter `committed`, the view of read_committed consumers, only
+        with their commit marker.
+        """
         outcomes: dict[int, str] = {}  # of the transactions that end now, by producer ID
-        while self.appended:
-            end, event = self.appended[0]
+        while self.above_high_watermark:
+            end, event = self.above_high_watermark[0]
             if end > high_watermark:
                 break
-            self.appended.popleft()
+            self.above_high_watermark.popleft()
             if isinstance(event, TransactionEnded):
                 outcomes.setdefault(event.producer_id, "committed" if event.is_commit else "aborted")
                 self._end_transaction(event, now_us)
                 continue
             if event.transactional_id:
-                if self.committed is self.all:
+                if self.committed is self.all:  # the two views differ from the first transaction on
                     self.committed = deepcopy(self.all)
-                self.undecided.setdefault(event.producer_id, []).append(event)
+                self.open_transactions.setdefault(event.producer_id, []).append(event)
             elif self.committed is not self.all:
                 self.committed.add(end, event.count, now_us)
             self.all.add(end, event.count, now_us)
-        if self.undecided or self.blocker:
+        if self.open_transactions or self.blocking_batch:
             self._update_blocker(now_us, outcomes)
 
     def _end_transaction(self, marker: TransactionEnded, now_us: int) -> None:
         """Make a committed transaction's records ready for read_committed consumers. None waits for aborted ones."""
-        for batch in self.undecided.pop(marker.producer_id, []):
+        for batch in self.open_transactions.pop(marker.producer_id, []):
             if marker.is_commit:
                 self.committed.add(batch.base_offset + batch.count, batch.count, now_us)
             else:
                 self.sent.put(batch.base_offset, batch.count, NO_RECORD)
 
     def _update_blocker(self, now_us: int, outcomes: dict[int, str]) -> None:
-        """End the blocked period of a transaction that is over. Begin one if ready records wait behind the oldest."""
-        oldest = next((batches[0] for batches in self.undecided.values()), None)
-        if self.blocker is not None and self.blocker is not oldest:
-            outcome = outcomes.get(self.blocker.producer_id, "missing from the new leader's log")
-            self.blocked.update(now_us, None, f"the transaction of {shown(self.blocker.client)} is {outcome}")
-            self.blocker = None
-        if self.blocker is None and oldest is not None and self.committed.since_us(oldest.base_offset) is not None:
-            self.blocker = oldest
+        """Track the period in which the oldest open transaction holds back ready records behind it.
+
+        `outcomes` says, by producer ID, how the transactions that have just ended did so. A blocking transaction that
+        is gone without an outcome was truncated.
+        """
+        oldest = next((batches[0] for batches in self.open_transactions.values()), None)
+        if self.blocking_batch is not None and self.blocking_batch is not oldest:
+            outcome = outcomes.get(self.blocking_batch.producer_id, "missing from the new leader's log")
+            self.blocked.update(now_us, None, f"the transaction of {shown(self.blocking_batch.client)} is {outcome}")
+            self.blocking_batch = None
+        if (
+            self.blocking_batch is None
+            and oldest is not None
+            and self.committed.since_us(oldest.base_offset) is not None
+        ):
+            self.blocking_batch = oldest
             place = f"{oldest.topic}-{oldest.partition} at offset {oldest.base_offset}"
             text = f"an open transaction of {shown(oldest.client)} blocks read_committed consumers of {place}"
             self.blocked.update(now_us, Reason(text, (oldest.client,)))
@@ -169,7 +196,7 @@ class Backlog:
 
     def __init__(self, state: ClusterView, ledger: Ledger, *, is_traced: bool) -> None:
         self._state, self._writes, self._histories = state, ledger.writes, ledger.histories
-        self._first_copies: dict[Send, int] = {}
+        self._first_copy_offsets: dict[Send, int] = {}
         """The offsets of the sends that were recognized when they were appended, until they are acknowledged."""
         self.is_traced = is_traced
         self.origin_us = 0
@@ -184,28 +211,36 @@ class Backlog:
             }
 
     def add_existing(self) -> None:
-        """Add the records that the logs have when measuring begins, except trailing markers."""
+        """Add the records that the logs have when measuring begins, as one batch that was ready just before.
+
+        Transaction markers at the end of a log are left out, because no consumer receives them.
+        """
         self.origin_us = self._state.now_us
         for key, partition in self._state.partitions.items():
             end, markers = partition.committed.end, set(partition.markers)
             while end - 1 in markers:
                 end -= 1
             if end and key.topic not in COORDINATOR_TOPICS:
-                self.partitions[key].all.add(end, end, self._state.now_us - 1)
+                self.partitions[key].all.add(end, count=end, now_us=self._state.now_us - 1)
                 self.partitions[key].sent = SendTimes(end, self._state.now_us - 1)
 
     def locate(self, send: Send) -> bool:
-        """Give a record the time of its call. Return whether a reader may have finished it with a later time."""
+        """Date the record at a send's offset from the call of `send`, now that this offset is known.
+
+        Until now it had the time of its append. Returns whether a reader may have finished it already, so that the wait
+        measured for that reader is too short.
+        """
         partition = self.partitions[send.partition]
-        may_be_finished = send.offset < partition.passed_end
+        may_be_finished = send.offset < partition.furthest_read_end
         if not self.is_traced:
             partition.sent.put(send.offset, 1, send.called_us)
             return may_be_finished
-        first_copy = self._first_copies.pop(send, None)
-        if first_copy is not None and partition.sent.at(first_copy) == send.called_us:
+        first_copy = self._first_copy_offsets.pop(send, None)
+        was_dated_at_append = first_copy is not None and partition.sent.at(first_copy) == send.called_us
+        if was_dated_at_append:
             return False  # if the offsets differ, this is a duplicate, for which no reader has waited since the call
         if send.called_us < partition.elected_us and not self._is_in_current_log(send):
-            return False
+            return False  # an election has removed it, and its offset may hold another record
         return partition.sent.backdate(send.offset, send.called_us) and may_be_finished
 
     def on_ended(self, send: Send) -> None:
@@ -216,7 +251,10 @@ class Backlog:
             self.partitions[send.partition].sent.put(send.offset, 1, NO_RECORD)
 
     def _is_in_current_log(self, send: Send) -> bool:
-        """Whether the log still has a send at its offset. A former leader may acknowledge one that was reused."""
+        """Whether the log still has a send at its offset. A former leader may acknowledge an offset that was reused.
+
+        If the send's batch is not known, the last batch at that offset counts as its own if it has the same client ID.
+        """
         if send.batch is not None:
             return send.batch.survives
         batches = self._writes.at(send.partition, send.offset)
@@ -230,7 +268,7 @@ class Backlog:
         return partition.replicas[node].leader_epoch >= partition.acting_epoch
 
     def _on_appended(self, traced: Traced, event: ProduceAppended) -> None:
-        if event.client != PROBE:
+        if event.client != PROBE:  # the runner's own test writes are not measured
             self._append(traced, event.base_offset + event.count, event)
 
     def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
@@ -241,26 +279,29 @@ class Backlog:
         key = partition_key(event.topic, event.partition)
         if self._is_leader(traced.node, key):
             partition = self.partitions[key]
-            partition.appended.append((end, event))
+            partition.above_high_watermark.append((end, event))
             if isinstance(event, ProduceAppended):
                 partition.sent.put(event.base_offset, event.count, traced.time_us)
-                self._recognize(partition, event)
-            has_no_follower = self._state.partitions[key].replicas[traced.node].high_watermark >= end
-            if has_no_follower:
+                self._backdate_first_record(partition, event)
+            # Without a follower in the ISR, the high watermark passes a batch as it is appended.
+            is_committed_already = self._state.partitions[key].replicas[traced.node].high_watermark >= end
+            if is_committed_already:
                 partition.commit(end, traced.time_us)
 
-    def _recognize(self, partition: PartitionBacklog, batch: ProduceAppended) -> None:
+    def _backdate_first_record(self, partition: PartitionBacklog, batch: ProduceAppended) -> None:
         """Give a batch's first record, which is its oldest, the time of the call that a history has for it.
 
         This cannot wait for the send's outcome, because one whose response is lost may never get an offset.
         """
         if (send := self._histories.first_send_of(batch)) is not None:
-            first_copy = self._first_copies.get(send)
+            first_copy = self._first_copy_offsets.get(send)
+            # A retry keeps the time of its append as long as the first copy is in the log.
             if first_copy is None or partition.sent.at(first_copy) != send.called_us:
                 partition.sent.backdate(batch.base_offset, send.called_us)
-                self._first_copies[send] = batch.base_offset
+                self._first_copy_offsets[send] = batch.base_offset
 
     def _on_committed(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
+        """Make records ready when the latest leader advances its high watermark. A former leader's does not count."""
         partition = self._state.partitions.get(partition_key(event.topic, event.partition))
         if partition is not None and partition.key in self.partitions and event.leader_epoch >= partition.acting_epoch:
             self.partitions[partition.key].commit(event.high_watermark, traced.time_us)

@@ -50,7 +50,11 @@ class Track:
         self._reasons: tuple[tuple[int, Reason], ...] = ()
 
     def update(self, time_us: int, reason: Reason | None, recovery: str = "", isr: tuple[str, ...] = ()) -> None:
-        """Record why the subject has the problem now, or that it does not. A mere handover leaves no period."""
+        """Record why the subject has the problem now, or with no `reason`, that it does not have it.
+
+        That ends the current period, which is dropped if it was as short as a planned leader change. `recovery` and
+        `isr` describe the state in which service resumed.
+        """
         if reason is not None:
             _, latest_reason = self._reasons[-1] if self._reasons else (0, None)
             if reason != latest_reason:
@@ -80,17 +84,17 @@ class ClusterOutages:
         self.brokers: defaultdict[str, Track] = defaultdict(Track)
         """While a broker serves no clients, for any reason."""
         self.failing_brokers: defaultdict[str, Track] = defaultdict(Track)
-        """The part of that in which no step simply keeps it down."""
+        """The part of that in which it runs but is fenced or not ready, is in a crash loop, or has exited by itself."""
         self.leaders: defaultdict[TopicPartition, list[tuple[int, str, int, int]]] = defaultdict(list)
         """Each change of a partition's leader or of the size of its ISR: time, leader, ISR size and replica count."""
-        self._uncommitted: dict[TopicPartition, _CommitWait] = {}
-        self._commit_waits: defaultdict[TopicPartition, list[Period]] = defaultdict(list)
-        self._away: dict[str, str] = {}
+        self._current_commit_waits: dict[TopicPartition, _CommitWait] = {}
+        self._past_commit_waits: defaultdict[TopicPartition, list[Period]] = defaultdict(list)
+        self._absent_nodes: dict[str, str] = {}
         """The nodes that no other can reach, and whether each is down, paused or isolated."""
-        self._splits: list[list[list[str]]] = []
+        self._network_partitions: list[list[list[str]]] = []
         """The sides of each active network partition."""
-        self._starting: set[str] = set()
-        self._exited: set[str] = set()
+        self._restarting: set[str] = set()
+        self._exited_by_themselves: set[str] = set()
         self.handlers: Handlers = {
             **{event.kind: self._on_cluster for event in _CLUSTER_WIDE},
             **{event.kind: self._on_node for event in _OF_NODES},
@@ -105,7 +109,7 @@ class ClusterOutages:
     def unwritable(self, key: TopicPartition, now_us: int) -> list[Period]:
         """Return when a partition could not be written with acks=all."""
         known = self._unwritable[key].periods(now_us)
-        waits = [*self._commit_waits.get(key, ()), *self._commit_wait(key, now_us, is_open=True)]
+        waits = [*self._past_commit_waits.get(key, ()), *self._commit_wait_as_outage(key, now_us, is_open=True)]
         # A wait for the high watermark adds nothing if a known state covers nearly all of it.
         unexplained = [
             wait for wait in waits if all(wait.overlap_us(outage) < wait.length_us - OUTAGE_US / 2 for outage in known)
@@ -113,25 +117,26 @@ class ClusterOutages:
         return union(known + unexplained)
 
     def refresh(self) -> None:
-        """Evaluate every subject."""
+        """Determine which nodes are absent or cut off now, and evaluate every partition, broker and the controllers."""
         state = self._state
         steps = state.active_steps.values()
-        self._away = {
+        self._absent_nodes = {
             name: "isolated" for step in steps if step.action in ("isolate", "disconnect") for name in step.targets
         }
-        self._away |= {name: "paused" for name, node in state.nodes.items() if node.state == "paused"}
-        self._away |= {name: "down" for name, node in state.nodes.items() if not node.is_running}
-        self._starting = {name for name, node in state.nodes.items() if node.is_restarting}
-        self._splits = [sides_of(step) for step in steps if step.action == "partition"]
+        self._absent_nodes |= {name: "paused" for name, node in state.nodes.items() if node.state == "paused"}
+        self._absent_nodes |= {name: "down" for name, node in state.nodes.items() if not node.is_running}
+        self._restarting = {name for name, node in state.nodes.items() if node.is_restarting}
+        self._network_partitions = [sides_of(step) for step in steps if step.action == "partition"]
         self._update_partitions(state.partitions)
         self._update_nodes()
 
     def _on_cluster(self, traced: Traced, event: object) -> None:
+        """Evaluate everything after an event that may affect any subject, such as a node's crash or a step."""
         if isinstance(event, events.NodeFaulted):
             if event.reason:  # it exited by itself, and not through a step
-                self._exited.add(event.target)
+                self._exited_by_themselves.add(event.target)
             else:
-                self._exited.discard(event.target)
+                self._exited_by_themselves.discard(event.target)
         self.refresh()
 
     def _on_node(self, traced: Traced, event: object) -> None:
@@ -143,7 +148,11 @@ class ClusterOutages:
     def _on_partition(
         self, traced: Traced, event: events.PartitionMetadataApplied | events.PartitionRoleChanged
     ) -> None:
-        """Evaluate a partition after a change of its role, or after the first node has applied new metadata."""
+        """Evaluate a partition after a change of its role, or after the first node has applied new metadata.
+
+        The cluster's state keeps that first node's event, so the same metadata from other nodes changes nothing. If the
+        topic was ever deleted, all of its partitions are evaluated.
+        """
         key = partition_key(event.topic, event.partition)
         if event.topic in self._state.deleted_at:  # the new topic may have fewer partitions
             self._update_partitions([key, *(other for other in self.unreadable if other.topic == event.topic)])
@@ -153,29 +162,32 @@ class ClusterOutages:
     def _on_appended(self, traced: Traced, event: events.BatchAppended) -> None:
         """Begin a wait for the high watermark, unless one is running or a former leader appended the batch."""
         key = partition_key(event.topic, event.partition)
-        if key not in self._uncommitted and key in self._state.partitions:
+        if key not in self._current_commit_waits and key in self._state.partitions:
             metadata = self._state.partitions[key].metadata
             if metadata is not None and metadata.leader_epoch == event.leader_epoch:
-                self._uncommitted[key] = _CommitWait(traced.time_us, traced.node, metadata.isr)
+                self._current_commit_waits[key] = _CommitWait(traced.time_us, traced.node, metadata.isr)
 
     def _on_committed(self, traced: Traced, event: events.HighWatermarkAdvanced) -> None:
         """End a leader's wait for its high watermark, and begin the next if it has more records to commit."""
         partition = self._state.partitions.get(partition_key(event.topic, event.partition))
-        if partition is None or partition.metadata is None or (key := partition.key) not in self._uncommitted:
+        if partition is None or partition.metadata is None or (key := partition.key) not in self._current_commit_waits:
             return
-        since_us, leader, _ = self._uncommitted[key]
+        since_us, leader, _ = self._current_commit_waits[key]
         if leader != traced.node:
             return
         if traced.time_us - since_us >= OUTAGE_US:
-            self._commit_waits[key] += self._commit_wait(key, traced.time_us)
+            self._past_commit_waits[key] += self._commit_wait_as_outage(key, traced.time_us)
         if event.high_watermark < partition.replicas[leader].log.end:
-            self._uncommitted[key] = _CommitWait(traced.time_us, leader, partition.metadata.isr)
+            self._current_commit_waits[key] = _CommitWait(traced.time_us, leader, partition.metadata.isr)
         else:
-            del self._uncommitted[key]
+            del self._current_commit_waits[key]
 
-    def _commit_wait(self, key: TopicPartition, now_us: int, *, is_open: bool = False) -> list[Period]:
-        """Return a leader's current wait for its high watermark as a period, or nothing if it is too short."""
-        since_us, leader, isr = self._uncommitted.get(key, (now_us, "", ()))
+    def _commit_wait_as_outage(self, key: TopicPartition, now_us: int, *, is_open: bool = False) -> list[Period]:
+        """Return a leader's current wait for its high watermark as a list of one period, or none if it is too short.
+
+        If followers have left the ISR since the wait began, that is given as its recovery.
+        """
+        since_us, leader, isr = self._current_commit_waits.get(key, (now_us, "", ()))
         if now_us - since_us < OUTAGE_US:
             return []
         followers = tuple(name for name in self._state.named(isr) if name != leader)
@@ -191,10 +203,11 @@ class ClusterOutages:
         state, now_us = self._state, self._state.now_us
         for key in keys:
             replica = state.acting_leader(key)
-            leader = "" if replica is None or replica.node in self._away else replica.node
-            if key in self._uncommitted and self._uncommitted[key].leader != leader:
-                self._commit_waits[key] += self._commit_wait(key, now_us + 1)  # it overlaps the time without a leader
-                del self._uncommitted[key]
+            leader = "" if replica is None or replica.node in self._absent_nodes else replica.node
+            if key in self._current_commit_waits and self._current_commit_waits[key].leader != leader:
+                # The leader is gone. Its wait ends a microsecond later, to overlap the time without a leader.
+                self._past_commit_waits[key] += self._commit_wait_as_outage(key, now_us + 1)
+                del self._current_commit_waits[key]
             if not leader:
                 reason = self._why_leaderless(key)
                 self.unreadable[key].update(now_us, reason)
@@ -202,7 +215,8 @@ class ClusterOutages:
                 continue
             isr = state.isr(key)
             leadership = leader, len(isr), len(state.replicas(key))
-            if not self.leaders[key] or self.leaders[key][-1][1:] != leadership:
+            has_leadership_changed = not self.leaders[key] or self.leaders[key][-1][1:] != leadership
+            if has_leadership_changed:
                 self.leaders[key].append((now_us, *leadership))
             recovery = f"{leader} leads {key}, with the ISR {', '.join(isr)}"
             self.unreadable[key].update(now_us, None, recovery, isr)
@@ -223,7 +237,7 @@ class ClusterOutages:
             text += f" (not eligible: {', '.join(others)})" if others and eligible else ""
             return Reason(text, state.replicas(key), needs_controller=True)
         leader = state.name(metadata.leader)
-        condition = self._away.get(leader, "not serving it")
+        condition = self._absent_nodes.get(leader, "not serving it")
         return Reason(f"the leader of {key}, {leader}, is {condition}", (leader,), needs_controller=True)
 
     def _why_unwritable(self, key: TopicPartition, leader: str, isr: tuple[str, ...]) -> Reason | None:
@@ -233,53 +247,57 @@ class ClusterOutages:
         if len(isr) < needed:
             text = f"{key} has {count(len(isr), 'replica')} in sync, and needs {needed} (min.insync.replicas)"
             return Reason(text, tuple(name for name in replicas if name not in isr), (leader,), needs_controller=True)
-        starting = [name for name in isr if name in self._starting and name != leader]
-        if missing := tuple(dict.fromkeys((*self._unreachable(leader, isr), *starting))):
+        starting = [name for name in isr if name in self._restarting and name != leader]
+        if missing := tuple(dict.fromkeys((*self._unreachable_from(leader, isr), *starting))):
             text = f"writes to {key} wait for {listed(missing)}, still in the ISR"
             return Reason(text, missing, (leader,), needs_controller=True)
         return None
 
-    def _unreachable(self, source: str, names: Iterable[str]) -> tuple[str, ...]:
+    def _unreachable_from(self, source: str, names: Iterable[str]) -> tuple[str, ...]:
         """Return those of some nodes that are away, or on another side of a network partition than `source`."""
-        if not self._away and not self._splits:
+        if not self._absent_nodes and not self._network_partitions:
             return ()
         return tuple(
             name
             for name in names
-            if name in self._away or any(_separates(sides, source, name) for sides in self._splits)
+            if name in self._absent_nodes or any(_separates(sides, source, name) for sides in self._network_partitions)
         )
 
     def _update_nodes(self) -> None:
         """Record whether the quorum has an active controller now, and whether each broker serves clients."""
         state, now_us = self._state, self._state.now_us
         if state.controller_epoch() is not None:
-            self.controllers.update(now_us, self._why_inactive(), f"{state.controller} is the active controller")
+            self.controllers.update(now_us, self._why_no_controller(), f"{state.controller} is the active controller")
         looping = {name for step in state.active_steps.values() if step.action == "crash-loop" for name in step.targets}
         fenced = {state.name(number) for number, known in state.broker_states.items() if known.state == "fenced"}
         for name in state.brokers:
             node = state.nodes.get(name)
             if node is None or not (node.has_started or node.ready or node.is_restarting):
-                continue
+                continue  # it has not been started yet
             is_fenced = node.ready and name in fenced
             cannot_serve = is_fenced or not node.ready
-            cannot_stay_up = name in looping or name in self._exited
+            cannot_stay_up = name in looping or name in self._exited_by_themselves
+            # A broker that a step simply keeps down is out of service, but is not failing.
             is_failing = cannot_serve if node.is_running else cannot_stay_up
             reason = Reason(f"{name} is fenced" if is_fenced else "", (name,), state.voters(), needs_controller=True)
             self.failing_brokers[name].update(now_us, reason if is_failing else None)
-            self.brokers[name].update(now_us, reason if is_failing or name in self._away else None, f"{name} is back")
+            self.brokers[name].update(
+                now_us, reason if is_failing or name in self._absent_nodes else None, f"{name} is back"
+            )
 
-    def _why_inactive(self) -> Reason | None:
+    def _why_no_controller(self) -> Reason | None:
         """Return why the quorum has no working controller, or None if it has one."""
         active, voters = self._state.controller, self._state.voters()
-        missing = tuple(name for name in voters if name in self._away or name in self._state.observers())
-        left, needed = len(voters) - len(missing), len(voters) // 2 + 1
-        if voters and left < needed:
-            text = f"the quorum has {left} of its {count(len(voters), 'voter')}, and needs {needed}"
-            replaced = [name for name in missing if name not in self._away]
+        # A voter that has come back with a new disk is only an observer.
+        missing = tuple(name for name in voters if name in self._absent_nodes or name in self._state.observers())
+        remaining, needed = len(voters) - len(missing), len(voters) // 2 + 1
+        if voters and remaining < needed:
+            text = f"the quorum has {remaining} of its {count(len(voters), 'voter')}, and needs {needed}"
+            replaced = [name for name in missing if name not in self._absent_nodes]
             return Reason(text + (f"; {listed(replaced)} cannot vote with a new disk" if replaced else ""), missing)
-        if active is None or active in self._away:
+        if active is None or active in self._absent_nodes:
             return Reason("the voters have not elected a new controller", voters)
-        if voters and len(voters) - len(self._unreachable(active, voters)) < needed:
+        if voters and len(voters) - len(self._unreachable_from(active, voters)) < needed:
             return Reason(f"the controller {active} cannot reach a majority of the voters", voters)
         return None
 

@@ -28,6 +28,7 @@ from fencepost.base.trace.faults import OffsetsReset
 _STAGES: tuple[DeliveryStage, ...] = ("processed", "polled", "fetched")
 
 _Readers = dict[DeliveryStage, Reader]
+"""The readers that measure one group or consumer, one for each stage of delivery."""
 
 
 class ConsumerOutages:
@@ -35,19 +36,21 @@ class ConsumerOutages:
 
     def __init__(self, state: ClusterView, backlog: Backlog, clients: Clients) -> None:
         self._state, self._backlog, self._clients = state, backlog, clients
-        self.is_ending = False
-        self._subjects: list[_Readers] = []
+        self.is_run_ending = False
+        """Whether the final healing has begun."""
+        self._all_readers: list[_Readers] = []
         self._groups: dict[str, _Readers] = {}
         self._standalone: dict[Client, _Readers] = {}
         """The consumers without a group, by their latest instance."""
         self._workloads: dict[str, Reader] = {}
-        self._declared: dict[str, waits.WorkloadStarted] = {}
-        self._running: set[str] = set()
+        """The reader of each built-in consumer, by the consumer's name."""
+        self._workload_settings: dict[str, waits.WorkloadStarted] = {}
+        self._running_workloads: set[str] = set()
         self._groups_of: dict[tuple[str, TopicPartition], dict[str, None]] = {}
         """By client ID and partition: the groups in which it was assigned."""
         self._subscribers: dict[str, dict[str, None]] = {}
         """By topic: the users' groups that were assigned a partition of it."""
-        self._unpositioned: set[tuple[str, TopicPartition]] = set()
+        self._unknown_starts: set[tuple[str, TopicPartition]] = set()
         """By group: the partitions of users' consumers whose first offset is not known yet."""
         self.handlers: Handlers = {
             waits.WorkloadStarted.kind: self._on_started,
@@ -55,7 +58,7 @@ class ConsumerOutages:
             events.ConsumerPlaced.kind: self._on_placed,
             shares.SharePartitionLoaded.kind: self._on_share_start,
             shares.ShareStartOffsetStored.kind: self._on_share_start,
-            groups.TxnOffsetResolved.kind: self._on_copied,
+            groups.TxnOffsetResolved.kind: self._on_transactional_commit,
             groups.GroupAssigned.kind: self._on_assigned,
             groups.ConsumerAssigned.kind: self._on_assigned,
             groups.JoinRequested.kind: self._on_join,
@@ -69,12 +72,16 @@ class ConsumerOutages:
             self.handlers = {**self.handlers, groups.OffsetCommitted.kind: self._on_polled_offset}
 
     def readers(self) -> Iterator[Reader]:
-        """Yield one reader for each group or consumer: that of the latest stage of delivery that saw any progress."""
-        for stages in self._subjects:
+        """Yield one reader for each group or consumer: that of the latest stage of delivery that saw any progress.
+
+        The stages are tried in the order processed, polled, fetched. A built-in workload always reports its processing,
+        so that stage counts even without progress.
+        """
+        for stages in self._all_readers:
             usable = (
                 reader
                 for reader in stages.values()
-                if reader.is_built_in or (reader.progress and not _lacks_reports(reader))
+                if reader.is_built_in or (reader.progress and not _may_lack_reports(reader))
             )
             yield next(usable, stages["fetched"])
 
@@ -98,12 +105,13 @@ class ConsumerOutages:
 
     def _new_readers(self, name: str, began_us: int, *, is_group: bool) -> _Readers:
         """Add a group or a consumer, and return its reader for each stage of delivery."""
-        self._subjects.append(
+        self._all_readers.append(
             {stage: Reader(name, stage, self._backlog, began_us, is_group=is_group) for stage in _STAGES}
         )
-        return self._subjects[-1]
+        return self._all_readers[-1]
 
     def _of_group(self, name: str) -> _Readers:
+        """Return a group's reader for each stage of delivery, and create them on first use."""
         if name not in self._groups:
             self._groups[name] = self._new_readers(name, self._state.now_us, is_group=True)
         return self._groups[name]
@@ -113,7 +121,7 @@ class ConsumerOutages:
         if client.group:
             return self._of_group(client.group)
         if client not in self._standalone:
-            predecessor = next((peer for peer in self._peers(client) if not peer.is_running), None)
+            predecessor = next((peer for peer in self._other_instances(client) if not peer.is_running), None)
             if predecessor is None:
                 began_us = max(client.opened_us, self._backlog.origin_us)
                 self._standalone[client] = self._new_readers(client.subject, began_us, is_group=False)
@@ -123,25 +131,28 @@ class ConsumerOutages:
                 reader.names |= client.names
         return self._standalone[client]
 
-    def _peers(self, client: Client) -> Iterator[Client]:
+    def _other_instances(self, client: Client) -> Iterator[Client]:
         """Yield the other consumers without a group that have the same client ID and machine."""
         for other in self._standalone:
             if other is not client and (other.subject, other.host) == (client.subject, client.host):
                 yield other
 
-    def _following(self, key: TopicPartition, group: str | None = None) -> list[Reader]:
+    def _readers_of(self, key: TopicPartition, group: str | None = None) -> list[Reader]:
         """Return the readers that have a position in a partition: all of them, or those of one group."""
-        subjects = self._subjects if group is None else [self._groups.get(group, {})]
+        subjects = self._all_readers if group is None else [self._groups.get(group, {})]
         return [reader for stages in subjects for reader in stages.values() if key in reader.positions]
 
     def _on_located(self, send: Send) -> None:
         """Correct the waits for a record whose offset became known after a reader may have finished it."""
         if self._backlog.locate(send):
-            for reader in self._following(send.partition):
+            for reader in self._readers_of(send.partition):
                 reader.correct(send)
 
     def _on_delivered(self, delivery: Delivery) -> None:
-        """Pass a delivery to the reader of its stage. For a workload, a fetch is no progress."""
+        """Pass a delivery to the reader of its stage: processed, polled or fetched.
+
+        A built-in workload reports each record that it finishes, so a fetch is no progress for it.
+        """
         consumer = delivery.consumer
         if consumer.source == "workload":
             reader = self._workloads.get(consumer.name)
@@ -167,7 +178,7 @@ class ConsumerOutages:
         partition = self._state.partitions.get(key)
         if event.role != "leader" or partition is None or event.leader_epoch < partition.acting_epoch:
             return
-        for reader in self._following(key):
+        for reader in self._readers_of(key):
             reader.truncate(key, log_end, now_us)
         if (backlog := self._backlog.partitions.get(key)) is not None:
             backlog.elected_us = now_us
@@ -176,22 +187,31 @@ class ConsumerOutages:
         self._follow_new_partition(key, now_us, is_empty=not log_end)
 
     def _follow_new_partition(self, key: TopicPartition, now_us: int, *, is_empty: bool) -> None:
-        """Let a partition's records wait for the readers of its topic, which may not have noticed that it was added."""
-        for name, declared in self._declared.items():
-            if declared.reads == key.topic and (declared.group or key.partition == declared.partition):
+        """Let a partition's records wait for the readers of its topic, which may not have noticed that it was added.
+
+        This runs at every election, and leaves existing positions alone. A user's group is added only while the
+        partition `is_empty`, because only then is it certain to start at offset 0.
+        """
+        for name, settings in self._workload_settings.items():
+            reads_partition = settings.reads == key.topic and (settings.group or key.partition == settings.partition)
+            if reads_partition:
                 self._workloads[name].expect(key, 0, now_us)
         if not is_empty:
             return
         for group in self._subscribers.get(key.topic, ()):
             for reader in self._of_group(group).values():
                 if key not in reader.positions:
-                    self._unpositioned.add((group, key))
+                    self._unknown_starts.add((group, key))
                     reader.expect(key, 0, now_us)
 
     def _on_reset(self, traced: Traced, event: OffsetsReset) -> None:
-        """Move a group to the offset that an operator has set. Going back neither ends a stall nor backdates one."""
+        """Move a group to the offset that an operator has set.
+
+        Going forward skips records. After going back, a stall in progress keeps its start, and otherwise the records
+        that are to be read again wait from now on.
+        """
         key = partition_key(event.topic, event.partition)
-        for reader in self._following(key, event.group):
+        for reader in self._readers_of(key, event.group):
             position = reader.positions[key]
             if event.offset < position.offset:
                 stalled_since_us = reader.waiting_since_us(key, traced.time_us)
@@ -209,85 +229,100 @@ class ConsumerOutages:
             return
         setting = self._state.setting.client(name)
         reader = self._workloads[name] = self._of_consumer(self._clients.workloads.clients[name])["processed"]
-        self._declared[name] = event
-        self._running.add(name)
+        self._workload_settings[name] = event
+        self._running_workloads.add(name)
         reader.members.setdefault(name, now_us)
         reader.names.add(name)
         reader.is_built_in, reader.ended_us = True, None
-        reader.is_shared = reader.is_unordered = event.is_share_group
+        reader.is_share_group = reader.finishes_out_of_order = event.is_share_group
         reader.reads_committed = setting.isolation == "read_committed" or event.is_share_group
-        reader.delay_us = max(reader.delay_us, event.read_delay_us)
+        reader.read_delay_us = max(reader.read_delay_us, event.read_delay_us)
         for key in self._state.partitions:
-            if key.topic == event.reads and event.partition in (-1, key.partition):
+            if key.topic == event.reads and event.partition in (-1, key.partition):  # -1 means all partitions
                 self._expect_start(reader, key, is_earliest=setting.offset_reset == "earliest")
 
     def _expect_start(self, reader: Reader, key: TopicPartition, *, is_earliest: bool) -> None:
         """Follow a partition from where a workload will start: its committed offset, or else one end of the log."""
-        now_us, committed = self._state.now_us, self._committed(reader.name) if reader.kind == "group" else {}
+        now_us, committed = self._state.now_us, self._committed_offsets(reader.name) if reader.kind == "group" else {}
         if key in reader.positions:
             return
         if key in committed or is_earliest:
             reader.expect(key, committed.get(key, 0), now_us)
         else:
-            reader.expect(key, reader.records(key).end_at(now_us), now_us).delays.has_start = False
+            position = reader.expect(key, reader.records(key).end_at(now_us), now_us)
+            position.delays.is_start_known = False  # the log may grow until the workload looks up the latest offset
 
-    def _committed(self, group: str) -> dict[TopicPartition, int]:
+    def _committed_offsets(self, group: str) -> dict[TopicPartition, int]:
         return self._state.groups[group].committed if group in self._state.groups else {}
 
     def _on_ended(self, traced: Traced, event: waits.WorkloadEnded) -> None:
-        """Record a workload's exit. Only at the end of the run do records stop waiting for it."""
-        if traced.node in self._running:
-            self._running.remove(traced.node)
+        """Record a workload's exit, and whether it had a problem.
+
+        Records continue to wait for one that exits in the fault phase. At the end of the run, a reader ends with its
+        last running member.
+        """
+        if traced.node in self._running_workloads:
+            self._running_workloads.remove(traced.node)
             reader = self._workloads[traced.node]
-            reader.has_problem |= self.is_ending and bool(event.problem)
-            if self.is_ending and not event.problem:
-                reader.finished_us[traced.node] = traced.time_us
-            if self.is_ending and self._running.isdisjoint(reader.members):
+            reader.exited_with_problem |= self.is_run_ending and bool(event.problem)
+            if self.is_run_ending and not event.problem:
+                reader.member_exit_us[traced.node] = traced.time_us
+            if self.is_run_ending and self._running_workloads.isdisjoint(reader.members):
                 reader.ended_us = traced.time_us
 
     def _on_placed(self, traced: Traced, event: events.ConsumerPlaced) -> None:
+        """Make a built-in consumer the owner of the partitions that it was assigned."""
         if (reader := self._workloads.get(traced.node)) is not None:
             for key in parse_partitions(event.partitions):
                 reader.expect(key, 0, traced.time_us)
                 reader.assign(key, traced.node, traced.time_us)
 
-    def _on_copied(self, traced: Traced, event: groups.TxnOffsetResolved) -> None:
+    def _on_transactional_commit(self, traced: Traced, event: groups.TxnOffsetResolved) -> None:
         """Count the offsets that a `transact` workload commits as its progress. Its group has its name."""
         if event.is_commit and event.group in self._workloads:
             key = partition_key(event.topic, event.partition)
             self._workloads[event.group].finish(key, (event.offset - 1,), event.group, traced.time_us)
 
     def _on_polled_offset(self, traced: Traced, event: groups.OffsetCommitted) -> None:
-        """On Apache Kafka, a copier's progress is visible only in the offsets of its group."""
-        if event.group in self._declared and self._declared[event.group].writes:
+        """Count a copying workload's committed offsets as its progress, if the brokers are not traced.
+
+        On Apache Kafka, nothing else shows that progress. The workload's group has its name.
+        """
+        if event.group in self._workload_settings and self._workload_settings[event.group].writes:
             key = partition_key(event.topic, event.partition)
             self._workloads[event.group].finish(key, (event.offset - 1,), event.group, traced.time_us)
 
     def _on_share_start(
         self, traced: Traced, event: shares.SharePartitionLoaded | shares.ShareStartOffsetStored
     ) -> None:
+        """Move a share group to its start offset, because no record below that is delivered again."""
         key = partition_key(event.topic, event.partition)
-        for reader in self._following(key, event.group):
+        for reader in self._readers_of(key, event.group):
             reader.skip_to(key, event.start_offset, traced.time_us)
 
     def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
-        """Follow auto.offset.reset. Before the end of a run, a workload looks up offsets for no other reason."""
+        """Follow auto.offset.reset: an offset that a consumer looks up with ListOffsets is where it continues.
+
+        For a user's group, that only sets its first position. A workload looks up offsets for no other reason, until
+        the run is ending.
+        """
         key = partition_key(event.topic, event.partition)
         reader = self._workloads.get(event.client)
         if reader is None:
             for group in self._groups_of.get((event.client, key), ()):
                 self._start_at(group, key, event.offset)
-        elif not self.is_ending and key in reader.positions:
+        elif not self.is_run_ending and key in reader.positions:
             reader.skip_to(key, event.offset, traced.time_us)
 
     # --- users' consumers ---------------------------------------------------------------------------
 
     def _on_join(self, traced: Traced, event: groups.JoinRequested) -> None:
-        """Records wait for a group from now on, even if it cannot join."""
+        """Add a member without partitions, so that records wait for its group from now on, even if it cannot join."""
         if event.group:
             self._assign(event.group, event.client, ())
 
     def _on_opened(self, client: Client) -> None:
+        """Add a recorded consumer to its group, without partitions yet."""
         if client.group:
             self._assign(client.group, client.stated_id, ())
 
@@ -295,7 +330,7 @@ class ConsumerOutages:
         """A closed consumer wants no more records if another instance on its machine goes on."""
         client = interruption.client
         is_closed_standalone = interruption.cause == "closed" and client in self._standalone
-        if is_closed_standalone and any(peer.is_running for peer in self._peers(client)):
+        if is_closed_standalone and any(peer.is_running for peer in self._other_instances(client)):
             for reader in self._standalone.pop(client).values():
                 reader.ended_us = interruption.time_us
 
@@ -303,10 +338,15 @@ class ConsumerOutages:
         self._assign(event.group, event.client, parse_partitions(event.partitions))
 
     def _assign(self, group: str, client: str, keys: Sequence[TopicPartition], *, is_new: bool = True) -> None:
-        """Add a member and its partitions. It has looked up its positions already unless the assignment `is_new`."""
+        """Add a user's consumer to a group, and begin to follow the partitions that it was assigned.
+
+        A partition is assumed to start at the committed offset, or else at the end of the log, until a lookup or a
+        fetch shows the real start. If the assignment `is_new`, that lookup is still to come, so it is undecided whether
+        the group wants the records that exist already.
+        """
         if client in self._workloads or client in OWN_CLIENTS:
             return
-        committed, observed = self._committed(group), self._state.observed.get(client)
+        committed, observed = self._committed_offsets(group), self._state.observed.get(client)
         for reader in self._of_group(group).values():
             reader.members.setdefault(client, self._state.now_us)
             reader.names.update((client, *(observed.owners if observed else ())))
@@ -315,7 +355,7 @@ class ConsumerOutages:
                 self._subscribers.setdefault(key.topic, {})[group] = None
                 self._groups_of.setdefault((client, key), {})[group] = None
                 if key not in reader.positions:
-                    self._unpositioned.add((group, key))
+                    self._unknown_starts.add((group, key))
                     start = committed.get(key, reader.records(key).end_at(self._state.now_us))
                     reader.expect(key, start, reader.began_us)
                     if is_new and self._backlog.is_traced and key not in committed and start > 0:
@@ -323,32 +363,37 @@ class ConsumerOutages:
 
     def _start_at(self, group: str, key: TopicPartition, offset: int) -> None:
         """Set a user's group's first offset in a partition, as a lookup or a fetch shows it, unless it has moved."""
-        if (group, key) in self._unpositioned:
-            for reader in self._following(key, group):
+        if (group, key) in self._unknown_starts:
+            for reader in self._readers_of(key, group):
                 reader.undecided_starts.discard(key)
-                if not reader.positions[key].offsets:
+                has_moved = bool(reader.positions[key].offsets)
+                if not has_moved:
                     reader.positions[key].offset = offset
                     reader.positions[key].delays.start_at(offset)
 
     def _on_fetched(self, fetch: Delivery) -> None:
-        """Count a fetch as progress of each group in which its client ID has the partition. Several are ambiguous."""
+        """Count a fetch as progress of each group in which its client ID has the partition.
+
+        A fetch names no group. If there are several, it may belong to any, so they are marked as sharing a client ID.
+        """
         key, now_us = fetch.partition, fetch.time_us
         candidates = self._groups_of.get((fetch.consumer.client_id, key), {})
         for group in candidates:
             self._start_at(group, key, fetch.offsets[0])
-            self._unpositioned.discard((group, key))
-            for reader in self._following(key, group):
+            self._unknown_starts.discard((group, key))
+            for reader in self._readers_of(key, group):
                 reader.reads_committed = fetch.committed_only
                 reader.fetched(key, fetch.offsets[-1], now_us)
             reader = self._of_group(group)["fetched"]
-            reader.is_ambiguous |= len(candidates) > 1
-            reader.finish(key, fetch.offsets, "", now_us)
+            reader.shares_client_id |= len(candidates) > 1
+            reader.finish(key, fetch.offsets, member="", now_us=now_us)
 
     def _on_share_fetched(self, fetch: Delivery) -> None:
+        """Count the records that a broker has delivered to a share group as that group's progress."""
         self._assign(fetch.share_group, fetch.consumer.client_id, ())
         reader = self._of_group(fetch.share_group)["fetched"]
-        reader.is_shared = reader.reads_committed = True
-        reader.finish(fetch.partition, fetch.offsets, "", fetch.time_us)
+        reader.is_share_group = reader.reads_committed = True
+        reader.finish(fetch.partition, fetch.offsets, member="", now_us=fetch.time_us)
 
     def _on_polled(self, poll: Delivery) -> None:
         """Count a poll as progress, and let its records wait for their processing."""
@@ -361,10 +406,14 @@ class ConsumerOutages:
         stages["polled"].finish(poll.partition, poll.offsets, consumer.host, poll.time_us)
 
     def _on_processed(self, report: Delivery) -> None:
+        """Count a report of processing as its reader's progress. An application may process records in any order.
+
+        If several readers may have made the report, none gets it, and each is marked as possibly lacking reports.
+        """
         candidates = self._possible_reporters(report)
         if len(candidates) == 1:
             reader = candidates[0]["processed"]
-            reader.is_unordered = True
+            reader.finishes_out_of_order = True
             reader.finish(report.partition, report.offsets, report.consumer.host, report.time_us)
             return
         for stages in candidates:
@@ -379,12 +428,13 @@ class ConsumerOutages:
         """
         if report.consumer.group:
             return [self._of_group(report.consumer.group)]
-        subjects = [stages for stages in self._subjects if _may_have_received(stages, report)]
+        subjects = [stages for stages in self._all_readers if _may_have_received(stages, report)]
         if report.consumer.host:
             subjects = [stages for stages in subjects if report.consumer.host in stages["processed"].names] or subjects
         return [stages for stages in subjects if stages["processed"].kind == "group"] or subjects
 
     def _on_assignment_changed(self, traced: Traced, event: histories.AssignmentChanged) -> None:
+        """Note from when on a recorded consumer may want the records of each partition that it was assigned."""
         if (consumer := self._clients.histories.instances.get(traced.node)) is not None:
             for reader in self._of_consumer(consumer).values():
                 for key in parse_partitions(event.partitions):
@@ -395,7 +445,7 @@ class ConsumerOutages:
 
         A history shows an assignment only at the next poll, so the consumer may have had it since it was opened.
         """
-        committed = self._committed(consumer.group).get(key)
+        committed = self._committed_offsets(consumer.group).get(key)
         if committed is None:
             wants_older_records = consumer.reset_policy == "earliest"
         else:
@@ -417,8 +467,11 @@ class ConsumerOutages:
                 reader.skip_to(key, offset, traced.time_us)
 
 
-def _lacks_reports(reader: Reader) -> bool:
-    """Whether it counts processing, and records that it has processed may seem to wait forever."""
+def _may_lack_reports(reader: Reader) -> bool:
+    """Whether a reader counts processing, but some reports could not be attributed to it or to another.
+
+    Records that it has processed would then seem to wait forever.
+    """
     return reader.stage == "processed" and reader.has_unattributed_reports
 
 

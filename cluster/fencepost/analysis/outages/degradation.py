@@ -26,12 +26,16 @@ class _LagSample(NamedTuple):
 def client_services(
     explanation: Explanation, outages: Sequence[Outage], delays: Sequence[Delay]
 ) -> Iterator[ClientService]:
-    """Yield the producers that report their sends, and then the readers. A name stands for its worst instance."""
+    """Yield the peak latency of each producer that reports its sends, and then the peak lag of each reader.
+
+    A name stands for its worst instance. Producers of a single `produce` step, and those without a measured latency (a
+    negative peak), are left out.
+    """
     tracker = explanation.tracker
     services = [
         _latency(explanation, producer)
         for producer in tracker.sends.producers.values()
-        if producer.counts_records and producer.peak_us >= 0 and producer.name not in tracker.one_time_producers
+        if producer.reports_its_sends and producer.peak_us >= 0 and producer.name not in tracker.one_time_producers
     ]
     services += [_lag(explanation, reader) for reader in tracker.reads.readers() if reader.positions]
 
@@ -55,18 +59,27 @@ def _was_prompt(delay: Delay) -> bool:
 
 
 def _latency(explanation: Explanation, producer: ProducerWaits) -> ClientService:
-    """Return a producer's peak latency. It is degraded if that is well above the peak before the first fault."""
-    before_us, slowest = producer.peak_before_us, producer.slowest
+    """Return a producer's peak latency. It is degraded if that is well above the peak before the first fault.
+
+    If nothing was measured before that fault, a latency as long as an outage counts as degraded.
+    """
+    before_us, slowest = producer.peak_before_fault_us, producer.slowest
     before = None if before_us < 0 else before_us / 1000
     service = ClientService("producer", producer.name, "latency", "ms", before, producer.peak_us / 1000)
-    usual_us = producer.shortest_us if before is None else max(DEGRADED_FACTOR * before_us, DEGRADED_LATENCY_US)
-    if producer.peak_us < usual_us:
+    degraded_from_us = (
+        producer.shortest_outage_us if before is None else max(DEGRADED_FACTOR * before_us, DEGRADED_LATENCY_US)
+    )
+    if producer.peak_us < degraded_from_us:
         return service
     return replace(service, is_degraded=True, events=explanation.events_at_peak(slowest, sorted(producer.names)))
 
 
 def _lag(explanation: Explanation, reader: Reader) -> ClientService:
-    """Return a reader's peak lag. It is degraded if that has multiplied, and its records had to wait."""
+    """Return a reader's peak lag, before the first fault and since.
+
+    It is degraded if the lag has multiplied, and some of its records had waited as long as an outage. In a run without
+    faults, a peak during the reader's start does not count.
+    """
     fault_us = explanation.tracker.first_fault_us
     end_us = explanation.tracker.observed_until_us(reader, explanation.now_us)
     samples = _lag_samples(reader, end_us)
@@ -75,7 +88,7 @@ def _lag(explanation: Explanation, reader: Reader) -> ClientService:
     peak = max((sample for sample in samples if sample.time_us >= (fault_us or 0)), default=_LagSample(0, end_us))
     service = ClientService(reader.kind, reader.name, "lag", "records", peak_before, peak.records)
 
-    age_us = OUTAGE_US + reader.delay_us
+    age_us = OUTAGE_US + reader.read_delay_us
     had_old_records = any(reader.lag(key, peak.time_us, age_us) for key in reader.positions)
     may_be_startup = fault_us is None and peak.time_us <= reader.began_us + STARTUP_US
     has_multiplied = peak.records >= DEGRADED_FACTOR * (peak_before or samples[0].records)
@@ -89,6 +102,7 @@ def _lag_samples(reader: Reader, end_us: int) -> list[_LagSample]:
     """Return a reader's total lag at regular times and at the end of each stall, without that of its first join."""
     first_moves_us = (position.times_us[0] for position in reader.positions.values() if position.times_us)
     all_moving_us = max(first_moves_us, default=end_us)
+    # Sampling begins a second after it has moved in every partition, or when the time for its start is over.
     began_us = min(all_moving_us + OUTAGE_US, reader.began_us + STARTUP_US, end_us)
     times_us = {began_us + (end_us - began_us) * index // _SAMPLES for index in range(_SAMPLES + 1)}
     times_us.update(stall.ended_us for stall in reader.stalls if stall.ended_us >= began_us)

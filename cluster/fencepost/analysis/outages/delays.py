@@ -40,7 +40,11 @@ class _Measurement:
                 self._failures[send.producer.subject].append(send)
 
     def of_producer(self, instances: Sequence[ProducerWaits]) -> Delay:
-        """Return the delay of a producer's sends."""
+        """Return the delay of a producer's sends.
+
+        A producer with acks=0 never waits for a broker, so it has no delay. For it, the result states how many records
+        arrived instead.
+        """
         name, source = instances[0].name, instances[0].client.source
         waiting = [producer.waiting(self._now_us) for producer in instances]
         waits = self._merged((producer.delays for producer in instances), waiting)
@@ -49,13 +53,14 @@ class _Measurement:
         if source == "brokers":  # they cannot tell a failed send from an attempt that is retried, so count records
             seen = self._tracker.state.observed[name]
             arrived = self._tracker.clients.requests.arrived[name]
-            failed, records = max(0, seen.failed - seen.aborted + seen.unknown - arrived), seen.sent
-        is_unacknowledged = any(producer.is_unacknowledged for producer in instances)
-        never_waited_for_broker = is_unacknowledged and not any(producer.has_offsets for producer in instances)
+            unacknowledged = seen.failed - seen.aborted + seen.unknown
+            failed, records = max(0, unacknowledged - arrived), seen.sent
+        may_use_acks_0 = any(producer.may_use_acks_0 for producer in instances)
+        never_waited_for_broker = may_use_acks_0 and not any(producer.has_offsets for producer in instances)
         has_delay = waits.longest_us >= 0 and not never_waited_for_broker
-        is_unusual = has_delay and waits.longest_us >= max(producer.usual_us for producer in instances)
+        is_unusual = has_delay and waits.longest_us >= max(producer.expected_delay_us for producer in instances)
         # A send also lacks an offset if its library reports only errors, and instances may differ in their acks.
-        has_only_acks_0 = is_unacknowledged and name not in self._tracker.clients.requests.awaiting_acks
+        has_only_acks_0 = may_use_acks_0 and name not in self._tracker.clients.requests.awaiting_acks
         has_arrivals = has_only_acks_0 and self._tracker.backlog.is_traced
         return Delay(
             name,
@@ -74,14 +79,18 @@ class _Measurement:
         )
 
     def of_reader(self, instances: Sequence[Reader]) -> Delay:
-        """Return the delay of a group's or a consumer's records, including those that still wait."""
+        """Return the delay of a group's or a consumer's records, including those that still wait.
+
+        Its unusual wait is the longest one if the settings and the first join cannot account for that. Otherwise it is
+        the longest outage, if there was any.
+        """
         tracker = self._tracker
         waiting = [tracker.waiting_for(reader, self._now_us) for reader in instances]
         waits = self._merged((reader.delays for reader in instances), waiting)
         pending = sum(records.count for records in waiting)
         finished = sum(position.delays.finished for reader in instances for position in reader.positions.values())
-        explained_us = max(tracker.usual_us(reader) + tracker.startup_us(reader) for reader in instances)
-        if waits.longest_us >= explained_us:
+        expected_us = max(tracker.expected_delay_us(reader) + tracker.startup_us(reader) for reader in instances)
+        if waits.longest_us >= expected_us:
             unusual_us = waits.longest_us
         else:  # the first join may have taken longer than a later outage
             stalls = (stall for reader in instances for stall in tracker.stalls(reader, self._now_us))
@@ -103,7 +112,11 @@ class _Measurement:
         """Return the weakest source behind a reader's delays: `brokers` if they timed either end of any wait."""
         tracker = self._tracker
         for reader in instances:
-            if reader.stage == "fetched" or tracker.unrecorded_producers(reader) or tracker.unlocated_producers(reader):
+            if (
+                reader.stage == "fetched"
+                or tracker.unrecorded_producers(reader)
+                or tracker.producers_without_offsets(reader)
+            ):
                 return "brokers"
         return "workload" if instances[0].is_built_in else "history"
 

@@ -79,7 +79,10 @@ class Explanation:
         return tuple(sorted(outages, key=_rank))
 
     def rejected_clients(self) -> set[str]:
-        """Return the clients that met an obstacle or could not commit, even if they kept working."""
+        """Return the clients that could not commit or met an obstacle, even if they kept working.
+
+        An obstacle is a failure that a result always names, such as a rejected login or a record that is too large.
+        """
         return {
             getattr(traced.event, "client", traced.node)
             for traced in select(self._trace, RequestFailed, LoginFailed, WorkloadFailed)
@@ -97,12 +100,15 @@ class Explanation:
     def coordinators(self) -> Iterator[TopicPartition]:
         """Yield the partitions that store the run's groups and transactional IDs."""
         for producer in self.tracker.sends.producers.values():
-            yield from self._coordinator(TRANSACTION_TOPIC, producer.transactional_id)
+            yield from self._coordinator_partition(TRANSACTION_TOPIC, producer.transactional_id)
         for reader in self.tracker.reads.readers():
-            yield from self._coordinator(OFFSETS_TOPIC, reader.name if reader.kind == "group" else "")
+            yield from self._coordinator_partition(OFFSETS_TOPIC, reader.name if reader.kind == "group" else "")
 
     def problems_of(self, key: TopicPartition) -> list[tuple[Problem, Period]]:
-        """Return a partition's interruptions. One without a leader is not listed as unwritable too."""
+        """Return a partition's interruptions: without a leader, unwritable, or blocked by an open transaction.
+
+        An unwritable period is left out if a period without a leader covers nearly all of it.
+        """
         offline = self.tracker.cluster.unreadable[key].periods(self.now_us)
         problems: list[tuple[Problem, Period]] = [("unreadable", period) for period in until_deletion(offline)]
         problems += [
@@ -111,7 +117,7 @@ class Explanation:
             if all(period.overlap_us(other) < period.length_us - HANDOVER_US for other in offline)
         ]
         problems += [("blocked", period) for period in self.tracker.blocked(key, self.now_us)]
-        return [(problem, period) for problem, period in problems if self.tracker.is_of_experiment(period)]
+        return [(problem, period) for problem, period in problems if self.tracker.is_open_or_predates_healing(period)]
 
     def ending(self, period: Period, keys: Iterable[TopicPartition]) -> tuple[Ending, str]:
         """Return what came last before an outage ended. `keys` are its partitions.
@@ -125,12 +131,12 @@ class Explanation:
             return "never", "until it was last observed"
         heal_us = self.tracker.phases.get("heal")
         if heal_us is not None and period.ended_us >= heal_us:
-            return "healing", _until(period.ended_us - heal_us, "the final healing began")
+            return "healing", _until_text(period.ended_us - heal_us, "the final healing began")
         step = last_to_end(self.steps, period, self._absent_brokers(period, keys))
         if step is None or step.ended_us is None:
             return "itself", f"until {self.seconds(period.ended_us):.1f}s"
         change = f"step {step.name}" if step.is_instantaneous else f"step {step.name} ended"
-        return "step", _until(period.ended_us - step.ended_us, change)
+        return "step", _until_text(period.ended_us - step.ended_us, change)
 
     def events_at_peak(self, period: Period, names: Collection[str]) -> tuple[OutageEvent, ...]:
         """Return the steps that were active at a client's peak, and its waits for a broker's capacity."""
@@ -155,9 +161,9 @@ class Explanation:
                 if any(period.overlap_us(failure) >= OUTAGE_US for failure in failures)
             ]
         for kind, subject, problem, period in periods:
-            if period.length_us >= OUTAGE_US and self.tracker.is_of_experiment(period):
+            if period.length_us >= OUTAGE_US and self.tracker.is_open_or_predates_healing(period):
                 keys = [subject] if isinstance(subject, TopicPartition) else []
-                outage = self._outage(kind, str(subject), [period], keys, self._states(period))
+                outage = self._outage(kind, str(subject), [period], keys, self._state_events(period))
                 yield replace(
                     outage,
                     problem=problem,
@@ -165,13 +171,17 @@ class Explanation:
                     waited_for=tuple(name for name in self._missing_nodes(period) if name != subject),
                 )
 
-    def _states(self, period: Period) -> Iterator[RelatedEvent]:
-        """Yield the states of a partition, a broker or the controllers, and the events of the nodes that they name."""
+    def _state_events(self, period: Period) -> Iterator[RelatedEvent]:
+        """Yield the states of a partition, a broker or the controllers, and the events of the nodes that they name.
+
+        Of several states in one outage, those that lasted less than half a second are only transitions, and are left
+        out.
+        """
         ends_us = [*(time_us for time_us, _ in period.reasons[1:]), period.ended_us]
         first_named_us: dict[str, int] = {}
         for (time_us, reason), end_us in zip(period.reasons, ends_us, strict=True):
-            is_passing = end_us - time_us < OUTAGE_US / 2 and len(period.reasons) > 1
-            if reason.text and not is_passing:
+            is_transition = end_us - time_us < OUTAGE_US / 2 and len(period.reasons) > 1
+            if reason.text and not is_transition:
                 yield RelatedEvent(time_us, "cluster", reason.text, lasted_us=end_us - time_us)
             first_named_us = dict.fromkeys(reason.nodes, time_us) | first_named_us
         for node, time_us in first_named_us.items():
@@ -198,7 +208,10 @@ class Explanation:
         return self._unwritable_periods[key]
 
     def _absent_brokers(self, period: Period, keys: Iterable[TopicPartition]) -> set[str]:
-        """Return the brokers without which all of some partitions resumed their service during a period."""
+        """Return the brokers that were in none of the ISRs with which some partitions resumed during a period.
+
+        Service resumed without them, so their return did not end the outage. The set is empty if that is not certain.
+        """
         overlapping = (outage for key in keys for outage in self._unwritable(key) if outage.overlap_us(period) > 0)
         isrs_at_resumption = [outage.isr for outage in overlapping]
         if not isrs_at_resumption or not all(isrs_at_resumption):
@@ -211,7 +224,7 @@ class Explanation:
 
     def _of_producer(self, producer: ProducerWaits, waits: Sequence[Period]) -> Outage:
         """Return the outage for a producer's simultaneous waits, with the numbers of sends that waited and failed."""
-        coordinator = self._coordinator(TRANSACTION_TOPIC, producer.transactional_id)
+        coordinator = self._coordinator_partition(TRANSACTION_TOPIC, producer.transactional_id)
         outage = self._of_client("producer", producer.name, waits, sorted(producer.names), coordinator)
         records, failed = producer.sends_during(waits)
         return replace(outage, problem="unwritable", records=records, failed=failed)
@@ -222,8 +235,8 @@ class Explanation:
         since_us = longest.began_us - OUTAGE_US
         related = [event for name in members for event in self._index.of_process(name, since_us, longest.ended_us)]
         if reader.kind == "group":
-            related += self._membership(reader, waits)
-        coordinator = self._coordinator(OFFSETS_TOPIC, reader.name if reader.kind == "group" else "")
+            related += self._membership_events(reader, waits)
+        coordinator = self._coordinator_partition(OFFSETS_TOPIC, reader.name if reader.kind == "group" else "")
         outage = self._of_client(reader.kind, reader.name, waits, members, coordinator, related=related)
 
         # The lag peaks when the first partition resumes, or else when the longest stall ends.
@@ -264,37 +277,45 @@ class Explanation:
         )
 
     def _partitions(self, waits: Sequence[Period]) -> list[TopicPartition]:
-        """Return the partitions of some waits. A send without a partition needed any of its topic's."""
+        """Return the partitions of some waits. A send without a partition (-1) needed any of its topic's."""
         keys = {wait.partition for wait in waits}
         return [key for key in self.tracker.cluster.unreadable if key in keys or (key.topic, -1) in keys]
 
-    def _coordinator(self, topic: str, name: str) -> list[TopicPartition]:
+    def _coordinator_partition(self, topic: str, name: str) -> list[TopicPartition]:
         """Return the partition that stores a group or a transactional ID, if it exists."""
         partitions = self.tracker.state.partition_count(topic)
         return [TopicPartition(topic, key_hash(name) % partitions)] if partitions and name else []
 
-    def _membership(self, reader: Reader, waits: Sequence[Period]) -> Iterator[RelatedEvent]:
-        """Yield a group's rebalances, the members that were joining, and the partitions that had no owner."""
+    def _membership_events(self, reader: Reader, waits: Sequence[Period]) -> Iterator[RelatedEvent]:
+        """Yield the changes of a group's membership that are facts of a stall.
+
+        These are its rebalances, each member that was between its start and its first assignment, and the stalled
+        partitions if no member owned them. `waits` are simultaneous stalls, the longest first.
+        """
         period, group = waits[0], shown(reader.name)
         yield from self._index.of_group(reader.name, period.began_us - OUTAGE_US, period.ended_us)
         for name, started_us in reader.members.items():
+            # A member that never got a partition counts as joining for a second.
             assigned_us = reader.assigned_us.get(name, started_us + OUTAGE_US)
-            if started_us <= period.began_us + OUTAGE_US and period.began_us <= assigned_us:
+            was_joining = started_us <= period.began_us + OUTAGE_US and period.began_us <= assigned_us
+            if was_joining:
                 yield RelatedEvent(started_us, "client", f"a new member of {group} starts")
-        was_working = any(not period.excludes(progress.times_us) for progress in reader.progress.values())
-        if reader.is_built_in and was_working and not any(wait.clients for wait in waits):
+        progressed_elsewhere = any(period.contains_any(progress.times_us) for progress in reader.progress.values())
+        # A wait's `clients` are its partition's owners. Only for built-in consumers are those known from assignments.
+        if reader.is_built_in and progressed_elsewhere and not any(wait.clients for wait in waits):
             text = f"no member of {group} is assigned {_partitions_text(waits)}"
             yield RelatedEvent(period.began_us, "cluster", text, lasted_us=period.length_us)
 
     def _were_stopped(self, reader: Reader, period: Period) -> bool:
         """Whether steps kept every member from running, from the start of a stall and for two thirds of it."""
+        # A user's members are known by the machines that made progress. Progress that only brokers saw has no name.
         members = reader.members if reader.is_built_in else filter(None, reader.progress)
         until_us = period.began_us + period.length_us * 2 // 3
 
         def was_stopped(name: str) -> bool:
             events = self._index.of_process(name, period.began_us, until_us)
             is_from_the_start = bool(events) and events[0].time_us <= period.began_us + OUTAGE_US
-            return is_from_the_start and all(event.kind == "fault" for event in events)
+            return is_from_the_start and all(event.kind == "fault" for event in events)  # it was not restarted
 
         stopped = [was_stopped(name) for name in members]
         return bool(stopped) and all(stopped)
@@ -344,7 +365,7 @@ class Explanation:
         )
 
 
-def _until(delay_us: int, change: str) -> str:
+def _until_text(delay_us: int, change: str) -> str:
     """Describe the end of an outage, `delay_us` after a change."""
     if delay_us < OUTAGE_US:
         return f"until {change}"

@@ -42,11 +42,15 @@ def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int) ->
         is_known = bool(keys)
         periods = [period for key in keys for period in cluster.unwritable(key, now_us) + tracker.blocked(key, now_us)]
     uncertainty = "" if is_known else f"{shown(name)} was never seen"
-    return _longest_of([period for period in periods if tracker.is_of_experiment(period)], uncertainty)
+    return _longest_of([period for period in periods if tracker.is_open_or_predates_healing(period)], uncertainty)
 
 
 def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
-    """Return the longest delay of a record of a client or a group. One that still waits counts until now."""
+    """Return the longest delay of a record of a client or a group. One that still waits counts until now.
+
+    The result also has the first reason why the true delay may be longer: missing evidence, failed sends, records that
+    are overdue, or a producer that was not polled.
+    """
     producers, readers = _subjects(tracker, kind, name)
     waiting = [producer.waiting(now_us) for producer in producers]
     waiting += [tracker.waiting_for(reader, now_us) for reader in readers]
@@ -54,7 +58,7 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int) -> 
     finished_us += [reader.delays.longest_us for reader in readers]
     length_us = max([0, *finished_us, *(records.longest_us for records in waiting)])
     uncertainty = _lack_of_evidence(shown(name), producers, readers) or _unrecorded_instance(tracker, kind, name)
-    if not uncertainty and not all(producer.counts_records for producer in producers):
+    if not uncertainty and not all(producer.reports_its_sends for producer in producers):
         uncertainty = f"only the brokers' times are known for {shown(name)}. Record its history"
     uncertainty = uncertainty or _unknown_send_times(tracker, readers) or _failed_sends(tracker, producers, readers)
     longest = Longest(length_us, uncertainty, caveat=_delay_caveat(tracker, shown(name), readers))
@@ -81,7 +85,7 @@ def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int)
     periods = [period for producer in producers for period in producer.periods(now_us)]
     periods += [period for reader in readers for period in tracker.stalls(reader, now_us)]
     uncertainty = _lack_of_evidence(shown(name), producers, readers) or _unrecorded_instance(tracker, kind, name)
-    if not uncertainty and not all(producer.is_complete for producer in producers):
+    if not uncertainty and not all(producer.shows_all_outages for producer in producers):
         uncertainty = f"{shown(name)} does not report all of its waits. Record its history, or limit outage(TOPIC)"
     longest = _longest_of(periods, uncertainty)._replace(
         caveat=_outage_caveat(tracker, shown(name), producers, readers)
@@ -107,9 +111,9 @@ def _lack_of_evidence(name: str, producers: Sequence[ProducerWaits], readers: Se
     has_received = any(reader.progress for reader in readers)
     if not has_written and not has_received:
         return f"{name} wrote and received no record"
-    if any(producer.is_unacknowledged for producer in producers):
+    if any(producer.may_use_acks_0 for producer in producers):
         return f"{name} reports no offsets, as with acks=0, so it cannot tell whether its records arrive"
-    if any(reader.is_ambiguous for reader in readers):
+    if any(reader.shares_client_id for reader in readers):
         return f"{name} shares a client ID with another group. Give each its own client.id"
     if any(reader.has_unattributed_reports for reader in readers):
         return f"a report of processing may be for {name} or for another reader. Pass group= to processed()"
@@ -119,6 +123,7 @@ def _lack_of_evidence(name: str, producers: Sequence[ProducerWaits], readers: Se
 
 
 def _unrecorded_instance(tracker: OutageTracker, kind: str, name: str) -> str:
+    """Return an uncertainty if some instance of a client ID has no history, so that its waits are not known."""
     if kind == "client" and tracker.has_unrecorded_instance(name):
         return f"brokers acknowledged records of {shown(name)} that are in no history. Watch each of its instances"
     return ""
@@ -126,7 +131,7 @@ def _unrecorded_instance(tracker: OutageTracker, kind: str, name: str) -> str:
 
 def _unknown_send_times(tracker: OutageTracker, readers: Sequence[Reader]) -> str:
     """Return why the records for some readers may have waited in a recorded producer, or an empty string."""
-    if unlocated := [producer for reader in readers for producer in tracker.unlocated_producers(reader)]:
+    if unlocated := [producer for reader in readers for producer in tracker.producers_without_offsets(reader)]:
         return f"{shown(unlocated[0].name)} reports no offsets, as with acks=0, so its records count from their arrival"
     return ""
 
@@ -148,7 +153,10 @@ def _failed_sends(tracker: OutageTracker, producers: Sequence[ProducerWaits], re
 
 
 def _with_late_reports(longest: Longest, name: str, producers: Sequence[ProducerWaits], now_us: int) -> Longest:
-    """Add the time for which a producer that was not polled may have waited too."""
+    """Add an uncertainty if a producer learns its outcomes only when polled, and was not polled for a while.
+
+    Its sends may have waited for that time too, so the worst case is the measured wait plus that time.
+    """
     unreported_us = max((producer.unreported_us(now_us) for producer in producers), default=0)
     if not unreported_us:
         return longest
@@ -179,10 +187,10 @@ def _delay_caveat(tracker: OutageTracker, name: str, readers: Sequence[Reader]) 
 
 
 def latency_caveat(tracker: OutageTracker, name: str) -> str:
-    """Return why a producer's latency may be low although it was cut off."""
+    """Return why a producer's measured latency may be low although it could not write, or an empty string."""
     producers = tracker.sends.named(name)
-    if any(producer.is_unacknowledged for producer in producers):
+    if any(producer.may_use_acks_0 for producer in producers):
         return f"{shown(name)} waits for no acknowledgement, so its latency does not show whether records arrive"
-    if producers and all(producer.counts_records for producer in producers):
+    if producers and all(producer.reports_its_sends for producer in producers):
         return ""
     return "Only the time in brokers was checked. To include all waits, call cluster.watch(producer, config)"

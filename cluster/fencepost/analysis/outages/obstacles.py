@@ -40,7 +40,11 @@ _REJECTIONS = (
 
 
 def obstacles(trace: Sequence[Traced], since_us: int, start_us: int) -> dict[str, str]:
-    """Return a sentence for each kind of failure since a time, by `obstacle_of`. Times count from `start_us`."""
+    """Return the failures since a time: for the text of each, a sentence that adds how often and when it happened.
+
+    Failures of a node's process, saturated resources and missing coordinators are all listed. Of the other failures,
+    only the first few are. Times count from `start_us`.
+    """
     exits = _summarize(select(trace, NodeFaulted, GracePeriodExpired, RegistrationRejected), since_us, start_us)
     others = _summarize(
         select(trace, LoginFailed, HandshakeFailed, RequestFailed, DiskFailed, LogDirectoryChanged, WorkloadFailed),
@@ -82,7 +86,10 @@ def _summarize(events: Iterable[Traced], since_us: int, start_us: int) -> list[t
 
 
 def obstacle_of(traced: Traced) -> str:
-    """Describe an event if it is an obstacle."""
+    """Describe an event if it is a failure that a result always names, or else return an empty string.
+
+    Errors that a fault has injected do not count, nor do the failed requests and logins of the lab's own clients.
+    """
     match event := traced.event:
         case NodeFaulted() if event.reason:
             return f"{event.target} exited: {shown(event.reason, REASON_LENGTH_MAX)}"

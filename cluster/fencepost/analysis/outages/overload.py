@@ -42,7 +42,10 @@ class Overloads:
             self._samples[followers.get(peer, peer)].append(sample)
 
     def waits(self, names: Collection[str], period: Period) -> Iterator[RelatedEvent]:
-        """Yield an event for each resource that one of these clients or followers waited for in a period."""
+        """Yield an event for each resource that one of these clients or followers waited for in a period.
+
+        Short waits within one measurement are ignored, and the rest must add up to half a second.
+        """
         for name in names:
             by_resource: defaultdict[tuple[str, str], list[_Sample]] = defaultdict(list)
             for sample in self._samples.get(name, ()):

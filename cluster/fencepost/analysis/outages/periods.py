@@ -37,7 +37,9 @@ class Period(Struct, frozen=True):
     partition: TopicPartition | None = None
     clients: tuple[str, ...] = ()
     reasons: tuple[tuple[int, Reason], ...] = ()
+    """For the cluster: each state that prevented service, with the time at which it began."""
     recovery: str = ""
+    """Describes the state in which service resumed."""
     is_interrupted: bool = False
     """The client stopped running in the fault phase, while it still waited."""
     resumed_us: int = 0
@@ -53,7 +55,10 @@ class Period(Struct, frozen=True):
         return self.ended_us - self.began_us
 
     def until_resumed(self) -> Period:
-        """Return the period in which to look for causes and remedies."""
+        """Return the period in which to look for causes and remedies.
+
+        One that ends with a failed send is extended to the next successful send, because the remedy lies in between.
+        """
         return replace(self, ended_us=max(self.ended_us, self.resumed_us))
 
     def overlap_us(self, other: Period) -> int:
@@ -64,10 +69,13 @@ class Period(Struct, frozen=True):
         """Return how many of these sorted times are inside."""
         return bisect_left(times_us, self.ended_us) - bisect_left(times_us, self.began_us)
 
-    def excludes(self, times_us: Sequence[int]) -> bool:
-        """Whether none of these sorted times is inside. Partitions do not stop and resume at exactly the same time."""
+    def contains_any(self, times_us: Sequence[int]) -> bool:
+        """Whether any of these sorted times is inside, apart from a margin at either end.
+
+        The margin is needed because partitions do not stop and resume at exactly the same time.
+        """
         margin_us = min(OUTAGE_US, self.length_us // 10)
-        return bisect_right(times_us, self.began_us + margin_us) >= bisect_left(times_us, self.ended_us - margin_us)
+        return bisect_right(times_us, self.began_us + margin_us) < bisect_left(times_us, self.ended_us - margin_us)
 
 
 def union(periods: Iterable[Period]) -> list[Period]:

@@ -65,17 +65,20 @@ class ProducerWaits:
         self.client = client
         self.name = client.subject
         self.names = client.names
-        self.is_unacknowledged = False
+        self.may_use_acks_0 = False
         """With acks=0, a send succeeds even if it never reaches a broker."""
         self.has_failed_last = False
-        self.shortest_us = OUTAGE_US
+        """Whether no send has succeeded since the latest failure."""
+        self.shortest_outage_us = OUTAGE_US
         """The shortest wait that is an outage."""
         self.topic = ""
         """That of a workload."""
         self.partitions: defaultdict[TopicPartition, PartitionWrites] = defaultdict(PartitionWrites)
         self.acked_us = array("q")
         self.peak_us = -1
-        self.peak_before_us = -1
+        """The longest wait of a send, or -1 without any. It starts again at the first fault."""
+        self.peak_before_fault_us = -1
+        """The longest wait before the first fault, or -1 without any."""
         self.slowest = Period(0, 0)
         self.delays = WaitTimes(origin_us)
         self.has_offsets = False
@@ -83,21 +86,21 @@ class ProducerWaits:
         self.transaction_us = 0
         """How long a workload is configured to keep a transaction open. Its sends end with the transaction."""
         self._ended_records = 0
-        self._unanswered: dict[str, Waiting] = {}
+        self._left_without_outcome: dict[str, Waiting] = {}
         """By topic: the records that had no outcome when the run or their process ended."""
         self._unreported_us = 0
-        self._failing: dict[TopicPartition, Period] = {}
+        self._failure_runs: dict[TopicPartition, Period] = {}
         """For each partition whose latest sends have failed: the period from the first of those to the last."""
 
     @property
-    def counts_records(self) -> bool:
-        """False if only brokers saw it: they count requests, including retries."""
+    def reports_its_sends(self) -> bool:
+        """Whether it reports its own sends. If only brokers saw it, they counted requests, including retries."""
         return self.client.source != "brokers"
 
     @property
-    def is_complete(self) -> bool:
-        """Whether its source shows all of its outages."""
-        return self.counts_records and not self.client.hides_transaction_waits
+    def shows_all_outages(self) -> bool:
+        """Whether all of its outages can be seen: it reports its sends, and the waits within its transactions."""
+        return self.reports_its_sends and not self.client.hides_transaction_waits
 
     @property
     def transactional_id(self) -> str:
@@ -119,9 +122,9 @@ class ProducerWaits:
         return {self.topic, *(key.topic for key in keys)} - {""}
 
     @property
-    def usual_us(self) -> int:
-        """The delay up to which its own settings account for it."""
-        return self.shortest_us + self.transaction_us
+    def expected_delay_us(self) -> int:
+        """The delay that its own settings account for, which includes the time for which a transaction stays open."""
+        return self.shortest_outage_us + self.transaction_us
 
     @property
     def is_replaceable(self) -> bool:
@@ -129,15 +132,19 @@ class ProducerWaits:
         return not self.client.is_running or (self.has_failed_last and not self.client.pending)
 
     def ended(self, send: Send) -> None:
-        """Measure a send that has its outcome."""
+        """Measure a send that has its outcome.
+
+        A send that its workload aborted on purpose counts as a success, because the brokers have served it.
+        """
         if send.producer.client_id:  # a history may not have stated it
             self.names.add(send.producer.client_id)
         if send.partition is NO_TOPIC:
-            self._end_other_call(send)
+            self._end_call_without_record(send)
             return
+        # A library that reports outcomes only when it is polled learns them `late_us` after the broker's response.
         now_us = send.ended_us - send.late_us
         self._ended_records += send.count
-        if send.late_us and send.batch is None:
+        if send.late_us and send.batch is None:  # without its batch, the time of the response is not known
             self._unreported_us = max(self._unreported_us, send.late_us)
         if send.outcome != "acknowledged" and not send.is_aborted_on_purpose:
             self._ended_without_acknowledgement(send, now_us)
@@ -147,27 +154,31 @@ class ProducerWaits:
             self.delays.add(send.called_us, now_us)
             self.has_offsets = True
         else:
-            self.is_unacknowledged = True
+            self.may_use_acks_0 = True
         self._acknowledged(send.partition, now_us if send.waiting_us is None else send.waiting_us, now_us)
 
     def _ended_without_acknowledgement(self, send: Send, now_us: int) -> None:
         """Measure a send that failed, or that the end of the run cut off.
 
-        Both have waited, but only one is an error.
+        Both have waited, but only the first is an error. A send that was not waiting for brokers, as in a paused
+        client, adds to no outage.
         """
         self.delays.add(send.called_us, now_us)
         if send.is_cut_off:
-            self._add_unanswered(send, now_us)
+            self._add_without_outcome(send, now_us)
         if send.waiting_us is None:
             return
-        is_for_metadata = send.stage == "blocked"
+        is_for_metadata = send.stage == "blocked"  # it never got a partition
         key = partition_key(send.partition.topic, ANY_PARTITION) if is_for_metadata else send.partition
-        self._failed(key, send.waiting_us, now_us)
+        self._extend_failure_run(key, send.waiting_us, now_us)
         if not send.is_cut_off:
             insort(self.partitions[key].failures, Failure(send.waiting_us, now_us, send.is_rejected), key=_ended_us)
 
     def withdrawn(self, send: Send) -> None:
-        """Forget a failure that turned out to be back pressure. The wait for its partition continues."""
+        """Forget a failure that turned out to be back pressure, after which the application repeated the call.
+
+        The wait for its partition continues.
+        """
         self._ended_records -= 1
         failures = self.partitions[send.partition].failures
         for index in reversed(range(len(failures))):
@@ -176,86 +187,102 @@ class ProducerWaits:
                 return
 
     def responded(self, send: Send, now_us: int) -> None:
-        """Measure a response within a transaction. After a failure, only a transaction that ends well is a success."""
+        """Measure a broker's response to a send whose transaction is still open.
+
+        It counts as a success, unless the partition is in a run of failures. Only a transaction that ends well ends
+        such a run, and a slow response extends it.
+        """
         key, called_us = send.partition, now_us if send.waiting_us is None else send.waiting_us
-        if key not in self._failing:
+        if key not in self._failure_runs:
             self._acknowledged(key, called_us, now_us)
-        elif now_us - called_us >= self.shortest_us:
-            self._failing[key] = replace(self._failing[key], ended_us=now_us)
+        elif now_us - called_us >= self.shortest_outage_us:
+            self._failure_runs[key] = replace(self._failure_runs[key], ended_us=now_us)
 
     def interrupted(self, interruption: Interruption, *, is_at_end: bool) -> None:
-        """End the current waits, because the process no longer runs. Closing a producer fails its pending sends."""
+        """End the current waits, because the process no longer runs. Closing a producer fails its pending sends.
+
+        With `is_at_end`, the run is ending, and an outage stays open unless the workload exited while it was working.
+        Otherwise a fault has interrupted the outage.
+        """
         self._unreported_us = self.unreported_us(interruption.time_us)
         now_us = self.client.known_until_us(interruption.time_us)
         if interruption.cause != "paused":  # a paused client gets its outcomes later
-            self._abandon(interruption.sends, now_us)
+            self._end_without_outcome(interruption.sends, now_us)
         if interruption.cause == "closed":  # the application runs on, so its outage lasts until a successor succeeds
-            self._fail(interruption.sends, now_us)
+            self._count_as_failed(interruption.sends, now_us)
             return
         has_recovered = interruption.cause == "finished" and bool(interruption.sends)
         for wait in self.current(now_us):
-            if wait.partition is not None and wait.length_us >= self.shortest_us:
+            if wait.partition is not None and wait.length_us >= self.shortest_outage_us:
                 outage = replace(wait, is_open=is_at_end and not has_recovered, is_interrupted=not is_at_end)
                 self.partitions[wait.partition].outages.append(outage)
-        self._failing.clear()
+        self._failure_runs.clear()
 
-    def _abandon(self, sends: Sequence[Send], now_us: int) -> None:
+    def _end_without_outcome(self, sends: Sequence[Send], now_us: int) -> None:
         """Count the delays of pending sends until now, and keep them as records that never got an outcome."""
         for send in sends:
             if send.partition is not NO_TOPIC:
                 ended_us = max(now_us, send.called_us)
                 self.delays.add(send.called_us, ended_us)
                 self._ended_records += send.count
-                self._add_unanswered(send, ended_us)
+                self._add_without_outcome(send, ended_us)
 
-    def _fail(self, sends: Sequence[Send], now_us: int) -> None:
+    def _count_as_failed(self, sends: Sequence[Send], now_us: int) -> None:
         """Count the pending sends that were waiting for a broker as failures."""
         for send in sends:
             if send.count and send.waiting_us is not None:
                 failure = Failure(send.waiting_us, max(now_us, send.waiting_us), is_rejected=False)
-                self._failed(send.partition, failure.called_us, failure.ended_us)
+                self._extend_failure_run(send.partition, failure.called_us, failure.ended_us)
                 insort(self.partitions[send.partition].failures, failure, key=_ended_us)
 
     def waiting(self, now_us: int, topics: Container[str] | None = None) -> Waiting:
         """Return the records without an outcome, or only those for some topics."""
         waiting, now_us = Waiting(), self.client.known_until_us(now_us)
-        for topic, records in self._unanswered.items():
+        for topic, records in self._left_without_outcome.items():
             if topics is None or topic in topics:
                 since_us = records.until_us - records.longest_us
-                waiting = waiting.plus(records.count, since_us, records.until_us, self.usual_us)
+                waiting = waiting.plus(records.count, since_us, records.until_us, self.expected_delay_us)
         sends = [send for send in self.client.pending.values() if send.partition is not NO_TOPIC]
         sends = sends if topics is None else [send for send in sends if send.partition.topic in topics]
         if not sends:
             return waiting
         since_us = min(send.called_us for send in sends)
-        return waiting.plus(sum(send.count for send in sends), since_us, max(now_us, since_us), self.usual_us)
+        return waiting.plus(sum(send.count for send in sends), since_us, max(now_us, since_us), self.expected_delay_us)
 
     def unreported_us(self, now_us: int) -> int:
-        """Return for how long a send may have waited beyond its measured wait, because the producer was not polled."""
+        """Return for how long a send may have waited beyond its measured wait, because the producer was not polled.
+
+        This concerns libraries that report outcomes only when polled. It is the longest such time among the finished
+        sends and the oldest pending one.
+        """
         if not self.client.defers_reports or not self.client.pending:
             return self._unreported_us
         called_us = next(iter(self.client.pending.values())).called_us
         return max(self._unreported_us, now_us - max(called_us, self.client.known_until_us(now_us)))
 
     def current(self, now_us: int) -> list[Period]:
-        """Return the waits in progress, however short."""
+        """Return the wait in progress in each partition, however short.
+
+        It is the partition's run of failures, extended to the present if a pending send continues it. Without such a
+        run, it begins with the oldest pending send, or with the last acknowledgement if that came later.
+        """
         now_us = self.client.known_until_us(now_us)
         oldest_us: dict[TopicPartition, int] = {}  # since when the oldest pending send to each partition has waited
         for send in self.client.pending.values():
             if send.waiting_us is not None and send.waiting_us < oldest_us.get(send.partition, now_us + 1):
                 oldest_us[send.partition] = send.waiting_us
-        waits = dict(self._failing)
+        waits = dict(self._failure_runs)
         for key, called_us in oldest_us.items():
             failing = waits.get(key)
             if failing is None:
                 waits[key] = Period(max(called_us, self.partitions[key].acked_us), now_us, is_open=True, partition=key)
-            elif self._continues(failing, called_us, now_us):
+            elif self._continues_failure_run(failing, called_us, now_us):
                 waits[key] = Period(failing.began_us, now_us, is_open=True, partition=key)
         return list(waits.values())
 
     def periods(self, now_us: int) -> list[Period]:
         """Return the outages of each partition."""
-        current = {wait.partition: [wait] for wait in self.current(now_us) if wait.length_us >= self.shortest_us}
+        current = {wait.partition: [wait] for wait in self.current(now_us) if wait.length_us >= self.shortest_outage_us}
         return [
             outage for key, writes in self.partitions.items() for outage in union(writes.outages + current.get(key, []))
         ]
@@ -275,7 +302,7 @@ class ProducerWaits:
                     part_began_us = failure.ended_us
                 previous_failure_us = failure.ended_us
             parts.append(replace(outage, began_us=part_began_us))
-            yield from (part for part in parts if part.length_us >= self.shortest_us)
+            yield from (part for part in parts if part.length_us >= self.shortest_outage_us)
 
     def was_served_during(self, outage: Period) -> bool:
         """Whether it made a successful send to the partition of an outage in each third of that outage."""
@@ -293,7 +320,7 @@ class ProducerWaits:
 
     def sends_during(self, outages: Sequence[Period]) -> tuple[int, int]:
         """Return how many sends waited in some outages, and how many of those failed."""
-        if not self.counts_records or self.transactional_id:  # it is not known how long each record waited
+        if not self.reports_its_sends or self.transactional_id:  # it is not known how long each record waited
             return 0, 0
         waited = failed = 0
         for outage in outages:
@@ -309,27 +336,34 @@ class ProducerWaits:
         calls_us = (send.waiting_us for send in sends if send.waiting_us is not None)
         return [called_us for called_us in calls_us if outage.began_us <= called_us < outage.ended_us]
 
-    def _add_unanswered(self, send: Send, now_us: int) -> None:
+    def _add_without_outcome(self, send: Send, now_us: int) -> None:
+        """Keep a record that is never going to get an outcome. A call that has no record yet does not count."""
         if send.count:
-            earlier = self._unanswered.get(send.partition.topic, Waiting())
-            self._unanswered[send.partition.topic] = earlier.plus(1, send.called_us, now_us, self.usual_us)
+            earlier = self._left_without_outcome.get(send.partition.topic, Waiting())
+            self._left_without_outcome[send.partition.topic] = earlier.plus(
+                1, send.called_us, now_us, self.expected_delay_us
+            )
 
-    def _continues(self, failing: Period, called_us: int, now_us: int) -> bool:
+    def _continues_failure_run(self, failing: Period, called_us: int, now_us: int) -> bool:
         """Whether a later send belongs to a run of failures: it was called before the last one, or is slow itself."""
-        return called_us <= failing.ended_us or now_us - called_us >= self.shortest_us
+        return called_us <= failing.ended_us or now_us - called_us >= self.shortest_outage_us
 
     def _acknowledged(self, key: TopicPartition, called_us: int, now_us: int) -> None:
-        """Record a success. It is an outage if it was slow, and it ends the runs of failures that it disproves."""
+        """Record a successful send, which ends its partition's run of failures.
+
+        Its own wait counts from the call, or from the previous acknowledgement if that came later, and is an outage if
+        it was long. If the send continues the run of failures, that outage begins with the run.
+        """
         writes = self.partitions[key]
         began_us = max(called_us, writes.acked_us)
-        if self._failing:
+        if self._failure_runs:
             # It also shows that the topic's metadata is known, and that the producer has started.
             for failed_key in (key, partition_key(key.topic, ANY_PARTITION), NO_TOPIC):
-                if (failing := self._failing.pop(failed_key, None)) is not None:
-                    if self._continues(failing, called_us, now_us):
+                if (failing := self._failure_runs.pop(failed_key, None)) is not None:
+                    if self._continues_failure_run(failing, called_us, now_us):
                         began_us = min(began_us, failing.began_us)
                     self._add_outage(failed_key, failing.began_us, failing.ended_us, resumed_us=now_us)
-        if now_us - began_us >= self.shortest_us:
+        if now_us - began_us >= self.shortest_outage_us:
             self._add_outage(key, began_us, now_us)
         writes.acked_us, self.has_failed_last = now_us, False
         insort(writes.acked_calls_us, called_us)
@@ -337,26 +371,26 @@ class ProducerWaits:
         if now_us - called_us > self.peak_us:
             self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
 
-    def _failed(self, key: TopicPartition, called_us: int, now_us: int) -> None:
+    def _extend_failure_run(self, key: TopicPartition, called_us: int, now_us: int) -> None:
         """Begin or extend a partition's run of failures. It stays open until a send succeeds."""
         acked_us = self.partitions[key].acked_us
-        began_us = self._failing[key].began_us if key in self._failing else max(called_us, acked_us)
-        self._failing[key] = Period(began_us, now_us, is_open=True, partition=key)
+        began_us = self._failure_runs[key].began_us if key in self._failure_runs else max(called_us, acked_us)
+        self._failure_runs[key] = Period(began_us, now_us, is_open=True, partition=key)
         self.has_failed_last = True
         if now_us - called_us > self.peak_us:
             self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
 
-    def _end_other_call(self, call: Send) -> None:
-        """Measure a call that has no record, such as the start of the producer."""
+    def _end_call_without_record(self, call: Send) -> None:
+        """Measure a call that has no record, such as the start of the producer. Its waits are kept under NO_TOPIC."""
         called_us = call.ended_us if call.waiting_us is None else call.waiting_us
         if call.has_failed:
-            self._failed(NO_TOPIC, called_us, call.ended_us)
+            self._extend_failure_run(NO_TOPIC, called_us, call.ended_us)
         else:  # the application has got a usable producer
-            failing = self._failing.pop(NO_TOPIC, None)
+            failing = self._failure_runs.pop(NO_TOPIC, None)
             self._add_outage(NO_TOPIC, called_us if failing is None else failing.began_us, call.ended_us)
 
     def _add_outage(self, key: TopicPartition, began_us: int, ended_us: int, *, resumed_us: int = 0) -> None:
-        if ended_us - began_us >= self.shortest_us:
+        if ended_us - began_us >= self.shortest_outage_us:
             self.partitions[key].outages.append(Period(began_us, ended_us, partition=key, resumed_us=resumed_us))
 
 
@@ -366,7 +400,7 @@ class ProducerOutages:
     def __init__(self, state: ClusterView, clients: Clients) -> None:
         self._state, self._clients = state, clients
         self._origin_us = 0
-        self.is_ending = False
+        self.is_run_ending = False
         self.producers: dict[str, ProducerWaits] = {}
         """By the name of the first instance."""
         self._by_client: dict[Client, ProducerWaits] = {}
@@ -406,17 +440,20 @@ class ProducerOutages:
         return self._by_client[client]
 
     def _on_started(self, traced: Traced, event: WorkloadStarted) -> None:
+        """Take from a built-in producer's settings how long its sends may wait without that being an outage."""
         if event.writes:
             producer = self._waits(self._clients.workloads.clients[traced.node])
-            producer.shortest_us, producer.topic = OUTAGE_US + event.send_delay_us, event.writes
+            producer.shortest_outage_us, producer.topic = OUTAGE_US + event.send_delay_us, event.writes
             producer.transaction_us = min(event.transaction_us, TRANSACTION_US_MAX)
-            producer.is_unacknowledged |= self._state.setting.client(traced.node).acks == "0"
+            producer.may_use_acks_0 |= self._state.setting.client(traced.node).acks == "0"
 
     def _on_called(self, send: Send) -> None:
+        """Begin to measure a producer at its first send, unless it is one of the lab's own clients."""
         if send.producer not in self._by_client and send.producer.name not in OWN_CLIENTS:
             self._waits(send.producer)
 
     def _on_ended(self, send: Send) -> None:
+        """Measure a send's outcome, unless its client had closed or exited first, which ended its wait."""
         if send.is_abandoned:
             return
         if (producer := self._by_client.get(send.producer)) is not None:
@@ -426,4 +463,4 @@ class ProducerOutages:
 
     def _on_interrupted(self, interruption: Interruption) -> None:
         if (producer := self._by_client.get(interruption.client)) is not None:
-            producer.interrupted(interruption, is_at_end=self.is_ending)
+            producer.interrupted(interruption, is_at_end=self.is_run_ending)

@@ -20,50 +20,60 @@ class ReadDelays:
 
     def __init__(self, backlog: PartitionBacklog, waits: WaitTimes, start: int, began_us: int) -> None:
         self._backlog, self._waits, self._began_us = backlog, waits, began_us
-        self.has_start = True
+        self.is_start_known = True
         """False while the reader has yet to look up the latest offset, where it is going to start."""
         self.finished = 0
         """The number of records that it has finished."""
-        self._start = self._next = start
-        """No record from `_next` on has been finished or skipped."""
+        self._start = self._read_end = start
+        """No record from `_read_end` on has been finished or skipped."""
         self._unfinished = Ranges()
-        """The records below `_next` that still wait, because the reader finishes records out of order."""
-        self._early: dict[int, int] = {}
+        """The records below `_read_end` that still wait, because the reader finishes records out of order."""
+        self._finished_before_append: dict[int, int] = {}
         """By offset: when a record was finished whose append is not in the trace yet, or never will be."""
-        self._examined_end = 0
-        self._ends, self._times_us = array("q"), array("q")
-        """Each value that `_next` has had, and since when."""
+        self._examined_log_end = 0
+        """The end of the log when `_finished_before_append` was last compared with it."""
+        self._past_read_ends, self._times_us = array("q"), array("q")
+        """Each value that `_read_end` has had, and since when."""
 
     def start_at(self, offset: int) -> None:
         """Set the first position, unless the reader has moved already."""
-        self.has_start = True
-        if not self._ends:
-            self._start = self._next = offset
+        self.is_start_known = True
+        if not self._past_read_ends:
+            self._start = self._read_end = offset
 
     def finish_through(self, offset: int, now_us: int) -> None:
-        """Finish a record, and all before it."""
-        if offset == self._next:
+        """End the waits of a record and of all before it, for a reader that finishes records in order.
+
+        Only the oldest record's wait is added, because it is the longest.
+        """
+        if offset == self._read_end:
             self._finish(offset, now_us)
-        elif offset > self._next:
-            self.finished += self._backlog.sent.count(self._next, offset + 1)
-            self._add(self._backlog.sent.oldest_us(self._next, offset + 1), now_us)
+        elif offset > self._read_end:
+            self.finished += self._backlog.sent.count(self._read_end, offset + 1)
+            self._add_wait(self._backlog.sent.oldest_us(self._read_end, offset + 1), now_us)
         else:
             return
         self._advance(offset + 1, now_us)
 
     def finish_only(self, offset: int, now_us: int, *, is_released: bool = False) -> None:
-        """Finish one record. One that a share consumer `is_released` continues to wait."""
-        if not self.has_start:
+        """End the wait of one record, for a reader that may finish records in any order.
+
+        The earlier records that it has passed over continue to wait. So does the record itself if a share consumer has
+        released it. A record whose append is not in the trace yet is put aside until it is.
+        """
+        if not self.is_start_known:
             self.start_at(offset)
-        if self._early:
-            self._finish_early()
+        if self._finished_before_append:
+            self._finish_newly_appended()
         if offset >= self._backlog.sent.end:
             if not is_released:
-                self._early.setdefault(offset, now_us)
+                self._finished_before_append.setdefault(offset, now_us)
             return
-        if offset >= self._next:
-            self._unfinished.add(self._next, offset + 1)
-            self._add(self._backlog.sent.oldest_us(self._next, offset + 1), now_us)  # they have waited at least so long
+        if offset >= self._read_end:
+            self._unfinished.add(self._read_end, offset + 1)
+            self._add_wait(
+                self._backlog.sent.oldest_us(self._read_end, offset + 1), now_us
+            )  # they have waited at least so long
             self._advance(offset + 1, now_us)
         if offset in self._unfinished and not is_released:
             self._unfinished.remove(offset, offset + 1)
@@ -71,39 +81,40 @@ class ReadDelays:
 
     def skip_to(self, offset: int, now_us: int) -> None:
         """End the waits of the records below an offset, which the reader is not going to get."""
-        if not self.has_start:
+        if not self.is_start_known:
             self.start_at(offset)
         for skipped in self._unfinished.below(offset):
-            self._add(self._backlog.sent.oldest_us(skipped.start, skipped.stop), now_us)
+            self._add_wait(self._backlog.sent.oldest_us(skipped.start, skipped.stop), now_us)
         self._unfinished = self._unfinished.within(offset)
-        if offset > self._next:
-            self._add(self._backlog.sent.oldest_us(self._next, offset), now_us)
+        if offset > self._read_end:
+            self._add_wait(self._backlog.sent.oldest_us(self._read_end, offset), now_us)
             self._advance(offset, now_us)
 
     def lose(self, first: int, end: int, now_us: int) -> None:
         """End the waits of the readable records in a range of offsets, which a new leader lacks."""
-        if self.has_start:
+        if self.is_start_known:
             for passed in self._unfinished.within(first):  # those that it has passed, and then those ahead of it
-                self._add(self._backlog.sent.oldest_us(passed.start, passed.stop), now_us)
-            self._add(self._backlog.sent.oldest_us(max(first, self._next), end), now_us)
+                self._add_wait(self._backlog.sent.oldest_us(passed.start, passed.stop), now_us)
+            self._add_wait(self._backlog.sent.oldest_us(max(first, self._read_end), end), now_us)
 
     def truncate(self, end: int) -> None:
         """Wait again for the offsets that a new leader is going to reuse."""
-        if end < self._next:
-            self._start, self._next = min(self._start, end), end
+        if end < self._read_end:
+            self._start, self._read_end = min(self._start, end), end
             self._unfinished = self._unfinished.below(end)
-            kept = bisect_right(self._ends, end)
-            del self._ends[kept:], self._times_us[kept:]
+            kept = bisect_right(self._past_read_ends, end)
+            del self._past_read_ends[kept:], self._times_us[kept:]
 
     def correct(self, offset: int, called_us: int) -> tuple[int, int] | None:
         """Lengthen the wait of a record that was finished before its producer learned its offset.
 
-        Returns when the reader last moved before it finished the record, and when it finished it.
+        Returns when the reader last moved before it finished the record, and when it finished it. Returns None if the
+        record is before the reader's start, or has not been passed yet.
         """
-        index = bisect_right(self._ends, offset)
-        if offset < self._start or index == len(self._ends):
+        index = bisect_right(self._past_read_ends, offset)
+        if offset < self._start or index == len(self._past_read_ends):
             return None
-        self._add(called_us, self._times_us[index])
+        self._add_wait(called_us, self._times_us[index])
         previous_move_us = self._times_us[index - 1] if index else self._began_us
         return previous_move_us, self._times_us[index]
 
@@ -113,41 +124,48 @@ class ReadDelays:
         Below the offset `intact_from`, a record that the reader has passed may have been deleted or compacted instead.
         Among those that existed when measuring began, it may have been a marker or an aborted one.
         """
-        if not self.has_start:
+        if not self.is_start_known:
             return 0, NO_RECORD
-        self._finish_early()
-        sent, ranges = self._backlog.sent, self._backlog.awaited(self._next, committed_only=committed_only)
+        self._finish_newly_appended()
+        sent, ranges = self._backlog.sent, self._backlog.awaited(self._read_end, committed_only=committed_only)
         ranges += [
             (passed.start, passed.stop) for passed in self._unfinished.within(max(intact_from, sent.existing_end))
         ]
         oldest_us = min(sent.oldest_us(*offsets) for offsets in ranges)
         return sum(sent.count(*offsets) for offsets in ranges), max(oldest_us, self._began_us)
 
-    def _finish_early(self) -> None:
+    def _finish_newly_appended(self) -> None:
         """Finish, at their original times, the records that were reported before the trace had their appends."""
-        if self._examined_end == self._backlog.sent.end:
+        if self._examined_log_end == self._backlog.sent.end:
             return
-        self._examined_end = self._backlog.sent.end
-        traced = {offset: time_us for offset, time_us in self._early.items() if offset < self._backlog.sent.end}
-        remaining = {offset: time_us for offset, time_us in self._early.items() if offset not in traced}
-        self._early = {}
+        self._examined_log_end = self._backlog.sent.end
+        traced = {
+            offset: time_us
+            for offset, time_us in self._finished_before_append.items()
+            if offset < self._backlog.sent.end
+        }
+        remaining = {
+            offset: time_us for offset, time_us in self._finished_before_append.items() if offset not in traced
+        }
+        self._finished_before_append = {}
         for offset, time_us in traced.items():
             self.finish_only(offset, time_us)
-        self._early = remaining
+        self._finished_before_append = remaining
 
     def _finish(self, offset: int, now_us: int) -> None:
+        """Count one record as finished, and end its wait. A marker or an aborted record has no send time."""
         sent_us = self._backlog.sent.at(offset)
         self.finished += sent_us != NO_RECORD
-        self._add(sent_us, now_us)
+        self._add_wait(sent_us, now_us)
 
-    def _add(self, sent_us: int, now_us: int) -> None:
+    def _add_wait(self, sent_us: int, now_us: int) -> None:
         """Add a wait that ends now. It begins with the send, but not before the reader began."""
         if sent_us != NO_RECORD:
             self._waits.add(min(max(sent_us, self._began_us), now_us), now_us)
 
     def _advance(self, offset: int, now_us: int) -> None:
         """Move the reader's furthest position, and remember when, so that `correct` can date its records."""
-        self._next = offset
-        self._ends.append(offset)
+        self._read_end = offset
+        self._past_read_ends.append(offset)
         self._times_us.append(now_us)
-        self._backlog.passed_end = max(self._backlog.passed_end, offset)
+        self._backlog.furthest_read_end = max(self._backlog.furthest_read_end, offset)

@@ -32,7 +32,7 @@ class Progress(Struct):
     ready_us: array[int] = field(default_factory=lambda: array("q"))
 
 
-class _Busy(NamedTuple):
+class _OtherWork(NamedTuple):
     """A partition's owner worked on other partitions at `work_us`, after this one had waited since `since_us`."""
 
     since_us: int
@@ -52,7 +52,8 @@ class Position(Struct):
     fetched_us: int = 0
     """When a broker first sent the record at `offset`, if that was after `moved_us`."""
     examined_us: int = 0
-    busy: _Busy | None = None
+    """Up to when the owner's work on other partitions has been taken into account."""
+    other_work: _OtherWork | None = None
     finished: set[int] = field(default_factory=set)
     """Kept only for readers that may finish records out of order."""
     times_us: array[int] = field(default_factory=lambda: array("q"))
@@ -78,14 +79,17 @@ class Reader:
         """The assigned partitions with earlier records, until it is seen whether the reader starts before those."""
         self.names: set[str] = set()
         """The names, machines and client IDs of the members."""
-        self.is_built_in = self.is_shared = self.is_unordered = self.reads_committed = self.is_ambiguous = False
+        self.is_built_in = self.is_share_group = self.finishes_out_of_order = self.reads_committed = False
+        self.shares_client_id = False
+        """Whether a fetch may have been for it or for another group with the same client ID."""
         self.has_unattributed_reports = False
         """Whether a report of processing may have been for it or for another reader."""
-        self.delay_us = 0
+        self.read_delay_us = 0
+        """The delay that a workload's own settings cause: its work on a record, and fetch.max.wait.ms."""
         self.ended_us: int | None = None
-        """When the last member exited at the end of the run. `has_problem` if any was not working."""
-        self.has_problem = False
-        self.finished_us: dict[str, int] = {}
+        """When the last member exited at the end of the run. `exited_with_problem` if any was not working."""
+        self.exited_with_problem = False
+        self.member_exit_us: dict[str, int] = {}
         """When each working member exited at the end of the run."""
         self.positions: dict[TopicPartition, Position] = {}
         self.progress: defaultdict[str, Progress] = defaultdict(Progress)
@@ -100,10 +104,10 @@ class Reader:
         return partition.committed if self.reads_committed else partition.all
 
     def expect(self, key: TopicPartition, offset: int, since_us: int) -> Position:
-        """Begin to follow a partition, unless it is followed already."""
+        """Return the position in a partition. If there is none, begin to follow it from `offset`, as of `since_us`."""
         if key not in self.positions:
             delays = ReadDelays(self._backlog.partitions[key], self.delays, offset, self.began_us)
-            self.positions[key] = Position(offset, since_us, since_us, delays)
+            self.positions[key] = Position(offset, moved_us=since_us, active_us=since_us, delays=delays)
         return self.positions[key]
 
     def assign(self, key: TopicPartition, member: str, now_us: int) -> None:
@@ -115,31 +119,39 @@ class Reader:
         position.fetched_us, position.examined_us = 0, now_us
 
     def fetched(self, key: TopicPartition, last_offset: int, now_us: int) -> None:
-        """Record that a broker has sent records."""
+        """Record when a broker first sent the record at the reader's position.
+
+        The records of other partitions that were ready by then may be ahead of it in the consumer's queue.
+        """
         position = self.positions.get(key)
         if position is not None and not position.fetched_us and last_offset >= position.offset:
             if now_us - position.active_us >= OUTAGE_US:
-                self.waiting_since_us(key, now_us)  # a late fetch does not excuse the time before it
+                # Account for the owner's other work so far, because a late fetch does not excuse the time before it.
+                self.waiting_since_us(key, now_us)
             position.fetched_us = now_us
 
     def finish(
         self, key: TopicPartition, offsets: Sequence[int], member: str, now_us: int, *, is_released: bool = False
     ) -> None:
-        """Record that a member has finished some records. A share consumer may have released its record instead."""
+        """Record that a member has finished some records. A share consumer may have released its record instead.
+
+        This ends their delays. Unless the last one was finished before, it is also progress, which moves the position
+        and ends a stall.
+        """
         self.undecided_starts.discard(key)
         position, offset = self.positions.get(key) or self.expect(key, offsets[0], self.began_us), offsets[-1]
-        if self.is_unordered or self.is_shared:
+        if self.finishes_out_of_order or self.is_share_group:
             for finished in offsets:
                 position.delays.finish_only(finished, now_us, is_released=is_released)
         else:
-            if not position.delays.has_start:
+            if not position.delays.is_start_known:
                 position.delays.start_at(offsets[0])
             position.delays.finish_through(offset, now_us)
-        is_repeat = offset in position.finished if self.is_unordered else offset < position.offset
+        is_repeat = offset in position.finished if self.finishes_out_of_order else offset < position.offset
         if is_repeat:  # that is no progress
             self.repeated_us.append(now_us)
             return
-        if self.is_unordered:
+        if self.finishes_out_of_order:
             position.finished.add(offset)
         position.owner = position.owner or member
         self._move(key, max(offset + 1, position.offset), now_us)
@@ -155,14 +167,20 @@ class Reader:
             self._move(key, offset, now_us)
 
     def truncate(self, key: TopicPartition, end: int, now_us: int) -> None:
-        """Record that a new leader's log ends at an offset."""
+        """Record that a new leader's log ends at an offset.
+
+        The lost records stop waiting, and a position beyond that offset moves back to it.
+        """
         self.positions[key].delays.lose(end, self.records(key).end_at(now_us), now_us)
         self.positions[key].delays.truncate(end)
         if end < self.positions[key].offset:
             self._move(key, end, now_us)
 
     def correct(self, send: Send) -> None:
-        """Count from its call a record that the reader finished before the producer reported its offset."""
+        """Count from its call a record that the reader finished before the producer reported its offset.
+
+        Its wait had counted only from the append. The longer wait may turn out to be a stall.
+        """
         if times_us := self.positions[send.partition].delays.correct(send.offset, send.called_us):
             moved_us, finished_us = times_us
             self._add_stall(send.partition, max(send.called_us, moved_us), finished_us, ready_us=finished_us)
@@ -178,7 +196,7 @@ class Reader:
             position.finished = {finished for finished in position.finished if finished < offset}
         position.offset, position.owners, position.fetched_us = offset, (position.owner,), 0
         position.moved_us = position.active_us = now_us
-        position.busy = None
+        position.other_work = None
 
     def waiting_since_us(self, key: TopicPartition, now_us: int) -> int | None:
         """Return since when records of a partition have waited without progress, if any wait.
@@ -195,26 +213,28 @@ class Reader:
             return None if since_us == NO_RECORD else since_us
         since_us = self._after_other_work(key, since_us, ready_us)
         position.examined_us = now_us
-        return self._stall_start_us(position, since_us) if now_us - since_us >= self.shortest_us else since_us
+        return self._stall_start_us(position, since_us) if now_us - since_us >= self.shortest_outage_us else since_us
 
     def _after_other_work(self, key: TopicPartition, since_us: int, ready_us: int) -> int:
         """Return when a partition's owner last finished a record that was ahead in its queue, or else `since_us`.
 
-        Such work counts as activity in this partition too. A long pause before it is a stall.
+        A consumer works through what it has fetched in order, so such work counts as activity in this partition too. A
+        long pause before it is recorded as a stall. `ready_us` is when this partition's next record became ready.
         """
         position = self.positions[key]
         progress = self.progress.get(position.owner)
         if progress is None:
             return since_us
-        queued_us = max(ready_us, position.moved_us, position.fetched_us) + 2 * self.delay_us
+        # A record is ahead in the queue if it was ready by the time that this partition's record entered it.
+        queued_us = max(ready_us, position.moved_us, position.fetched_us) + 2 * self.read_delay_us
         first = bisect_right(progress.times_us, max(since_us, ready_us, position.examined_us))
         for work_us, other_ready_us in zip(progress.times_us[first:], progress.ready_us[first:], strict=True):
             is_ahead_in_queue = other_ready_us <= queued_us
             if not is_ahead_in_queue:
                 continue
-            if position.busy is None or work_us - since_us >= self.shortest_us:
-                position.busy = _Busy(self._stall_start_us(position, since_us), work_us)
-                self._add_stall(key, position.busy.since_us, work_us, ready_us=ready_us)
+            if position.other_work is None or work_us - since_us >= self.shortest_outage_us:
+                position.other_work = _OtherWork(self._stall_start_us(position, since_us), work_us)
+                self._add_stall(key, position.other_work.since_us, work_us, ready_us=ready_us)
             since_us = position.active_us = work_us
         return since_us
 
@@ -224,24 +244,28 @@ class Reader:
 
     @staticmethod
     def _stall_start_us(position: Position, idle_us: int) -> int:
-        """Return when a stall began whose owner has been idle since a time.
+        """Return when a partition's stall began, given that its owner has been idle since `idle_us`.
 
-        A moment of other work does not divide it.
+        If the owner's work on other partitions lasted less than a second, the stall before that work continues.
         """
-        busy = position.busy
-        return busy.since_us if busy is not None and idle_us - busy.work_us < OUTAGE_US else idle_us
+        other_work = position.other_work
+        return other_work.since_us if other_work is not None and idle_us - other_work.work_us < OUTAGE_US else idle_us
 
     @property
-    def shortest_us(self) -> int:
+    def shortest_outage_us(self) -> int:
         """The shortest stall that is an outage."""
-        return OUTAGE_US + self.delay_us
+        return OUTAGE_US + self.read_delay_us
 
     @property
     def topics(self) -> set[str]:
         return {key.topic for key in self.positions}
 
     def unread(self) -> list[TopicPartition]:
-        """Return the assigned partitions that have records for it, and in which its position was never seen."""
+        """Return the assigned partitions that may have records for it, and in which its position was never seen.
+
+        Either it is undecided whether the reader starts before their existing records, or a record became ready after
+        the time from which the reader wanted them.
+        """
         unread = sorted(self.undecided_starts)
         for key, wanted_us in self.wanted_us.items():
             if key not in self.positions:
@@ -253,11 +277,12 @@ class Reader:
     def lag(self, key: TopicPartition, time_us: int, age_us: int = 0) -> int:
         """Return how many records of a partition had waited for at least `age_us`, just before a time."""
         position = self.positions[key]
+        # Its position at that time is the offset that it left with its next move, or else the current one.
         index = bisect_right(position.times_us, time_us - 1)
         offset = position.offsets[index] if index < len(position.offsets) else position.offset
         return self.records(key).waiting(offset, time_us - age_us)
 
     def _add_stall(self, key: TopicPartition, began_us: int, ended_us: int, *, ready_us: int) -> None:
-        if ended_us - began_us >= self.shortest_us:
+        if ended_us - began_us >= self.shortest_outage_us:
             owners = self.positions[key].owners
             self.stalls.append(Period(began_us, ended_us, partition=key, clients=owners, ready_us=ready_us))

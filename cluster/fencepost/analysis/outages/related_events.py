@@ -82,7 +82,10 @@ class EventIndex:
         return _between(self._groups[name], since_us, until_us)
 
     def _index_processes(self, trace: Sequence[Traced]) -> None:
-        """Index the faults, restarts and disk failures of each process, and the times at which it became healthy."""
+        """Index the faults, restarts and disk failures of each process, and the times at which it became healthy.
+
+        An event's kind is `fault` if a step caused it, `recovery` for a start or a resumption, and otherwise `cluster`.
+        """
         of_restarts = restarts.BrokerPhaseBegan, restarts.RegistrationRejected, restarts.GracePeriodExpired
         of_disks = events.DiskFailed, LogDirectoryChanged
         for traced in select(trace, events.NodeFaulted, ClientFaulted, events.NodeReady, *of_restarts, *of_disks):
@@ -109,7 +112,10 @@ class EventIndex:
             insort(self._processes[name], related, key=_time_of)
 
     def _stop_us(self, name: str, exited_us: int) -> int:
-        """Return when a step began a graceful shutdown, whose effects precede the exit."""
+        """Return when a step began a graceful shutdown, whose effects precede the exit.
+
+        That is the first stop or restart step since the process last started. Without one, it is the time of the exit.
+        """
         started_us = max((event.time_us for event in self._processes[name] if event.kind == "recovery"), default=0)
         stops = (step for step in self._steps if step.action in ("stop", "restart") and name in step.targets)
         return next((step.fired_us for step in stops if started_us <= step.fired_us <= exited_us), exited_us)
@@ -199,6 +205,7 @@ class EventIndex:
 
 
 def _with_subject(name: str, text: str) -> str:
+    """Put a client's name before a text, without a space if the text is a possessive."""
     return shown(name) + (text if text.startswith("'s ") else f" {text}")
 
 
@@ -208,7 +215,7 @@ def _between(related: Sequence[RelatedEvent], since_us: int, until_us: int) -> l
 
 
 def _merged(related: Iterable[RelatedEvent]) -> Iterator[RelatedEvent]:
-    """Join the events of processes that changed together."""
+    """Join the events of processes that changed to the same state at about the same time into one event."""
     together: dict[tuple[int, str], dict[str, RelatedEvent]] = {}
     for event in related:
         if event.process is None:

@@ -39,7 +39,11 @@ def saturations(trace: Sequence[Traced], since_us: int, start_us: int) -> Iterat
 
 
 def load_at_healing(trace: Sequence[Traced], outages: Sequence[Outage], start_us: int, heal_us: int) -> str:
-    """Return a sign that the cluster had not caught up when the final healing began, or an empty string."""
+    """Return a sign that the cluster had not caught up when the final healing began, or an empty string.
+
+    The signs are a saturated broker, a client in an outage, and a producer with a record that had been queued for over
+    a second.
+    """
     for sample in _saturated(trace):
         if sample.time_us > heal_us - OUTAGE_US:
             return f"{sample.node} was still using all of its {_RESOURCES[sample.event.resource]}"
@@ -50,6 +54,7 @@ def load_at_healing(trace: Sequence[Traced], outages: Sequence[Outage], start_us
     with_backlog: list[str] = []
 
     def on_ended(send: Send) -> None:
+        """Note a workload whose record had been queued for over a second when the healing began."""
         if send.record is not None and send.queued_us < heal_us - OUTAGE_US and send.ended_us >= heal_us:
             with_backlog.append(send.producer.name)
 

@@ -26,14 +26,14 @@ class SendTimes:
         return self._first + len(self._times_us)
 
     def at(self, offset: int) -> int:
-        """Return when one record was sent."""
+        """Return when one record was sent, or NO_RECORD if the offset has none that a consumer waits for."""
         index = offset - self._first
         if 0 <= index < len(self._times_us):
             return self._times_us[index]
         return self._existing_us if offset < self.existing_end else NO_RECORD
 
     def oldest_us(self, first: int, end: int) -> int:
-        """Return the earliest time in a range of offsets."""
+        """Return the earliest send time in a range of offsets, or NO_RECORD if it has no record."""
         if first < min(self.existing_end, end):
             return self._existing_us
         return min(self._between(first, end), default=NO_RECORD)
@@ -57,7 +57,7 @@ class SendTimes:
         self._times_us[index : index + count] = array("q", [time_us]) * count
 
     def backdate(self, offset: int, called_us: int) -> bool:
-        """Give a known record the time of its call. Return whether that is earlier."""
+        """Give a known record the time of its call if that is earlier than its present time. Return whether it is."""
         index = offset - self._first
         known_us = self._times_us[index] if 0 <= index < len(self._times_us) else NO_RECORD
         if known_us != NO_RECORD and called_us < known_us:
@@ -75,4 +75,5 @@ class SendTimes:
 
 
 def _gap(count: int) -> array[int]:
+    """Return the times for some offsets that have no known record."""
     return array("q", [NO_RECORD]) * count

@@ -16,9 +16,10 @@ from fencepost.analysis.outages.reader import Reader
 
 
 def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: int, now_us: int) -> Iterator[Period]:
-    """Yield the periods until `end_us` from an unacknowledged send to the reader's next progress in that partition.
+    """Yield the periods until `end_us` in which a reader got nothing because its producers could not write.
 
-    A period ends with the producer's outage at the latest. A send without a partition stands for its whole topic.
+    A period runs from an unacknowledged send to the reader's next progress in that partition, and ends with the
+    producer's outage at the latest. A send without a partition stands for its whole topic.
     """
     for producer in producers:
         for outage in producer.without_rejections(now_us):
@@ -28,9 +29,11 @@ def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: 
             calls_us = producer.unacknowledged_calls_us(outage) if keys else []
             moves_us = [reader.positions[key].times_us for key in keys]
             for began_us, ended_us in _gaps(calls_us, moves_us, reader.began_us, min(outage.ended_us, end_us)):
-                if ended_us - began_us >= reader.shortest_us:
+                if ended_us - began_us >= reader.shortest_outage_us:
                     is_open = ended_us == end_us and outage.is_open
-                    yield from (Period(began_us, ended_us, is_open, key, ready_us=ended_us) for key in keys)
+                    yield from (
+                        Period(began_us, ended_us, is_open=is_open, partition=key, ready_us=ended_us) for key in keys
+                    )
 
 
 def _gaps(

@@ -17,7 +17,11 @@ _OfPartition = tuple[Period, TopicPartition]
 
 
 class Downtime(NamedTuple):
-    """It lasted `until_healed` unless every outage ended by itself. `after_healing_us` outlasted the faults."""
+    """How long a topic was without service.
+
+    `until_healed` is false only if every outage ended by itself. `after_healing_us` is the part that came after the
+    steps of its time had ended.
+    """
 
     total_us: int
     until_healed: bool
@@ -41,7 +45,10 @@ def downtimes(explanation: Explanation, end_us: int) -> Iterator[tuple[str, Down
 
 
 def _downtime(explanation: Explanation, outages: Sequence[_OfPartition], end_us: int) -> Downtime:
-    """Return the time until `end_us` that some outages cover, and the part that came after their steps had ended."""
+    """Return the time until `end_us` that some outages cover, and the part that came after their steps had ended.
+
+    An interruption as short as a planned leader change does not count.
+    """
     periods, after_steps, until_healed = [], [], False
     for period, key in outages:
         if min(period.ended_us, end_us) - period.began_us < HANDOVER_US:

@@ -38,10 +38,12 @@ class OutageTracker:
         self.phases: dict[str, int] = {}
         self.first_fault_us: int | None = None
         self.faulted_clients: set[str] = set()
+        """The targets of steps that stop, kill or pause a process."""
         self.one_time_producers: set[str] = set()
-        self._transaction_us: dict[str, int] = {}
+        """The producers of `produce` steps."""
+        self._transaction_us_by_topic: dict[str, int] = {}
         """By topic: how long workloads are configured to keep a transaction open."""
-        self._linger_us: dict[str, int] = {}
+        self._linger_us_by_topic: dict[str, int] = {}
         """By topic: how long workloads are configured to hold a record back."""
         self._last_exit_us = 0
         model.subscribe({PhaseBegan.kind: self._on_phase, WorkloadStarted.kind: self._on_workload})
@@ -61,7 +63,7 @@ class OutageTracker:
             self._model.subscribe({StepFired.kind: self._on_step})
             self.first_fault_us = traced.time_us if self.state.active_steps else None
         self.phases.setdefault(event.phase, traced.time_us)
-        self.sends.is_ending = self.reads.is_ending = "heal" in self.phases
+        self.sends.is_run_ending = self.reads.is_run_ending = "heal" in self.phases
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
         """Note the clients that a step creates or stops. The first fault also ends the baseline of latencies."""
@@ -73,23 +75,23 @@ class OutageTracker:
         if is_fault and self.first_fault_us is None:
             self.first_fault_us = traced.time_us
             for producer in self.sends.producers.values():
-                producer.peak_before_us, producer.peak_us = producer.peak_us, -1
+                producer.peak_before_fault_us, producer.peak_us = producer.peak_us, -1
 
     def _on_workload(self, traced: Traced, event: WorkloadStarted) -> None:
         """Record the delays that a workload's own settings cause in its topic, because those are no outage."""
-        longest_us = max(event.transaction_us, self._transaction_us.get(event.writes, 0))
-        self._transaction_us[event.writes] = min(longest_us, TRANSACTION_US_MAX)
-        self._linger_us[event.writes] = max(event.send_delay_us, self._linger_us.get(event.writes, 0))
+        longest_us = max(event.transaction_us, self._transaction_us_by_topic.get(event.writes, 0))
+        self._transaction_us_by_topic[event.writes] = min(longest_us, TRANSACTION_US_MAX)
+        self._linger_us_by_topic[event.writes] = max(event.send_delay_us, self._linger_us_by_topic.get(event.writes, 0))
 
     def _on_workload_ended(self, traced: Traced, event: WorkloadEnded) -> None:
         self._last_exit_us = traced.time_us
 
     # --- outages ------------------------------------------------------------------------------------
 
-    def is_of_experiment(self, period: Period) -> bool:
-        """Whether an outage of the cluster counts.
+    def is_open_or_predates_healing(self, period: Period) -> bool:
+        """Whether an outage of the cluster counts: it never ended, or it began before the final healing.
 
-        One that the final healing causes by a restart, and ends, does not.
+        The healing may itself cause a short outage by a restart, which says nothing about the faults.
         """
         return period.is_open or period.began_us < self.phases.get("heal", period.ended_us)
 
@@ -104,17 +106,24 @@ class OutageTracker:
         return found
 
     def blocked(self, key: TopicPartition, now_us: int) -> list[Period]:
-        """Return when an open transaction held back committed records of a partition."""
+        """Return when an open transaction held back committed records of a partition.
+
+        Only the periods count that are a second longer than the transactions that workloads are configured with.
+        """
         periods = self.backlog.partitions[key].blocked.periods(now_us) if key in self.backlog.partitions else []
-        return [period for period in periods if period.length_us >= OUTAGE_US + self._transaction_us.get(key.topic, 0)]
+        return [
+            period
+            for period in periods
+            if period.length_us >= OUTAGE_US + self._transaction_us_by_topic.get(key.topic, 0)
+        ]
 
     def unserved_writes(self, now_us: int) -> Iterator[tuple[ProducerWaits, Period]]:
-        """Yield the outages of producers that are downtime of their topics.
+        """Yield the outages of producers that count as downtime of their topics.
 
-        Records that are rejected for their content or an ACL are none. Neither is the outage of one producer while the
-        partition acknowledges the records of another without any outage.
+        An outage does not count if its records were rejected for their content or by an ACL. Nor does it if the
+        partition served another producer with acks=all throughout, without any outage.
         """
-        producers = [producer for producer in self.sends.producers.values() if not producer.is_unacknowledged]
+        producers = [producer for producer in self.sends.producers.values() if not producer.may_use_acks_0]
         outages = {producer: list(producer.without_rejections(now_us)) for producer in producers}
         with_acks_all = [producer for producer in producers if self.state.setting.client(producer.name).acks == "all"]
         for producer in producers:
@@ -132,13 +141,13 @@ class OutageTracker:
         for whole in self._all_stalls(reader, now_us):
             stall = whole
             # Records stop waiting when their owner exits at the end of the run.
-            owner_exit_us = reader.finished_us.get(stall.clients[0], now_us) if stall.clients else now_us
+            owner_exit_us = reader.member_exit_us.get(stall.clients[0], now_us) if stall.clients else now_us
             if owner_exit_us < stall.ended_us:
                 stall = replace(stall, ended_us=owner_exit_us, is_open=False)
             # A new reader's wait for its start counts only from the first fault on.
             if self.is_starting(reader, stall):
                 stall = replace(stall, began_us=max(stall.began_us, self.first_fault_us or stall.ended_us))
-            if stall.length_us >= reader.shortest_us + self._configured_delay_us(reader, stall):
+            if stall.length_us >= reader.shortest_outage_us + self._configured_delay_us(reader, stall):
                 outages.append(stall)
         return outages
 
@@ -152,22 +161,26 @@ class OutageTracker:
         return [stall for stalls in by_partition.values() for stall in union(stalls)]
 
     def _current_stalls(self, reader: Reader, now_us: int) -> list[Period]:
-        """Return a stall for each partition in which records still wait for a reader."""
-        end_us, is_open = self.observed_until_us(reader, now_us), reader.ended_us is None or reader.has_problem
+        """Return a stall for each partition in which records still wait for a reader.
+
+        If the reader has exited normally at the end of the run, its stalls count as ended, except in a partition that
+        no built-in member owned.
+        """
+        end_us, is_open = self.observed_until_us(reader, now_us), reader.ended_us is None or reader.exited_with_problem
         stalls = []
         for key, position in reader.positions.items():
             since_us = reader.waiting_since_us(key, now_us)
             if since_us is not None and key in self.state.partitions:
                 is_unowned = reader.is_built_in and not position.owners
-                stall = Period(since_us, end_us, is_open or is_unowned, key, position.owners)
+                stall = Period(since_us, end_us, is_open=is_open or is_unowned, partition=key, clients=position.owners)
                 stalls.append(replace(stall, ready_us=reader.ready_us(key, now_us)))
         return stalls
 
     def _configured_delay_us(self, reader: Reader, stall: Period) -> int:
         """Return how much of a stall the linger.ms and the transactions of workloads account for."""
         assert stall.partition is not None
-        linger_us = self._linger_us.get(stall.partition.topic, 0)
-        transaction_us = self._transaction_us.get(stall.partition.topic, 0) if reader.reads_committed else 0
+        linger_us = self._linger_us_by_topic.get(stall.partition.topic, 0)
+        transaction_us = self._transaction_us_by_topic.get(stall.partition.topic, 0) if reader.reads_committed else 0
         if not self.backlog.is_traced and transaction_us:  # nothing shows how long a transaction was open
             return linger_us + transaction_us
         # The settings excuse only the time in which the record was not ready yet, or was behind a transaction.
@@ -209,23 +222,26 @@ class OutageTracker:
 
     def waiting_for(self, reader: Reader, now_us: int) -> Waiting:
         """Return the records that a reader has not finished. At the end of a run they wait until their owner exits."""
-        waiting, usual_us = Waiting(), self.usual_us(reader)
+        waiting, expected_delay_us = Waiting(), self.expected_delay_us(reader)
         for key, position in reader.positions.items():
             if key not in self.state.partitions:
                 continue
             log = self._model.ledger.timeline.current(key)
+            # Below this offset, records may have been deleted or compacted.
             intact_from = 0 if log is None else max(log.compacted_below, log.start_offset)
             count, since_us = position.delays.pending(committed_only=reader.reads_committed, intact_from=intact_from)
-            until_us = reader.finished_us.get(position.owner, self.observed_until_us(reader, now_us))
+            until_us = reader.member_exit_us.get(position.owner, self.observed_until_us(reader, now_us))
             if count and since_us <= until_us:
-                waiting = waiting.plus(count, since_us, until_us, usual_us)
+                waiting = waiting.plus(count, since_us, until_us, expected_delay_us)
         return waiting
 
-    def usual_us(self, reader: Reader) -> int:
-        """Return the delay up to which a reader's settings, and those of its topics' workloads, account for it."""
-        transactions_us = self._transaction_us if reader.reads_committed else {}
-        configured_us = (self._linger_us.get(topic, 0) + transactions_us.get(topic, 0) for topic in reader.topics)
-        return reader.shortest_us + max(configured_us, default=0)
+    def expected_delay_us(self, reader: Reader) -> int:
+        """Return the delay that a reader's settings, and those of the workloads that write its topics, account for."""
+        transactions_us = self._transaction_us_by_topic if reader.reads_committed else {}
+        configured_us = (
+            self._linger_us_by_topic.get(topic, 0) + transactions_us.get(topic, 0) for topic in reader.topics
+        )
+        return reader.shortest_outage_us + max(configured_us, default=0)
 
     def startup_us(self, reader: Reader) -> int:
         """Return how long a new group waited for its first assignments before the first fault, at most STARTUP_US."""
@@ -241,16 +257,19 @@ class OutageTracker:
             started_us = min(started_us, self.first_fault_us)
         return min(max(0, started_us - reader.began_us), STARTUP_US)
 
-    def unlocated_producers(self, reader: Reader) -> list[ProducerWaits]:
+    def producers_without_offsets(self, reader: Reader) -> list[ProducerWaits]:
         """Return the recorded producers of a reader's topics that learn no offsets, as with acks=0.
 
         Their records count from the append, because nothing says which call sent them.
         """
         recorded = (producer for producer in self.sends.producers.values() if producer.client.source == "history")
-        return [producer for producer in recorded if producer.is_unacknowledged and producer.topics & reader.topics]
+        return [producer for producer in recorded if producer.may_use_acks_0 and producer.topics & reader.topics]
 
     def has_unrecorded_instance(self, client_id: str) -> bool:
-        """Whether brokers acknowledged more records of a client ID than its histories have, apart from retries."""
+        """Whether brokers acknowledged more records of a client ID than its histories have, apart from retries.
+
+        Another instance with that ID must then have no history. In the simulator, every history is complete.
+        """
         producers = self.sends.named(client_id)
         if not any(producer.client.source == "history" and not producer.client.is_simulated for producer in producers):
             return False
@@ -260,11 +279,13 @@ class OutageTracker:
             if batch.event.client == client_id
             and batch.created_us >= self.backlog.origin_us
             and batch.acknowledged_us is not None
-            and not (batch.attempts or batch.possible_retries)
+            and not (batch.attempts or batch.possible_retries)  # a retry would count its records again
         )
         return acknowledged > sum(producer.records for producer in producers)
 
     def unrecorded_producers(self, reader: Reader) -> list[ProducerWaits]:
         """Return the producers of a reader's topics that only brokers saw."""
         producers = self.sends.producers.values()
-        return [producer for producer in producers if not producer.counts_records and producer.topics & reader.topics]
+        return [
+            producer for producer in producers if not producer.reports_its_sends and producer.topics & reader.topics
+        ]

@@ -26,11 +26,13 @@ class Waiting(Struct, frozen=True):
     is_overdue: bool = False
     """Whether one has waited longer than usual. On a busy cluster, some young record is always on its way."""
 
-    def plus(self, count: int, since_us: int, until_us: int, usual_us: int) -> Waiting:
+    def plus(self, count: int, since_us: int, until_us: int, expected_delay_us: int) -> Waiting:
         """Return these records together with `count` more, whose oldest has waited from one time until another."""
         waited_us = until_us - since_us
         longest_us, longest_until_us = max((self.longest_us, self.until_us), (waited_us, until_us))
-        return Waiting(self.count + count, longest_us, longest_until_us, self.is_overdue or waited_us >= usual_us)
+        return Waiting(
+            self.count + count, longest_us, longest_until_us, self.is_overdue or waited_us >= expected_delay_us
+        )
 
 
 def step_for(length_us: int) -> int:
@@ -61,11 +63,11 @@ class WaitTimes:
 
     def add(self, began_us: int, ended_us: int) -> None:
         """Add the wait of a record."""
-        self._add(began_us, ended_us, ended_us - began_us)
+        self._add_to_cell(began_us, ended_us, ended_us - began_us)
         if ended_us - began_us > self.longest_us:
             self.longest_us, self.longest_end_us = ended_us - began_us, ended_us
 
-    def _add(self, began_us: int, ended_us: int, length_us: int) -> None:
+    def _add_to_cell(self, began_us: int, ended_us: int, length_us: int) -> None:
         """Add a wait to the cell in which it ended. If that is beyond the last cell, widen all cells first."""
         index = (ended_us - self._origin_us) // self._step_us
         cell = self._cells.get(index)
@@ -76,16 +78,18 @@ class WaitTimes:
             self._cells[index] = _Cell(began_us, length_us)
         else:
             self._widen(step_for(ended_us - self._origin_us))
-            self._add(began_us, ended_us, length_us)
+            self._add_to_cell(began_us, ended_us, length_us)
 
     def _widen(self, step_us: int) -> None:
+        """Redistribute the waits over cells of a greater width."""
         cells, narrow_us = self._cells, self._step_us
         self._cells, self._step_us = {}, step_us
         self._add_cells(cells, narrow_us)
 
     def _add_cells(self, cells: dict[int, _Cell], step_us: int) -> None:
+        """Add the waits of cells that are `step_us` wide. Each cell counts as one wait that ended at its start."""
         for index, cell in cells.items():
-            self._add(cell.first_began_us, self._origin_us + index * step_us, cell.longest_us)
+            self._add_to_cell(cell.first_began_us, self._origin_us + index * step_us, cell.longest_us)
 
     @classmethod
     def merged(cls, origin_us: int, parts: Iterable[WaitTimes]) -> WaitTimes:
