@@ -20,7 +20,7 @@ class ClientInvariant(Invariant):
         return True
 
     def at_end(self, evidence: Evidence) -> None:
-        """Report the findings in order of time, and the inconclusive reasons."""
+        """Report the findings of its anomalies in order of time, and the reasons why one could not be ruled out."""
         findings = evidence.findings
         kept = [finding for anomaly in self.anomalies for finding in findings.kept.get(anomaly, ())]
         for finding in sorted(filter(self.concerns, kept), key=lambda finding: finding.time_us):
@@ -29,7 +29,11 @@ class ClientInvariant(Invariant):
 
 
 def _violation(finding: Finding, mark_us: int) -> Violation:
-    """Convert a finding to a violation. `mark_us` is when the current test began."""
+    """Convert a finding to a violation.
+
+    `mark_us` is when the current test began. If the leader had appended all of the finding's records by then, they
+    belong to an earlier test.
+    """
     end_offset = finding.offset + finding.count
     return Violation(
         time_us=finding.time_us,

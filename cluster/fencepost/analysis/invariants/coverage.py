@@ -38,6 +38,7 @@ def unacknowledged_producers(evidence: Evidence) -> Iterator[str]:
             yield f"{shown(batch.event.client)} writes to {batch.event.topic} with acks=0, so nothing is acknowledged"
 
     def is_acknowledged(batch: LedgerBatch) -> bool:
+        """Whether a batch was acknowledged, and its transaction, if any, is neither aborted nor undecided."""
         is_uncommitted = transactions.decision(batch) is False or transactions.is_undecided(batch)
         return batch.acknowledged_us is not None and not is_uncommitted
 
@@ -59,6 +60,7 @@ def idle_groups(evidence: Evidence) -> Iterator[str]:
     parts = consumption_in_scope(evidence)
     for part in parts:
         done[part.records.group] += part.done
+        # The records from before a group subscribed were not meant for it.
         pending[part.records.group] += part.records.missed - part.records.before_subscription
     scope, reads = evidence.scope, evidence.ledger.reads
     active = {cursor.group for cursors in reads.cursors.values() for cursor in cursors.values() if cursor.is_active}
@@ -68,7 +70,7 @@ def idle_groups(evidence: Evidence) -> Iterator[str]:
         should_have_records = pending[group] > 0 or is_active_application
         if should_have_records and not done[group]:
             yield f"group {shown(group)} has {part.records.verb} no record"
-    if scope.topic:
+    if scope.topic:  # the groups below have no partition, so they concern only a check of all topics
         return
     with_partitions = {part.records.group for part in evidence.consumption}
     for traced in select(evidence.trace, JoinRequested):
@@ -79,7 +81,7 @@ def idle_groups(evidence: Evidence) -> Iterator[str]:
             yield f"group {shown(event.group)} was assigned no partition"
     if not scope.group:
         consumers = {client for part in evidence.consumption for client in part.clients}
-        yield from _locked_out(evidence, consumers, lambda error: error.error in _GROUP_ERRORS)
+        yield from _rejected_clients(evidence, consumers, lambda error: error.error in _GROUP_ERRORS)
 
 
 def unreported(evidence: Evidence) -> str:
@@ -94,7 +96,10 @@ def unreported(evidence: Evidence) -> str:
 
 
 def without_order(evidence: Evidence) -> Iterator[str]:
-    """Describe each producer without a record, and a group that a check names and whose order is not known."""
+    """Describe what a check of order has no evidence about.
+
+    That is each producer without a stored record, and the group that the check names if it has reported no processing.
+    """
     yield from producers_without_records(evidence)
     group = evidence.scope.group
     parts = consumption_in_scope(evidence)
@@ -108,7 +113,7 @@ def unreported_order(evidence: Evidence) -> str:
         group = part.records.group
         if not (part.records.is_reported or part.is_built_in):
             return f"Only the order in the log was checked. To check processing, {how_to_report(group)}"
-    return _unmatched_failure(evidence)
+    return _failure_without_resend(evidence)
 
 
 def unordered_processing(evidence: Evidence) -> str:
@@ -117,11 +122,14 @@ def unordered_processing(evidence: Evidence) -> str:
         if evidence.scope.includes(order.key.topic) and not order.follows_log:
             fact = f"Group {shown(order.group)} processed {order.key} in another order"
             return f"Only the order in the log was checked. {fact}: check per-key-order too"
-    return _unmatched_failure(evidence)
+    return _failure_without_resend(evidence)
 
 
-def _unmatched_failure(evidence: Evidence) -> str:
-    """Return a caveat if a failed send has no resend. One with another value looks like a new record."""
+def _failure_without_resend(evidence: Evidence) -> str:
+    """Return a caveat if a send failed, and no send with the same key and value followed.
+
+    A resend with another value looks like a new record, so its order cannot be checked.
+    """
     for send in evidence.sent.abandoned:
         if evidence.scope.includes(send.partition.topic, (send.producer.client_id, send.producer.host)):
             return (
@@ -157,10 +165,11 @@ def _producers_without(evidence: Evidence, what: str, counts: Callable[[LedgerBa
         waiting = _waiting_for_a_topic(evidence)
 
         def is_fatal(error: RequestFailed) -> bool:
+            """Whether an error can keep a producer from ever sending a batch."""
             is_waiting = _is_topic_missing(error) and error.client in waiting
             return is_waiting or error.api in _PRODUCER_APIS or error.error.endswith("AUTHORIZATION_FAILED")
 
-        yield from _locked_out(evidence, writers, is_fatal)
+        yield from _rejected_clients(evidence, writers, is_fatal)
 
 
 def _write_attempts(evidence: Evidence) -> dict[tuple[str, str, str], set[ObservedConnection]]:
@@ -198,8 +207,13 @@ def _waiting_for_a_topic(evidence: Evidence) -> set[str]:
     return {client for client, count in lookups.items() if count >= _RETRIED_LOOKUPS} - members
 
 
-def _locked_out(evidence: Evidence, working: set[str], is_fatal: Callable[[RequestFailed], bool]) -> Iterator[str]:
-    """Describe each user client that got an error and never wrote or read a record."""
+def _rejected_clients(
+    evidence: Evidence, working: set[str], is_fatal: Callable[[RequestFailed], bool]
+) -> Iterator[str]:
+    """Describe each user client that could not log in or got a fatal error, and never wrote or read a record.
+
+    The `working` clients are skipped, because the caller accounts for them.
+    """
     model = evidence.ledger.timeline.model
     for traced in select(evidence.trace, LoginFailed, RequestFailed):
         event = traced.event

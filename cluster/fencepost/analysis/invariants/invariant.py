@@ -70,7 +70,11 @@ class Invariant:
         return {}
 
     def can_finish(self, evidence: Evidence) -> bool:
-        """Whether the final state is known well enough for `at_end`."""
+        """Whether the final state is known well enough for `at_end`.
+
+        An invariant that needs the final read of all topics cannot finish without it, unless the cluster is still
+        running.
+        """
         return evidence.read_back or evidence.is_running or not self.needs_read_back
 
     def at_end(self, evidence: Evidence) -> None:

@@ -68,7 +68,10 @@ class InvariantSet:
             self.model.subscribe(invariant.handlers)
 
     def add(self, invariant: Invariant) -> None:
-        """Add an invariant, and replay the past events to it."""
+        """Add an invariant, and replay the past events to it.
+
+        The replay uses a state of its own, so that the invariant sees the cluster as it was at each event.
+        """
         past_state = ClusterState(setting=self.setting)
         invariant.begin(self.setting, past_state)
         handlers = invariant.handlers
@@ -104,6 +107,8 @@ class InvariantSet:
         versions = self._versions(read_us) if history is None else history.versions
         losses = LossCauses(self.timeline, self.setting, start_us)
         logs, traced_causes = LogAccounting(evidence, versions, losses), Causes(evidence, versions, losses)
+        # With traced brokers, the clients' reports are compared with the logs. Otherwise their history is checked by
+        # itself.
         if history is None:
             explain = traced_causes.explain
             of_workloads = compare_reports(evidence, self.operations, versions, logs)
@@ -137,6 +142,11 @@ class InvariantSet:
         return with_client_activity(replace(evidence, records=stored_records(evidence)))
 
     def _versions(self, read_us: int | None) -> dict[str, KeyVersions]:
-        """Index the values that workloads sent and received."""
-        compacted = {str(key): max(log.compacted_below for log in logs) for key, logs in self.timeline.logs.items()}
-        return version_orders(self.operations, with_clock_faults(self.setting, self.trace), read_us, compacted)
+        """Return the order of the values that workloads sent and received, by partition name.
+
+        `read_us` is the time of the final read, if there was one.
+        """
+        compacted_below = {
+            str(key): max(log.compacted_below for log in logs) for key, logs in self.timeline.logs.items()
+        }
+        return version_orders(self.operations, with_clock_faults(self.setting, self.trace), read_us, compacted_below)

@@ -43,7 +43,7 @@ class Subject(Struct, frozen=True):
     caveat: Callable[[Evidence], str] = lambda _: ""
 
     def count(self, evidence: Evidence, start_us: int | None = None, end_us: int | None = None) -> int:
-        """Return the number of items in a time window."""
+        """Return the number of items in a time window. Items that persist count from the start of the trace."""
         first_us = 0 if self.persists else max(start_us or 0, evidence.since_us)
         found = self.observations(evidence)
         return sum(number for at, number in found if first_us <= at and (end_us is None or at <= end_us))
@@ -83,19 +83,25 @@ def _reports(evidence: Evidence, *kinds: type[TraceEvent]) -> Iterable[Traced]:
 
 
 def _acknowledged(evidence: Evidence, only_acks_all: bool = False) -> Iterator[tuple[int, int]]:
-    """Yield the acknowledged records of workloads and of observed clients, except those of aborted transactions."""
+    """Yield the acknowledged records of workloads and of observed clients, except those of aborted transactions.
+
+    Each item is a time and a number of records.
+    """
     for traced in _reports(evidence, RecordAcknowledged):
         is_counted = not only_acks_all or evidence.setting.client(traced.node).acks == "all"
         yield traced.time_us, int(is_counted)
     for batch in _in_scope(evidence):
-        is_aborted = evidence.ledger.transactions.decision(batch) is False
+        is_aborted = evidence.ledger.transactions.decision(batch) is False  # None would mean still open
         if batch.acknowledged_us is not None and not is_aborted:
             is_counted = not only_acks_all or batch.event.acks == -1
             yield batch.acknowledged_us, batch.event.count if is_counted else 0
 
 
 def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int, int]]:
-    """Yield the workloads' records that a consumer received, and the observed clients' records that can be read."""
+    """Yield the workloads' records that a consumer received, and the observed clients' records that can be read.
+
+    Each item is a time and a number of records. A workload's record counts once, at the time of its send.
+    """
     sent_us = {
         sent.event.value: sent.time_us
         for sent in _reports(evidence, RecordSent)
@@ -112,7 +118,10 @@ def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int,
 
 
 def _consumed(evidence: Evidence) -> Iterator[tuple[int, int]]:
-    """Yield the records that groups consumed. Each counts once, at the time of its first fetch."""
+    """Yield the records that groups consumed. Each counts once, at the time of its first fetch.
+
+    The records that a share group archived count too. A check since a mark leaves out those of earlier tests.
+    """
     for part in coverage.consumption_in_scope(evidence):
         archived = part.records.archived if isinstance(part.records, ShareGroupRecords) else 0
         of_earlier_tests = part.earlier if evidence.scope.is_since_mark else 0
@@ -131,7 +140,10 @@ def spread(total: int, times_us: Sequence[tuple[int, int]]) -> Iterator[tuple[in
 
 
 def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
-    """Return the fetched records, as the brokers report them or, without their trace, as the workloads do."""
+    """Return the fetched records, as the brokers report them or, without their trace, as the workloads do.
+
+    Each item is a time and a number of records. With `only_committed`, only read_committed reads count.
+    """
     fetches = [
         (traced.time_us, traced.event)
         for traced in select(evidence.trace, RecordsFetched)
@@ -166,7 +178,7 @@ def _transactional(evidence: Evidence) -> Iterator[tuple[int, int]]:
 
 
 def _replicated(evidence: Evidence) -> Iterator[tuple[int, int]]:
-    """Yield the number of replicas of each partition whose logs have any batch."""
+    """Yield the number of replicas of each partition whose logs have any batch, all at time 0."""
     for replicas in evidence.replicas.values():
         yield 0, sum(len(replica.batches) > 0 for replica in replicas.values())
 

@@ -27,7 +27,11 @@ from fencepost.base.trace.transactions import TransactionResolved
 
 
 def _reported_reads(evidence: Evidence) -> Observations:
-    """Yield what consumers reported. A fetch is no evidence, because clients filter aborted records themselves."""
+    """Yield the times and numbers of the records that consumers reported, which are this invariant's evidence.
+
+    A fetch is no evidence, because clients filter aborted records themselves. Workloads count only with read_committed
+    and in a run with transactions, and users' groups only if they report their processing.
+    """
     if any(select(evidence.trace, TransactionResolved)):
         seen: set[tuple[str, int, str]] = set()
         for traced in select(evidence.trace, RecordConsumed):
@@ -37,7 +41,8 @@ def _reported_reads(evidence: Evidence) -> Observations:
             is_in_scope = is_group_in_scope and evidence.scope.includes(event.topic, (traced.node,))
             record = event.topic, event.partition, event.value
             is_read_back_again = event.final and record in seen
-            # A probe counts only if every record before it was aborted: it shows that the reader has passed them.
+            # A probe is a record that the runner writes. It counts only if no other record was read, because it then
+            # shows that the reader has passed the aborted ones.
             is_probe = event.value == probe_value(str(TopicPartition(event.topic, event.partition)))
             is_redundant = is_read_back_again or (is_probe and bool(seen))
             if client.isolation == "read_committed" and is_in_scope and not is_redundant:
@@ -72,7 +77,11 @@ def _unchecked(evidence: Evidence) -> str:
 
 
 def _unfiltered_fetches(evidence: Evidence) -> Iterator[InconclusiveReason]:
-    """Yield a reason for each group without reports whose client library did not filter an aborted record."""
+    """Yield an inconclusive reason for each group that fetched an aborted record with read_uncommitted.
+
+    Its client library passed the record on. This concerns only groups that do not report their processing, for which it
+    is not known whether they processed it.
+    """
     unreported = {
         (part.records.group, part.topic): part for part in _user_groups(evidence) if not _reports_processing(part)
     }

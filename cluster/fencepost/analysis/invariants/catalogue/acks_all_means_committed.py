@@ -24,7 +24,7 @@ class AcksAllMeansCommitted(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._highest: defaultdict[tuple[str, int], int] = defaultdict(int)
+        self._highest_watermarks: defaultdict[tuple[str, int], int] = defaultdict(int)
 
     @property
     def handlers(self) -> Handlers:
@@ -37,13 +37,19 @@ class AcksAllMeansCommitted(Invariant):
     def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
         """Keep the highest so far, because a response may be in flight when an unclean election lowers it."""
         key = event.topic, event.partition
-        self._highest[key] = max(self._highest[key], event.high_watermark)
+        self._highest_watermarks[key] = max(self._highest_watermarks[key], event.high_watermark)
 
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
-        # A workload reports its own acknowledgements, but they do not say which `acks` it had at the time.
-        is_reported = event.client in self.setting.clients and self.setting.clients[event.client].acks == "all"
-        if not is_reported and event.is_acknowledged and event.acks == -1:
-            self._check(traced, event, event.client, event.base_offset + event.count - 1, "")
+        """Check a broker's response to a request with acks=all (-1).
+
+        A workload that is configured with acks=all is checked by its own reports instead. Those do not say which `acks`
+        it had at the time, so any other workload is checked here.
+        """
+        is_checked_by_reports = (
+            event.client in self.setting.clients and self.setting.clients[event.client].acks == "all"
+        )
+        if not is_checked_by_reports and event.is_acknowledged and event.acks == -1:
+            self._check(traced, event, event.client, event.base_offset + event.count - 1, value="")
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
         if self.setting.client(traced.node).acks == "all":
@@ -53,7 +59,7 @@ class AcksAllMeansCommitted(Invariant):
         self, traced: Traced, event: ProduceCompleted | RecordAcknowledged, client: str, offset: int, value: str
     ) -> None:
         """Report an acknowledged offset that no leader's high watermark has passed yet."""
-        end = self._highest[event.topic, event.partition]
+        end = self._highest_watermarks[event.topic, event.partition]
         if offset >= end:
             where = TopicPartition(event.topic, event.partition)
             message = f"{value or 'a batch'} was acknowledged to {client} at {where}@{offset}, committed to @{end}"

@@ -27,7 +27,9 @@ class CommitsFencedByGeneration(Invariant):
     def __init__(self) -> None:
         super().__init__()
         self._generations: dict[str, dict[str, int]] = {}
-        self._requested: dict[str, dict[_CommitKey, dict[int, None]]] = {}
+        """By coordinator and group: the current generation."""
+        self._generations_at_arrival: dict[str, dict[_CommitKey, dict[int, None]]] = {}
+        """By coordinator and commit: the group's generation when each request for that commit arrived."""
 
     @property
     def handlers(self) -> Handlers:
@@ -49,21 +51,21 @@ class CommitsFencedByGeneration(Invariant):
             else:  # the group is empty, or uses the KIP-848 protocol, in which each member has its own epoch
                 generations.pop(event.group, None)
         elif isinstance(event, OffsetCommitAsked):
-            known = self._generations.get(traced.node, {}).get(event.group)
-            if known is not None:
+            generation = self._generations.get(traced.node, {}).get(event.group)
+            if generation is not None:
                 commit_key = (event.group, event.topic, event.partition, event.offset)
                 # After a rejection, the same commit may be retried in the next generation.
-                self._requested.setdefault(traced.node, {}).setdefault(commit_key, {})[known] = None
+                self._generations_at_arrival.setdefault(traced.node, {}).setdefault(commit_key, {})[generation] = None
         elif isinstance(event, OffsetCommitted):
             self._on_committed(traced, event)
         else:  # the coordinator reloads its state from the log
             self._generations.pop(traced.node, None)
-            self._requested.pop(traced.node, None)
+            self._generations_at_arrival.pop(traced.node, None)
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted) -> None:
-        """Report an accepted commit whose generation was not the group's when any request for it arrived."""
+        """Report an accepted commit, unless it had the group's current generation when one of its requests arrived."""
         commit_key = (event.group, event.topic, event.partition, event.offset)
-        generations_at_arrival = self._requested.get(traced.node, {}).pop(commit_key, None)
+        generations_at_arrival = self._generations_at_arrival.get(traced.node, {}).pop(commit_key, None)
         if generations_at_arrival is not None and event.generation not in generations_at_arrival:
             where = TopicPartition(event.topic, event.partition)
             present = ", ".join(str(generation) for generation in generations_at_arrival)

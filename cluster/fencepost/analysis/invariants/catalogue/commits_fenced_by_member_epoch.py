@@ -35,6 +35,7 @@ _Commit = tuple[str, str, int, str, int, int]
 
 
 def _commit_of(event: OffsetCommitAsked | OffsetCommitted) -> _Commit:
+    """Return the fields by which a commit's response is matched with its request."""
     return event.group, event.client, event.generation, event.topic, event.partition, event.offset
 
 
@@ -60,22 +61,22 @@ class _CoordinatorEpochs(Struct):
     """The requests that must be rejected."""
 
 
-def _may_have_owned(known: _CoordinatorEpochs, commit: OffsetCommitAsked, epoch: int) -> bool:
+def _may_have_owned(coordinator: _CoordinatorEpochs, commit: OffsetCommitAsked, current_epoch: int) -> bool:
     """Whether a member may have owned a partition in every epoch from that of its commit to the current one.
 
     A member stays in its epoch until it has revoked a partition. So it owns a partition in an epoch only if the last
     assignment before that epoch has it, or one in that epoch. A new coordinator has not sent the earlier assignments.
     """
-    if commit.generation > epoch:
+    if commit.generation > current_epoch:
         return False
     partition = f"{commit.topic}-{commit.partition}"
-    assignments = known.assignments.get((commit.group, commit.member), ())
+    assignments = coordinator.assignments.get((commit.group, commit.member), ())
     # An epoch without an assignment is like the one that follows the last assignment.
-    later = (sent.epoch + 1 for sent in assignments if commit.generation <= sent.epoch < epoch)
-    for checked in (commit.generation, *later):
-        before = [sent for sent in assignments if sent.epoch < checked][-1:]
-        during = [sent for sent in assignments if sent.epoch == checked]
-        if before and not any(partition in sent.partitions for sent in (*before, *during)):
+    later_epochs = (sent.epoch + 1 for sent in assignments if commit.generation <= sent.epoch < current_epoch)
+    for checked_epoch in (commit.generation, *later_epochs):
+        last_before = [sent for sent in assignments if sent.epoch < checked_epoch][-1:]
+        during = [sent for sent in assignments if sent.epoch == checked_epoch]
+        if last_before and not any(partition in sent.partitions for sent in (*last_before, *during)):
             return False
     return True
 
@@ -106,47 +107,54 @@ class CommitsFencedByMemberEpoch(Invariant):
 
     def _on_event(self, traced: Traced, event: TraceEvent) -> None:
         """Follow the members' epochs, and match responses with requests."""
-        known = self._coordinators.setdefault(traced.node, _CoordinatorEpochs())
+        coordinator = self._coordinators.setdefault(traced.node, _CoordinatorEpochs())
         if isinstance(event, MemberEpochChanged):
-            known.epochs.setdefault(event.group, {})[event.member] = event.epoch
+            coordinator.epochs.setdefault(event.group, {})[event.member] = event.epoch
         elif isinstance(event, ConsumerAssigned):
             if self._accepts_earlier_epochs(traced.node):
-                known.assignments.setdefault((event.group, event.member), []).append(event)
+                coordinator.assignments.setdefault((event.group, event.member), []).append(event)
         elif isinstance(event, ConsumerGone):
-            known.epochs.setdefault(event.group, {})[event.member] = None
-            known.assignments.pop((event.group, event.member), None)
+            coordinator.epochs.setdefault(event.group, {})[event.member] = None
+            coordinator.assignments.pop((event.group, event.member), None)
         elif isinstance(event, GroupStateChanged):
-            if event.leader:  # its members continue in a classic group
-                known.epochs.pop(event.group, None)
+            if event.leader:  # only a classic group has a leader, so its members no longer have epochs
+                coordinator.epochs.pop(event.group, None)
         elif isinstance(event, OffsetCommitAsked):
-            self._on_requested(traced, event, known)
+            self._on_requested(traced, event, coordinator)
         elif isinstance(event, OffsetCommitted):
-            self._on_committed(traced, event, known)
-        else:  # its log may lack some of its in-memory state
+            self._on_committed(traced, event, coordinator)
+        else:  # the coordinator reloads from its log, which may lack some of its in-memory state
             del self._coordinators[traced.node]
 
-    def _on_requested(self, traced: Traced, event: OffsetCommitAsked, known: _CoordinatorEpochs) -> None:
-        """Classify a commit request by its member's epoch at this moment. The request has that in `generation`."""
-        current_epoch = known.epochs.get(event.group, {}).get(event.member, event.generation)
+    def _on_requested(self, traced: Traced, event: OffsetCommitAsked, coordinator: _CoordinatorEpochs) -> None:
+        """Classify a commit request as valid or fenced, by its member's epoch at this moment.
+
+        The request has its epoch in `generation`, which is negative for a commit from outside the group. A removed
+        member's current epoch is None. The commit of an unknown member counts as valid.
+        """
+        current_epoch = coordinator.epochs.get(event.group, {}).get(event.member, event.generation)
         is_stale = event.generation >= 0 and event.generation != current_epoch
         may_be_earlier = self._accepts_earlier_epochs(traced.node)
-        is_tolerated = may_be_earlier and current_epoch is not None and _may_have_owned(known, event, current_epoch)
+        is_tolerated = (
+            may_be_earlier and current_epoch is not None and _may_have_owned(coordinator, event, current_epoch)
+        )
         if is_stale and not is_tolerated:
-            known.fenced[_commit_of(event)] = None
+            coordinator.fenced[_commit_of(event)] = None
         else:
-            known.valid[_commit_of(event)] += 1
+            coordinator.valid[_commit_of(event)] += 1
 
     def _accepts_earlier_epochs(self, node: str) -> bool:
+        """Whether a coordinator accepts an earlier epoch for a partition that the member still owns (KIP-1251)."""
         configs = self.model.node(node).static_configs or {}
         return is_at_least(configs.get(VERSION_CONFIG) or DEFAULT_VERSION, "4.3")
 
-    def _on_committed(self, traced: Traced, event: OffsetCommitted, known: _CoordinatorEpochs) -> None:
+    def _on_committed(self, traced: Traced, event: OffsetCommitted, coordinator: _CoordinatorEpochs) -> None:
         """Match a successful commit with a valid request. Report it if only a fenced one can explain it."""
         commit = _commit_of(event)
-        valid_requests = known.valid.pop(commit, 0)
+        valid_requests = coordinator.valid.pop(commit, 0)
         if valid_requests > 1:
-            known.valid[commit] = valid_requests - 1
-        elif not valid_requests and commit in known.fenced:
+            coordinator.valid[commit] = valid_requests - 1
+        elif not valid_requests and commit in coordinator.fenced:
             message = f"{event.group} accepts offset {event.offset} from {event.client} in old epoch {event.generation}"
             partition = TopicPartition(event.topic, event.partition)
             self.violated(Violation(traced.time_us, message, partition, event.offset))

@@ -36,10 +36,11 @@ _Key = tuple[str, TopicPartition]
 
 
 def _is_commit(event: OffsetCommitted | TxnOffsetResolved) -> bool:
+    """Whether an event commits an offset, which one of an aborted transaction does not."""
     return isinstance(event, OffsetCommitted) or event.is_commit
 
 
-class _Kept:
+class _OffsetState:
     """One committed offset: its acknowledged value and coordinator epoch, and later unconfirmed commits."""
 
     def __init__(self) -> None:
@@ -47,7 +48,7 @@ class _Kept:
         self.epoch = NO_EPOCH
         self.requested: list[int] = []
 
-    def settle(self, offset: int, epoch: int) -> None:
+    def confirm(self, offset: int, epoch: int) -> None:
         """Set the acknowledged offset, and discard the commit requests up to the one that it confirms."""
         if offset in self.requested:
             del self.requested[: self.requested.index(offset) + 1]
@@ -62,9 +63,10 @@ class CommittedOffsetsKept(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._kept: dict[_Key, _Kept] = {}
-        self._completing: dict[int, list[TxnOffsetResolved]] = {}  # by producer ID
+        self._offsets: dict[_Key, _OffsetState] = {}
+        self._awaiting_completion: dict[int, list[TxnOffsetResolved]] = {}  # by producer ID
         self._marker_epochs: dict[int, int] = {}
+        """By producer ID: the highest leader epoch in which its marker was written to the offsets topic."""
 
     @property
     def handlers(self) -> Handlers:
@@ -84,17 +86,19 @@ class CommittedOffsetsKept(Invariant):
         """Track commit requests and acknowledgements, and check each offset fetch."""
         if isinstance(event, GroupStateChanged):
             if event.state == _DELETED:
-                self._kept = {(group, key): kept for (group, key), kept in self._kept.items() if group != event.group}
+                self._offsets = {
+                    (group, key): state for (group, key), state in self._offsets.items() if group != event.group
+                }
         elif isinstance(event, OffsetRemoved):
-            self._of(event).requested.append(-1)  # a fetch may now return no offset
+            self._state_of(event).requested.append(-1)  # a fetch may now return no offset
         elif isinstance(event, OffsetCommitAsked):
-            self._of(event).requested.append(event.offset)
+            self._state_of(event).requested.append(event.offset)
         elif isinstance(event, TxnOffsetResolved | TransactionEnded | TransactionStateChanged):
             self._on_transaction(event)
         elif isinstance(event, OffsetCommitted):
-            self._of(event).settle(event.offset, event.epoch)
+            self._state_of(event).confirm(event.offset, event.epoch)
         elif isinstance(event, OffsetFetched):
-            self._on_fetched(traced, event, self._of(event))
+            self._on_fetched(traced, event, self._state_of(event))
 
     def _on_transaction(self, event: TxnOffsetResolved | TransactionEnded | TransactionStateChanged) -> None:
         """Treat an offset in a transaction as requested at its commit, and as acknowledged once that is complete.
@@ -104,16 +108,16 @@ class CommittedOffsetsKept(Invariant):
         producer = event.producer_id
         if isinstance(event, TxnOffsetResolved):
             if event.is_commit:
-                self._of(event).requested.append(event.offset)
-                self._completing.setdefault(producer, []).append(event)
+                self._state_of(event).requested.append(event.offset)
+                self._awaiting_completion.setdefault(producer, []).append(event)
         elif isinstance(event, TransactionEnded):
             if event.topic == _OFFSETS_TOPIC:
                 epoch = self.model.leader_epoch(TopicPartition(event.topic, event.partition)) or 0
                 self._marker_epochs[producer] = max(epoch, self._marker_epochs.get(producer, NO_EPOCH))
         elif event.state == "CompleteCommit":
             epoch = self._marker_epochs.pop(producer, NO_EPOCH)
-            for resolved in self._completing.pop(producer, ()):
-                self._of(resolved).settle(resolved.offset, epoch)
+            for resolved in self._awaiting_completion.pop(producer, ()):
+                self._state_of(resolved).confirm(resolved.offset, epoch)
 
     def at_end(self, evidence: Evidence) -> None:
         """Be inconclusive if the offsets topic lost records: a lost offset shows only when a client fetches it."""
@@ -127,18 +131,22 @@ class CommittedOffsetsKept(Invariant):
                     )
                 )
 
-    def _of(
+    def _state_of(
         self, event: OffsetCommitAsked | OffsetCommitted | OffsetFetched | OffsetRemoved | TxnOffsetResolved
-    ) -> _Kept:
-        return self._kept.setdefault((event.group, TopicPartition(event.topic, event.partition)), _Kept())
+    ) -> _OffsetState:
+        return self._offsets.setdefault((event.group, TopicPartition(event.topic, event.partition)), _OffsetState())
 
-    def _on_fetched(self, traced: Traced, event: OffsetFetched, kept: _Kept) -> None:
-        """Report an offset from a current coordinator that is neither the acknowledged one nor a later request."""
-        if kept.acknowledged is None or event.epoch < kept.epoch or event.offset == kept.acknowledged:
+    def _on_fetched(self, traced: Traced, event: OffsetFetched, state: _OffsetState) -> None:
+        """Report a fetched offset that is neither the acknowledged one nor that of a later commit request.
+
+        A later request may have succeeded without a response, so fetching its offset confirms it. A response from a
+        coordinator with an older epoch is not checked.
+        """
+        if state.acknowledged is None or event.epoch < state.epoch or event.offset == state.acknowledged:
             return
-        if event.offset in kept.requested:
-            kept.settle(event.offset, event.epoch)
+        if event.offset in state.requested:
+            state.confirm(event.offset, event.epoch)
             return
         partition = TopicPartition(event.topic, event.partition)
-        message = f"{event.group} had committed {kept.acknowledged}, but fetched {event.offset}"
+        message = f"{event.group} had committed {state.acknowledged}, but fetched {event.offset}"
         self.violated(Violation(traced.time_us, message, partition, event.offset))

@@ -42,11 +42,11 @@ Latest = Mapping[str, tuple[int, str | None]]
 class _Reading(Struct):
     """One consumer's progress in one partition: its last offset (None before the first), and each key's last record.
 
-    `numbers` has the send number and value of the last record from each producer for each key.
+    `last_sends` has the send number and value of the last record from each producer for each key.
     """
 
     position: int | None = None
-    numbers: dict[tuple[str, str], tuple[int, str]] = field(default_factory=dict)
+    last_sends: dict[tuple[str, str], tuple[int, str]] = field(default_factory=dict)
     latest: dict[str, tuple[int, str]] = field(default_factory=dict)
 
 
@@ -70,14 +70,16 @@ class CompactionKeepsTheLatest(Invariant):
     def __init__(self) -> None:
         super().__init__()
         self._readings: dict[tuple[str, bool, TopicPartition], _Reading] = {}
+        """By consumer, whether it is the final read-back, and partition."""
         self._missing: list[_Missing] = []
-        self._known: KeyedRecords | None = None
+        self._keyed_records: KeyedRecords | None = None
 
     @property
     def _records(self) -> KeyedRecords:
-        if self._known is None:
-            self._known = KeyedRecords(self.setting)
-        return self._known
+        """The keyed records that workloads sent. It is created on first use, because `begin` sets the configs later."""
+        if self._keyed_records is None:
+            self._keyed_records = KeyedRecords(self.setting)
+        return self._keyed_records
 
     @property
     def handlers(self) -> Handlers:
@@ -90,21 +92,22 @@ class CompactionKeepsTheLatest(Invariant):
 
     def _on_placed(self, traced: Traced, event: ConsumerPlaced) -> None:
         """Forget a consumer's positions when it gets an assignment, because it may resume anywhere."""
-        for reader, final, partition in list(self._readings):
+        for reader, is_read_back, partition in list(self._readings):
             if reader == traced.node:
-                del self._readings[(reader, final, partition)]
+                del self._readings[(reader, is_read_back, partition)]
 
     def at_end(self, evidence: Evidence) -> None:
         """Check the skipped records, now that all offsets are known, and the replicas' logs."""
         for partition in self._records.partitions:
             readings = [
                 (reader, reading)
-                for (reader, final, read_partition), reading in self._readings.items()
-                if final and read_partition == partition
+                for (reader, is_read_back, read_partition), reading in self._readings.items()
+                if is_read_back and read_partition == partition
             ]
+            # If the read-back got nothing, it has skipped every record. A position of -1 is before the first one.
             for reader, reading in readings or [("the final read", _Reading(-1))]:
                 end = max(self._records.acknowledged(partition), default=-1) + 1
-                self._pass_over(partition, reading, end, reader, evidence.time_us)
+                self._note_skipped(partition, reading, end, reader, evidence.time_us)
                 self._check_deleted_keys(partition, reading, reader, evidence.time_us)
         reported: set[str] = set()
         for missing in self._missing:
@@ -114,7 +117,7 @@ class CompactionKeepsTheLatest(Invariant):
                 self._report_missing(missing)
         for partition, by_node in sorted(evidence.replicas.items()):
             if partition in self._records.partitions:
-                self._compare(evidence, partition, by_node)
+                self._compare_replicas(evidence, partition, by_node)
 
     # --- consumers ---------------------------------------------------------------------------------
 
@@ -130,13 +133,16 @@ class CompactionKeepsTheLatest(Invariant):
             message = f"{traced.node} received {_at(partition, event.offset)} after @{reading.position}"
             self._violated(traced.time_us, message, partition, event.offset, event.value)
             return
-        self._pass_over(partition, reading, event.offset, traced.node, traced.time_us)
+        self._note_skipped(partition, reading, event.offset, traced.node, traced.time_us)
         reading.position = event.offset
         if event.key:
             self._on_keyed(traced, event, reading)
 
     def _on_keyed(self, traced: Traced, event: RecordConsumed, reading: _Reading) -> None:
-        """Check that a record was sent as it is received, and that an idempotent producer's values stay in order."""
+        """Check that a record was sent as it is received, and that an idempotent producer's values stay in order.
+
+        An unknown record is a violation only if a workload uses its key, because other clients may write to the topic.
+        """
         partition = TopicPartition(event.topic, event.partition)
         record = self._records.record(event.value)
         received = partition, event.key, event.tombstone
@@ -148,15 +154,18 @@ class CompactionKeepsTheLatest(Invariant):
                 self._violated(traced.time_us, message, partition, event.offset, event.value)
             return
         reading.latest[record.key] = (event.offset, record.value)
-        previous_number, value = reading.numbers.get((record.producer, record.key), (-1, ""))
+        previous_number, value = reading.last_sends.get((record.producer, record.key), (-1, ""))
         if record.number < previous_number and self.setting.client(record.producer).idempotence:
             message = f"{record.key} went back from {value} to {record.value} at {_at(partition, event.offset)}"
             self._violated(traced.time_us, message, partition, event.offset, event.value)
         else:
-            reading.numbers[(record.producer, record.key)] = (record.number, record.value)
+            reading.last_sends[(record.producer, record.key)] = (record.number, record.value)
 
-    def _pass_over(self, partition: TopicPartition, reading: _Reading, end: int, reader: str, time_us: int) -> None:
-        """Record the acknowledged records that a consumer skipped between its position and `end`."""
+    def _note_skipped(self, partition: TopicPartition, reading: _Reading, end: int, reader: str, time_us: int) -> None:
+        """Note the acknowledged records that a consumer skipped between its position and `end`.
+
+        Those that compaction may have removed are left out. A consumer without a position yet may start anywhere.
+        """
         if reading.position is None or end == reading.position + 1:
             return
         acknowledged = self._records.acknowledged(partition)
@@ -205,31 +214,36 @@ class CompactionKeepsTheLatest(Invariant):
             )
             self._violated(traced.time_us, message, partition, event.end_offset, "")
 
-    def _compare(self, evidence: Evidence, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]) -> None:
+    def _compare_replicas(
+        self, evidence: Evidence, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]
+    ) -> None:
         """Check that every replica has each key's last acknowledged record, and that the replicas agree."""
         end = evidence.high_watermarks.get(partition, 0)
-        latest = {node: _latest(evidence, partition, replica, end) for node, replica in sorted(by_node.items())}
+        latest = {node: _last_records(evidence, partition, replica, end) for node, replica in sorted(by_node.items())}
         for record in self._records.last_records(partition):
             if record.last_offset < end and not self._records.may_be_removed(record, evidence.time_us):
                 for node, found in latest.items():
                     stored_offset, _ = found.get(record.key, (-1, None))
                     if stored_offset < record.last_offset:
-                        message = f"{node} has {_found(found, record.key)} of {record.key}, without {record.value}"
+                        message = (
+                            f"{node} has {_last_record_text(found, record.key)} of {record.key}, without {record.value}"
+                        )
                         message = f"{_at(partition, record.last_offset)}: {message}"
                         self._violated(evidence.time_us, message, partition, record.last_offset, record.value)
         (first, reference), *others = latest.items() or [("", {})]
         for node, found in others:
             for key in dict.fromkeys((*reference, *found)):
                 # One replica may have removed a tombstone that another still has.
-                if _value(reference, key) != _value(found, key):
-                    message = f"of {key}, {first} has {_found(reference, key)}, {node} has {_found(found, key)}"
-                    self._violated(evidence.time_us, f"{partition}: {message}", partition, -1, "")
+                if _live_value(reference, key) != _live_value(found, key):
+                    expected_text, found_text = _last_record_text(reference, key), _last_record_text(found, key)
+                    message = f"of {key}, {first} has {expected_text}, {node} has {found_text}"
+                    self._violated(evidence.time_us, f"{partition}: {message}", partition, offset=-1, value="")
 
     def _violated(self, time_us: int, message: str, partition: TopicPartition, offset: int, value: str) -> None:
         self.violated(Violation(time_us, message, partition, offset, value))
 
 
-def _latest(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, end: int) -> Latest:
+def _last_records(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, end: int) -> Latest:
     """Return each key's last record, ignoring aborted records, which each replica removes at its next compaction."""
     writes, transactions = evidence.ledger.writes, evidence.ledger.transactions
     found: dict[str, tuple[int, str | None]] = {}
@@ -245,13 +259,13 @@ def _latest(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, 
     return found
 
 
-def _value(latest: Latest, key: str) -> tuple[int, str] | None:
+def _live_value(latest: Latest, key: str) -> tuple[int, str] | None:
     """Return the offset and value of a key's last record. A tombstone counts as no record."""
     offset, value = latest.get(key, (-1, None))
     return None if value is None else (offset, value)
 
 
-def _found(latest: Latest, key: str) -> str:
+def _last_record_text(latest: Latest, key: str) -> str:
     """Describe a key's last record for a message."""
     if key not in latest:
         return "nothing"

@@ -27,7 +27,8 @@ class ConsistentRead(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._consumed: defaultdict[tuple[str, int], int] = defaultdict(int)
+        self._consumed_ends: defaultdict[tuple[str, int], int] = defaultdict(int)
+        """By topic and partition: the offset after the highest one that any consumer has received."""
 
     @property
     def handlers(self) -> Handlers:
@@ -38,12 +39,12 @@ class ConsistentRead(Invariant):
         }
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
-        if event.offset >= self._consumed[event.topic, event.partition]:
-            self._consumed[event.topic, event.partition] = event.offset + 1
+        if event.offset >= self._consumed_ends[event.topic, event.partition]:
+            self._consumed_ends[event.topic, event.partition] = event.offset + 1
 
     def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
-        if event.last_offset >= self._consumed[event.topic, event.partition]:
-            self._consumed[event.topic, event.partition] = event.last_offset + 1
+        if event.last_offset >= self._consumed_ends[event.topic, event.partition]:
+            self._consumed_ends[event.topic, event.partition] = event.last_offset + 1
 
     def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
         """Report a new leader that lacks a consumed record, or has another at its offset. A stale one is exempt."""
@@ -53,13 +54,13 @@ class ConsistentRead(Invariant):
         partition = self.model.partition(*key)
         if partition.metadata is not None and partition.metadata.leader_epoch > event.leader_epoch:
             return
-        consumed_end = min(self._consumed[key], partition.committed.end)
+        consumed_end = min(self._consumed_ends[key], partition.committed.end)
         log = partition.replicas[traced.node].log
         missing = log.first_difference(partition.committed, consumed_end)
         if missing is None and log.end < consumed_end:
             missing = log.end
         if missing is not None:
-            self._consumed[key] = missing
+            self._consumed_ends[key] = missing  # so that later leaders are not reported for the same loss
             where = TopicPartition(*key)
             message = (
                 f"{traced.node} leads {where} in epoch {event.leader_epoch} without @{missing}, which was consumed"

@@ -36,7 +36,7 @@ class ConsumersBelowHighWatermark(Invariant):
         }
 
     def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced | PartitionRoleChanged) -> None:
-        """A change of role counts too, because a log may be older than the trace."""
+        """Keep the highest high watermark of any leader. A new leader's counts, as its log may predate the trace."""
         partition = partition_key(event.topic, event.partition)
         self._high_watermarks[partition] = max(self._high_watermarks[partition], event.high_watermark)
 
@@ -44,9 +44,10 @@ class ConsumersBelowHighWatermark(Invariant):
         self._check(traced, partition_key(event.topic, event.partition), traced.node, event.offset, event.value)
 
     def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
-        self._check(traced, partition_key(event.topic, event.partition), event.client, event.last_offset, "")
+        self._check(traced, partition_key(event.topic, event.partition), event.client, event.last_offset, value="")
 
     def _check(self, traced: Traced, partition: TopicPartition, client: str, offset: int, value: str) -> None:
+        """Report a received offset that no leader's high watermark has passed yet."""
         high_watermark = self._high_watermarks[partition]
         if offset >= high_watermark:
             message = f"{client} received {partition}@{offset} under a high watermark of {high_watermark}"

@@ -22,7 +22,7 @@ _COPY = re.compile(r"(.*?)(?:@\d+)?@[^@/]+")
 
 
 def original_name(value: str) -> str | None:
-    """Return the name of the record that a value is a copy of."""
+    """Return the name of the record that a value is a copy of, such as `p1-000123` for `p1-000123@t1.7`, or None."""
     match = _COPY.fullmatch(value)
     return None if match is None else match[1]
 
@@ -48,7 +48,7 @@ class CopiedExactlyOnce(Invariant):
         self._acknowledged: dict[str, tuple[int, RecordAcknowledged]] = {}
         self._copies: dict[tuple[str, str], list[tuple[int, RecordConsumed | RecordAcknowledged]]] = {}
         """By original and output topic."""
-        self._stored: Counter[str] = Counter()
+        self._times_read_back: Counter[str] = Counter()
 
     @property
     def handlers(self) -> Handlers:
@@ -59,7 +59,7 @@ class CopiedExactlyOnce(Invariant):
         }
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
-        """Even an attempt to copy shows which topics belong together."""
+        """Note an attempt to copy a record, because even a failed one shows which topic is copied to which."""
         if name := original_name(event.value):
             self._copies.setdefault((name, event.topic), [])
 
@@ -67,28 +67,30 @@ class CopiedExactlyOnce(Invariant):
         self._acknowledged[event.value] = (traced.time_us, event)
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        """Count the records of the final read-back, which shows what each topic holds."""
         if event.final:
-            self._stored[event.value] += 1
+            self._times_read_back[event.value] += 1
             self._add_copy(traced.time_us, event)
 
     def _add_copy(self, time_us: int, event: RecordConsumed | RecordAcknowledged) -> None:
+        """Add a record to the copies of its original, if its value is that of a copy."""
         if name := original_name(event.value):
             self._copies.setdefault((name, event.topic), []).append((time_us, event))
 
     def at_end(self, evidence: Evidence) -> None:
         """Count the copies of each original, including those that deletion or compaction removed later."""
         for time_us, event in self._acknowledged.values():
-            if event.value not in self._stored and evidence.ledger.writes.is_cleaned(event, time_us):
+            if event.value not in self._times_read_back and evidence.ledger.writes.is_cleaned(event, time_us):
                 self._add_copy(time_us, event)
-        outputs: defaultdict[str, dict[str, None]] = defaultdict(dict)
+        outputs_by_topic: defaultdict[str, dict[str, None]] = defaultdict(dict)
         for topic, output in evidence.copied_topics:  # a copier that skips every record leaves no attempt
-            outputs[topic][output] = None
+            outputs_by_topic[topic][output] = None
         for name, output in self._copies:
             if name in self._acknowledged:
                 _, original = self._acknowledged[name]
-                outputs[original.topic][output] = None
+                outputs_by_topic[original.topic][output] = None
         for time_us, event in self._acknowledged.values():
-            for output in outputs[event.topic]:
+            for output in outputs_by_topic[event.topic]:
                 self._check(time_us, event, output)
 
     def _check(self, time_us: int, original: RecordAcknowledged, output: str) -> None:
@@ -99,7 +101,7 @@ class CopiedExactlyOnce(Invariant):
             partition = TopicPartition(original.topic, original.partition)
             message = f"{name}, which is {partition}@{original.offset}, was not copied to {output}"
             self.violated(Violation(time_us, message, partition, original.offset, name))
-        expected_count = max(1, self._stored[name])  # an original that was stored twice is copied twice
+        expected_count = max(1, self._times_read_back[name])  # an original that was stored twice is copied twice
         for again_us, copy in copies[expected_count:]:
             partition = TopicPartition(copy.topic, copy.partition)
             _, first_copy = copies[0]

@@ -29,8 +29,10 @@ class EpochsNeverGoBack(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._views: dict[str, dict[tuple[str, int], tuple[int, int, int]]] = {}
-        self._roles: dict[str, dict[tuple[str, int], int]] = {}
+        self._applied_metadata: dict[str, dict[tuple[str, int], tuple[int, int, int]]] = {}
+        """By node and partition: the last metadata offset, leader epoch and partition epoch that it applied."""
+        self._role_epochs: dict[str, dict[tuple[str, int], int]] = {}
+        """By node and partition: the leader epoch of the replica's last role."""
 
     @property
     def handlers(self) -> Handlers:
@@ -38,35 +40,36 @@ class EpochsNeverGoBack(Invariant):
         return dict.fromkeys(kinds, self._on_event)
 
     def _on_event(self, traced: Traced, event: TraceEvent) -> None:
-        """Check a metadata update or a role change."""
+        """Check that a metadata update or a role change lowers no epoch. A deletion or a restart resets them."""
         if isinstance(event, PartitionMetadataApplied):
-            self._on_view(traced, event)
+            self._on_metadata(traced, event)
         elif isinstance(event, PartitionRoleChanged):
-            roles = self._roles.setdefault(traced.node, {})
+            epochs = self._role_epochs.setdefault(traced.node, {})
             key = (event.topic, event.partition)
-            if event.leader_epoch < roles.get(key, -1):
+            if event.leader_epoch < epochs.get(key, -1):
                 where = TopicPartition(*key)
-                message = f"{traced.node} is {event.role} of {where} in epoch {event.leader_epoch} after {roles[key]}"
+                previous = epochs[key]
+                message = f"{traced.node} is {event.role} of {where} in epoch {event.leader_epoch} after {previous}"
                 self.violated(Violation(traced.time_us, message, where))
             if event.role != "offline":  # a replica goes offline after its topic is deleted, under the old epoch
-                roles[key] = event.leader_epoch
+                epochs[key] = event.leader_epoch
         elif isinstance(event, TopicDeleted):
-            for known in (self._views, self._roles):
-                own = known.get(traced.node, {})
-                for key in [(topic, partition) for topic, partition in own if topic == event.topic]:
-                    del own[key]
+            for known in (self._applied_metadata, self._role_epochs):
+                of_node = known.get(traced.node, {})
+                for key in [(topic, partition) for topic, partition in of_node if topic == event.topic]:
+                    del of_node[key]
         else:  # a restarted node replays the metadata log
-            self._views.pop(traced.node, None)
-            self._roles.pop(traced.node, None)
+            self._applied_metadata.pop(traced.node, None)
+            self._role_epochs.pop(traced.node, None)
 
-    def _on_view(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+    def _on_metadata(self, traced: Traced, event: PartitionMetadataApplied) -> None:
         """Report a partition's metadata whose offset or either epoch is lower than what the node had applied."""
-        views = self._views.setdefault(traced.node, {})
+        applied = self._applied_metadata.setdefault(traced.node, {})
         key = (event.topic, event.partition)
         now = (event.metadata_offset, event.leader_epoch, event.partition_epoch)
-        before = views.get(key)
+        before = applied.get(key)
         if before is not None and any(new < old for new, old in zip(now, before, strict=True)):
             where = TopicPartition(*key)
             message = f"{traced.node} went from metadata offset, leader epoch, partition epoch {before} to {now}"
             self.violated(Violation(traced.time_us, f"{where}: {message}", where))
-        views[key] = now
+        applied[key] = now

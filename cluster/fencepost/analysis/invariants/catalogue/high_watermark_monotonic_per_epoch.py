@@ -24,7 +24,8 @@ class HighWatermarkMonotonic(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._highest: defaultdict[str, dict[TopicPartition, tuple[int, int]]] = defaultdict(dict)
+        self._previous: defaultdict[str, dict[TopicPartition, tuple[int, int]]] = defaultdict(dict)
+        """By node and partition: the leader epoch and the high watermark that it reported last."""
 
     @property
     def handlers(self) -> Handlers:
@@ -35,18 +36,22 @@ class HighWatermarkMonotonic(Invariant):
         }
 
     def _on_started(self, traced: Traced, event: NodeStarted) -> None:
-        self._highest.pop(traced.node, None)
+        """Forget a restarted node's high watermarks, because it starts from its checkpoint, which may be lower."""
+        self._previous.pop(traced.node, None)
 
     def _on_deleted(self, traced: Traced, event: TopicDeleted) -> None:
-        own = self._highest[traced.node]
-        self._highest[traced.node] = {tp: last for tp, last in own.items() if tp.topic != event.topic}
+        """Forget a node's high watermarks of a deleted topic, because a new one with its name starts at 0."""
+        of_node = self._previous[traced.node]
+        self._previous[traced.node] = {
+            partition: last for partition, last in of_node.items() if partition.topic != event.topic
+        }
 
     def _on_moved(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
         """Compare a high watermark with the same replica's previous one."""
         partition = partition_key(event.topic, event.partition)
-        own = self._highest[traced.node]
-        epoch, last = own.get(partition, (-1, -1))
+        of_node = self._previous[traced.node]
+        epoch, last = of_node.get(partition, (-1, -1))
         if event.leader_epoch == epoch and event.high_watermark < last:
             message = f"{traced.node} moved {partition} back from {last} to {event.high_watermark} in epoch {epoch}"
             self.violated(Violation(traced.time_us, message, partition, event.high_watermark))
-        own[partition] = (event.leader_epoch, event.high_watermark)
+        of_node[partition] = (event.leader_epoch, event.high_watermark)

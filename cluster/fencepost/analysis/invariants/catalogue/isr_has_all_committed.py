@@ -22,10 +22,11 @@ class IsrHasAllCommitted(Invariant):
     subject = COMMITS
     permitted_as = COMMITTED_LOST
     with_elr = False
+    """Whether the eligible leader replicas are checked too."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._reported: dict[tuple[str, int, str], int] = {}
+        self._reported_offsets: dict[tuple[str, int, str], int] = {}
 
     @property
     def handlers(self) -> Handlers:
@@ -40,6 +41,7 @@ class IsrHasAllCommitted(Invariant):
             self._check(traced, partition)
 
     def _on_metadata(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+        """Check a partition when the first node applies its newest metadata."""
         partition = self.model.partition(event.topic, event.partition)
         if partition.metadata is event:
             self._check(traced, partition)
@@ -54,15 +56,15 @@ class IsrHasAllCommitted(Invariant):
         if end == 0:
             return
         epoch = committed.epoch_at(end - 1)
-        for number in newest.electable if self.with_elr else newest.isr:
-            member = partition.members.get(number)
+        for broker_id in newest.electable if self.with_elr else newest.isr:
+            member = partition.members.get(broker_id)
             if member is None or (member.log.end >= end and member.log.epoch_at(end - 1) == epoch):
                 continue  # it is down, or has the last committed record and therefore all before it
             missing = member.log.first_difference(committed, end)
             if missing is None:
                 missing = member.log.end
-            if missing < end and self._reported.get((*key, member.node), -1) != missing:
-                self._reported[(*key, member.node)] = missing
-                what = "ISR" if number in newest.isr else "ELR"
+            if missing < end and self._reported_offsets.get((*key, member.node), -1) != missing:
+                self._reported_offsets[(*key, member.node)] = missing
+                what = "ISR" if broker_id in newest.isr else "ELR"
                 message = f"{member.node} is in the {what} of {key} without @{missing}, which is committed (to {end})"
                 self.violated(Violation(traced.time_us, message, key, missing))

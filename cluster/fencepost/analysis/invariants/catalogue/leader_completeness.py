@@ -27,7 +27,10 @@ class LeaderCompleteness(Invariant):
         return {PartitionRoleChanged.kind: self._on_event}
 
     def _on_event(self, traced: Traced, event: PartitionRoleChanged) -> None:
-        """Check a replica that becomes leader."""
+        """Report a new leader whose log lacks a committed record, or has another one at its offset.
+
+        A leader of a deleted topic is exempt, and so is one whose epoch is already stale, because it cannot commit.
+        """
         if event.role != "leader":
             return
         if self.model.is_ignored(traced.node, event.topic):

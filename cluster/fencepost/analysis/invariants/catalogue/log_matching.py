@@ -32,7 +32,11 @@ class LogMatching(Invariant):
         return {HighWatermarkAdvanced.kind: self._on_event}
 
     def _on_event(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
-        """Check one replica's new high watermark."""
+        """Check one replica's new high watermark against the committed records.
+
+        A leader must not commit other records than those committed before. A follower must not pass the committed end,
+        and its last committed record must have the same leader epoch, which implies the same records before it.
+        """
         partition = self.model.reported_partition(traced.node, event.topic, event.partition)
         if partition is None:
             return

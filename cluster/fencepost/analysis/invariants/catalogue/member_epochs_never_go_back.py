@@ -27,14 +27,14 @@ class MemberEpochsNeverGoBack(Invariant):
         return dict.fromkeys((ConsumerAssigned.kind, GroupStateChanged.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: ConsumerAssigned | GroupStateChanged) -> None:
-        """Compare an assignment's epoch with the previous one."""
+        """Report an assignment with a lower epoch than the member's previous one. A deleted group starts again."""
         if isinstance(event, GroupStateChanged) and event.state == "Dead":
             self._last.pop(event.group, None)
         elif isinstance(event, ConsumerAssigned):
             members = self._last.setdefault(event.group, {})
             last = members.get(event.member, event)
             if event.coordinator_epoch < last.coordinator_epoch:
-                return
+                return  # a deposed coordinator may repeat an old epoch
             members[event.member] = event
             if event.epoch < last.epoch:
                 message = f"{event.group}: {event.client or event.member} has epoch {event.epoch} after {last.epoch}"

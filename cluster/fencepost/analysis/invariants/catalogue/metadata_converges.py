@@ -21,7 +21,10 @@ class MetadataConverges(Invariant):
     needs_read_back = True
 
     def at_end(self, evidence: Evidence) -> None:
-        """Compare each node's metadata with the newest version."""
+        """Report each running node that has not applied a partition's newest metadata.
+
+        While the cluster is still running, the node may yet catch up, so that is only inconclusive.
+        """
         known_nodes = [node for node in self.model.nodes.values() if node.has_started or node.beliefs]
         running = [node for node in known_nodes if node.is_running and node.state != "paused"]
         for where, partition in self.model.partitions.items():
@@ -29,8 +32,8 @@ class MetadataConverges(Invariant):
                 continue  # the topic was deleted
             newest = partition.metadata.metadata_offset
             for node in sorted(running, key=lambda node: node.name):
-                known = node.beliefs.get(where)
-                if known is None or known.metadata_offset < newest:
+                applied = node.beliefs.get(where)
+                if applied is None or applied.metadata_offset < newest:
                     message = f"{node.name} does not know the last change of {where}, at metadata offset {newest}"
                     if evidence.is_running:
                         self.inconclusive.append(InconclusiveReason(f"{message}. {remedies.WAIT}", is_pending=True))

@@ -31,11 +31,14 @@ class MetadataLogMatching(Invariant):
 
     def _on_event(self, traced: Traced, event: PartitionMetadataApplied) -> None:
         """Compare a partition's state with that of the first node that applied this epoch."""
-        life = self.model.life(event.topic, event.metadata_offset)
+        # A topic that is deleted and created again restarts its partition epochs.
+        incarnation = self.model.life(event.topic, event.metadata_offset)
         facts = (event.leader, event.leader_epoch, event.replicas, event.isr, event.elr)
-        key = (event.topic, event.partition, life, event.partition_epoch)
-        first, known = self._facts.setdefault(key, (traced.node, facts))
-        if known != facts:
+        key = (event.topic, event.partition, incarnation, event.partition_epoch)
+        first_node, first_facts = self._facts.setdefault(key, (traced.node, facts))
+        if first_facts != facts:
             where = TopicPartition(event.topic, event.partition)
-            message = f"{first} and {traced.node} disagree about {where} in partition epoch {event.partition_epoch}"
+            message = (
+                f"{first_node} and {traced.node} disagree about {where} in partition epoch {event.partition_epoch}"
+            )
             self.violated(Violation(traced.time_us, message, where))

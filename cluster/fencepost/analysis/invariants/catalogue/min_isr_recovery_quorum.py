@@ -34,7 +34,11 @@ class MinIsrRecoveryQuorum(Invariant):
     def _on_event(
         self, traced: Traced, event: BrokerConfigApplied | PartitionMetadataApplied | TopicConfigApplied
     ) -> None:
-        """Report metadata without an ISR, an ELR or a last known leader, unless one of the two exceptions applies."""
+        """Report metadata without an ISR, an ELR or a last known leader.
+
+        A partition is exempt for the rest of its leader epoch if it went offline before ELR was enabled, or if a change
+        of configs in the same metadata batch has cleared its ELR.
+        """
         if isinstance(event, BrokerConfigApplied | TopicConfigApplied):
             self._config_offsets.add(event.metadata_offset)
             return

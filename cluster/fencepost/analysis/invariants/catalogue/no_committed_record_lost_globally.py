@@ -23,7 +23,7 @@ class CommittedKeptSomewhere(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._lost: dict[tuple[str, int], int] = {}
+        self._reported_offsets: dict[tuple[str, int], int] = {}
 
     @property
     def handlers(self) -> Handlers:
@@ -37,13 +37,13 @@ class CommittedKeptSomewhere(Invariant):
         partition = self.model.partition(*key)
         committed = partition.committed
         end = committed.end
-        kept_end = 0
+        kept_end = 0  # the end of the longest prefix of the committed records that any replica has
         for replica in partition.replicas.values():
             replica_end = min(replica.log.end, end)
             first_difference = replica.log.first_difference(committed, end)
             kept_end = max(kept_end, replica_end if first_difference is None else first_difference)
-        if kept_end < end and self._lost.get(key) != kept_end:
-            self._lost[key] = kept_end
+        if kept_end < end and self._reported_offsets.get(key) != kept_end:
+            self._reported_offsets[key] = kept_end
             where = TopicPartition(*key)
             records = f"{where}@{kept_end} to @{end - 1}"
             message = f"no broker has {records} any more, which was committed ({traced.node} lost it)"

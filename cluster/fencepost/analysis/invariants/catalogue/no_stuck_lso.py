@@ -22,8 +22,12 @@ class NoStuckLso(Invariant):
     needs_insight = False
 
     def at_end(self, evidence: Evidence) -> None:
-        """Report each partition whose last stable offset is below its high watermark."""
+        """Report each partition whose last stable offset is below its high watermark.
+
+        If a partition's last stable offset was not read, an open transaction in it is only inconclusive.
+        """
         for batch in evidence.observed:
+            # A batch's visibility is None while its transaction is open.
             if batch.log.key not in evidence.stable_offsets and evidence.ledger.transactions.is_visible(batch) is None:
                 self.inconclusive.append(
                     InconclusiveReason(

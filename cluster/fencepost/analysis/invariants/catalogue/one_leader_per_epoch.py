@@ -25,8 +25,8 @@ class OneLeaderPerEpoch(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._acting: dict[tuple[str, int, int, int], str] = {}  # by topic, partition, incarnation and epoch
-        self._declared: dict[tuple[str, int, int, int], int] = {}
+        self._acting_leaders: dict[tuple[str, int, int, int], str] = {}  # by topic, partition, incarnation and epoch
+        self._declared_leaders: dict[tuple[str, int, int, int], int] = {}
 
     @property
     def handlers(self) -> Handlers:
@@ -37,21 +37,27 @@ class OneLeaderPerEpoch(Invariant):
         }
 
     def _on_acting(self, traced: Traced, event: PartitionRoleChanged | BatchAppended) -> None:
-        """Compare a leader with the epoch's first leader."""
+        """Report a node that acts as leader in an epoch in which another did so first.
+
+        Epochs are compared within one incarnation (`life`) of a topic, because a recreated one starts at epoch 0.
+        """
         if self.model.is_ignored(traced.node, event.topic):
             return
         epoch = (event.topic, event.partition, self.model.last_life(event.topic), event.leader_epoch)
-        first = self._acting.setdefault(epoch, traced.node)
+        first = self._acting_leaders.setdefault(epoch, traced.node)
         if first != traced.node:
             partition = TopicPartition(event.topic, event.partition)
             message = f"{first} and {traced.node} both led {partition} in epoch {event.leader_epoch}"
             self.violated(Violation(traced.time_us, message, partition))
 
     def _on_declared(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+        """Report metadata that names another leader for an epoch than earlier metadata of the same topic did."""
         if event.leader == NO_NODE:
             return
-        life = self.model.life(event.topic, event.metadata_offset)
-        first = self._declared.setdefault((event.topic, event.partition, life, event.leader_epoch), event.leader)
+        incarnation = self.model.life(event.topic, event.metadata_offset)
+        first = self._declared_leaders.setdefault(
+            (event.topic, event.partition, incarnation, event.leader_epoch), event.leader
+        )
         if first != event.leader:
             partition = TopicPartition(event.topic, event.partition)
             message = (

@@ -44,7 +44,7 @@ class OneOwnerAtATime(Invariant):
         self._owners: dict[str, dict[str, _Owner]] = {}
         """By group and partition."""
         self._coordinator_epochs: dict[str, int] = {}
-        self._last: dict[tuple[str, str], tuple[int, int, tuple[str, ...]]] = {}
+        self._last_assignments: dict[tuple[str, str], tuple[int, int, tuple[str, ...]]] = {}
         """By group and member: the coordinator epoch, member epoch and partitions of its last assignment."""
         self._released_by: dict[tuple[str, str], str] = {}
         """By group and member: the coordinator that last saw it give up partitions."""
@@ -65,30 +65,34 @@ class OneOwnerAtATime(Invariant):
         return dict.fromkeys(kinds, self._on_event)
 
     def _on_event(self, traced: Traced, event: TraceEvent) -> None:
-        """Check each assignment against the current owners, and release revoked partitions."""
-        first_valid = self._first_valid_epochs.setdefault(traced.node, {})
+        """Check each assignment against the current owners, and release revoked partitions.
+
+        A response can follow the removal of its member. So a removed member's assignments make it an owner only from
+        the epoch in which it joins again, which is infinite until it does.
+        """
+        first_valid_epochs = self._first_valid_epochs.setdefault(traced.node, {})
         if isinstance(event, ConsumerAssigned):
             if not self._is_from_deposed_coordinator(traced.node, event):
-                is_removed = event.epoch < first_valid.get((event.group, event.member), 0)
+                is_removed = event.epoch < first_valid_epochs.get((event.group, event.member), 0)
                 self._on_assigned(traced, event, is_removed=is_removed)
         elif isinstance(event, ConsumerReported):
             self._release(traced.node, event.group, event.member, event.partitions)
         elif isinstance(event, ConsumerGone) or (isinstance(event, MemberEpochChanged) and event.epoch < 0):
             # A static member that leaves stays in the group, with epoch -2, but owns nothing.
             self._release(traced.node, event.group, event.member, ())
-            first_valid[event.group, event.member] = inf
+            first_valid_epochs[event.group, event.member] = inf
         elif isinstance(event, MemberEpochChanged):
-            if first_valid.get((event.group, event.member)) == inf:
-                first_valid[event.group, event.member] = event.epoch
+            if first_valid_epochs.get((event.group, event.member)) == inf:
+                first_valid_epochs[event.group, event.member] = event.epoch
         elif isinstance(event, CoordinatorUnloaded | NodeStarted):  # its log may lack the removals
-            first_valid.clear()
+            first_valid_epochs.clear()
         elif isinstance(event, GroupStateChanged) and event.state == _DELETED:
             self._owners.pop(event.group, None)
 
     def _on_assigned(self, traced: Traced, event: ConsumerAssigned, *, is_removed: bool) -> None:
         """Report each assigned partition that another member owns. A member that `is_removed` becomes no owner."""
         self._coordinator_epochs[event.group] = event.coordinator_epoch
-        self._last[event.group, event.member] = event.coordinator_epoch, event.epoch, event.partitions
+        self._last_assignments[event.group, event.member] = event.coordinator_epoch, event.epoch, event.partitions
         owners = self._owners.setdefault(event.group, {})
         for partition in event.partitions:
             owner = owners.get(partition)
@@ -104,7 +108,7 @@ class OneOwnerAtATime(Invariant):
     def _is_from_deposed_coordinator(self, node: str, event: ConsumerAssigned) -> bool:
         """Whether an assignment has an old coordinator epoch, or repeats one that another coordinator has released."""
         key = event.group, event.member
-        is_repeated = self._last.get(key) == (event.coordinator_epoch, event.epoch, event.partitions)
+        is_repeated = self._last_assignments.get(key) == (event.coordinator_epoch, event.epoch, event.partitions)
         has_older_epoch = event.coordinator_epoch < self._coordinator_epochs.get(event.group, -1)
         return has_older_epoch or (is_repeated and self._released_by.get(key, node) != node)
 

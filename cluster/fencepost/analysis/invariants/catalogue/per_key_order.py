@@ -36,13 +36,16 @@ class PerKeyOrder(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._sent: dict[str, tuple[str, int]] = {}  # by value: producer and position
+        self._sent: dict[str, tuple[str, int]] = {}  # by value: its producer, and its position in the order of sending
         self._delivered: set[tuple[object, str]] = set()
-        self._overtaken: set[tuple[object, int]] = set()
-        self._reported: set[str] = set()
-        self._latest: dict[tuple[object, ...], tuple[int, str]] = {}
-        self._stored_in: dict[tuple[str, str], set[int]] = {}
+        """The pairs of a consumer and a value that it has received."""
+        self._reported_offsets: set[tuple[object, int]] = set()
+        self._reported_values: set[str] = set()
+        self._latest_sent: dict[tuple[object, ...], tuple[int, str]] = {}
+        """By consumer, producer and key: the position and value of the latest-sent record that was received."""
+        self._partitions_of_key: dict[tuple[str, str], set[int]] = {}
         self._consumed_from: dict[tuple[str, str], dict[object, set[int]]] = {}
+        """By topic and key: the partitions from which each consumer has received it."""
 
     @property
     def handlers(self) -> Handlers:
@@ -60,22 +63,22 @@ class PerKeyOrder(Invariant):
         key, partition = (event.topic, event.key), TopicPartition(event.topic, event.partition)
         # The read-back takes partitions in any order, so it shows only the order within each.
         consumer = partition if event.final else self.setting.client(traced.node).group or traced.node
-        self._stored_in.setdefault(key, set()).add(event.partition)
+        self._partitions_of_key.setdefault(key, set()).add(event.partition)
         self._consumed_from.setdefault(key, {}).setdefault(consumer, set()).add(event.partition)
         if (consumer, event.value) in self._delivered:
             return
         self._delivered.add((consumer, event.value))
         producer, position = self._sent[event.value]
-        latest_position, value = self._latest.get((consumer, producer, key), (-1, ""))
+        latest_position, later = self._latest_sent.get((consumer, producer, key), (-1, ""))
         if position > latest_position:
-            self._latest[consumer, producer, key] = position, event.value
-        elif event.value not in self._reported:
-            self._reported.add(event.value)
-            message = f"key {event.key}: {traced.node} received {event.value} after {value}, which was sent later"
+            self._latest_sent[consumer, producer, key] = position, event.value
+        elif event.value not in self._reported_values:
+            self._reported_values.add(event.value)
+            message = f"key {event.key}: {traced.node} received {event.value} after {later}, which was sent later"
             self.violated(Violation(traced.time_us, message, partition, event.offset, event.value, clients=(producer,)))
 
     def at_end(self, evidence: Evidence) -> None:
-        """Check the records of the user's clients, and look for keys that changed partition."""
+        """Check the order in which users' records were processed and stored, and find keys that changed partition."""
         self.inconclusive += evidence.findings.inconclusive.get(PROCESSING_ORDER, [])
         for report in late_reports(evidence):
             self._check_processing(evidence, report)
@@ -89,8 +92,8 @@ class PerKeyOrder(Invariant):
             for record in evidence.records.get(batch, ()):
                 if record.key is not None:
                     key = batch.event.topic, record.key.decode("utf-8", "backslashreplace")
-                    self._stored_in.setdefault(key, set()).add(batch.event.partition)
-        for (topic, name), partitions in self._stored_in.items():
+                    self._partitions_of_key.setdefault(key, set()).add(batch.event.partition)
+        for (topic, name), partitions in self._partitions_of_key.items():
             partitions_by_consumer = self._consumed_from.get((topic, name), {})
             has_consumer_of_all = partitions in partitions_by_consumer.values()
             if len(partitions) > 1 and not has_consumer_of_all:
@@ -101,7 +104,10 @@ class PerKeyOrder(Invariant):
                 self.inconclusive.append(InconclusiveReason(reason, topic=topic))
 
     def _check_processing(self, evidence: Evidence, report: LateReport) -> None:
-        """Report a record that was processed after a later one with its key, or be inconclusive if it is uncertain."""
+        """Report a record that was processed after a later one with its key, or be inconclusive if it is uncertain.
+
+        `report.key` is the records' key, or None if it cannot be read. `order.key` is their partition.
+        """
         order, late = report.order, report.late
         batch = evidence.ledger.writes.appended_by(late.appender, late.offset)
         clients = (*order.clients, *(() if batch is None else evidence.ledger.connections.names(batch.connection)))
@@ -118,7 +124,11 @@ class PerKeyOrder(Invariant):
             self.violated(Violation(late.time_us, message, order.key, late.offset, clients=clients, group=order.group))
 
     def _check_keys(self, evidence: Evidence, late: Overtaken) -> None:
-        """Report each overtaken record whose overtaker has the same key. An unknown key is inconclusive."""
+        """Report each record that was stored after a later-sent one, its overtaker, with the same key.
+
+        The result is only inconclusive if the keys cannot be read, if the order of sending is uncertain, or if other
+        records or overtakers may be involved whose keys are not known.
+        """
         batch, overtaker = late.batch, late.overtaker
         clients = evidence.ledger.connections.names(batch.connection)
         inconclusive = InconclusiveReason(late.uncertainty, topic=batch.event.topic, clients=clients)
@@ -148,8 +158,8 @@ class PerKeyOrder(Invariant):
                 continue
             if late.uncertainty:
                 self.inconclusive.append(inconclusive)
-            elif (batch, record.offset) not in self._overtaken:
-                self._overtaken.add((batch, record.offset))
+            elif (batch, record.offset) not in self._reported_offsets:
+                self._reported_offsets.add((batch, record.offset))
                 key = shown(record.key.decode("utf-8", "backslashreplace"))
                 message = f"key {key}: {batch.log.key}@{record.offset} was sent before @{overtakers_by_key[record.key]}"
                 self.violated(Violation(batch.appended_us, message, batch.log.key, record.offset, clients=clients))

@@ -19,18 +19,19 @@ class RaftCommitIndexMonotonic(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._indexes: dict[str, int] = {}
+        self._commit_indexes: dict[str, int] = {}
 
     @property
     def handlers(self) -> Handlers:
         return dict.fromkeys((NodeStarted.kind, RaftCommitted.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: NodeStarted | RaftCommitted) -> None:
+        """Report a commit index that is lower than the voter's previous one, unless the voter has restarted since."""
         if isinstance(event, NodeStarted):
-            self._indexes.pop(traced.node, None)
+            self._commit_indexes.pop(traced.node, None)
         elif isinstance(event, RaftCommitted):
-            last = self._indexes.get(traced.node, -1)
+            last = self._commit_indexes.get(traced.node, -1)
             if event.index < last:
                 message = f"{traced.node} moved its commit index back from {last} to {event.index}"
                 self.violated(Violation(traced.time_us, message))
-            self._indexes[traced.node] = event.index
+            self._commit_indexes[traced.node] = event.index

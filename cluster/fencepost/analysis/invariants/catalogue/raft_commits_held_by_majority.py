@@ -27,7 +27,8 @@ class RaftCommitsHeldByMajority(Invariant):
     def __init__(self) -> None:
         super().__init__()
         self._synced: dict[tuple[str, str], tuple[int, int]] = {}
-        self._leads: dict[str, bool] = {}
+        """By voter name and directory ID: the term and index of its last synced entry."""
+        self._is_leader: dict[str, bool] = {}
 
     @property
     def handlers(self) -> Handlers:
@@ -38,8 +39,9 @@ class RaftCommitsHeldByMajority(Invariant):
         if isinstance(event, RaftSynced):
             self._synced[self.model.replica_key(traced.node)] = (event.term, event.index)
         elif isinstance(event, RaftRoleChanged):
-            self._leads[traced.node] = event.role == "leader"
-        elif isinstance(event, RaftCommitted) and self._leads.get(traced.node):
+            self._is_leader[traced.node] = event.role == "leader"
+        elif isinstance(event, RaftCommitted) and self._is_leader.get(traced.node):
+            # A voter is a name and a directory ID. In a static quorum, the voters are configured, and the ID is empty.
             voters = self.model.voter_keys(traced.node) or [(name, "") for name in self.setting.voters]
             holders = [name for name, directory in voters if self._holds(name, directory, event)]
             if 2 * len(holders) <= len(voters):

@@ -22,30 +22,30 @@ class RaftLeaderCompleteness(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._committed = -1
+        self._committed_index = -1
         self._committed_term = -1
-        self._leads: dict[str, bool] = {}
+        self._is_leader: dict[str, bool] = {}
 
     @property
     def handlers(self) -> Handlers:
         return dict.fromkeys((RaftCommitted.kind, RaftRoleChanged.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: RaftCommitted | RaftRoleChanged) -> None:
-        """Track commits, and check each new leader."""
+        """Track the highest committed index and the last term in which a leader committed. Check each new leader."""
         if isinstance(event, RaftCommitted):
-            self._committed = max(self._committed, event.index)
-            if self._leads.get(traced.node):
+            self._committed_index = max(self._committed_index, event.index)
+            if self._is_leader.get(traced.node):
                 self._committed_term = max(self._committed_term, event.term)
         elif isinstance(event, RaftRoleChanged):
-            self._leads[traced.node] = event.role == "leader"
-            if event.role == "leader" and event.last_index >= 0:
+            self._is_leader[traced.node] = event.role == "leader"
+            if event.role == "leader" and event.last_index >= 0:  # -1 means that the event does not state it
                 self._check(traced, event)
 
     def _check(self, traced: Traced, leader: RaftRoleChanged) -> None:
         """Report a new leader whose log is shorter than what was committed, or ends in an earlier term."""
         message = f"{traced.node} leads in term {leader.term}"
-        if leader.last_index < self._committed:
-            message += f" with {leader.last_index} of {self._committed} entries"
+        if leader.last_index < self._committed_index:
+            message += f" with {leader.last_index} of {self._committed_index} entries"
             self.violated(Violation(traced.time_us, message))
         elif leader.last_term < self._committed_term:
             message += f", its log ends in term {leader.last_term}, and entries of {self._committed_term} are committed"

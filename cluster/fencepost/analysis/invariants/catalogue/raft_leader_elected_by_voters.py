@@ -21,6 +21,7 @@ class RaftLeaderElectedByVoters(Invariant):
     def __init__(self) -> None:
         super().__init__()
         self._votes: dict[tuple[str, int], set[tuple[str, str]]] = {}
+        """By candidate and term: the name and directory ID of each node that voted for it."""
         self._candidates: set[str] = set()
 
     @property
@@ -28,7 +29,10 @@ class RaftLeaderElectedByVoters(Invariant):
         return dict.fromkeys((NodeConfigured.kind, RaftRoleChanged.kind, RaftVoted.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: NodeConfigured | RaftRoleChanged | RaftVoted) -> None:
-        """Collect votes, and check a node that goes straight from candidate to leader."""
+        """Collect votes, and check a node that goes straight from candidate to leader.
+
+        If the trace does not show a leader as a candidate first, it may also lack the votes.
+        """
         if isinstance(event, RaftVoted):
             election = self.model.name(event.candidate), event.term
             self._votes.setdefault(election, set()).add(self.model.replica_key(traced.node))
@@ -42,7 +46,7 @@ class RaftLeaderElectedByVoters(Invariant):
     def _check(self, traced: Traced, term: int) -> None:
         """Report a leader that is no voter, or has too few votes. Without a voter set, it needs every controller's."""
         voters, votes = self.model.voter_keys(traced.node), self._votes.get((traced.node, term), set())
-        if voters is None:
+        if voters is None:  # the quorum is static
             return
         counted = sorted(name for name, directory in votes if (name, directory) in voters or not voters)
         needed = len(voters) // 2 + 1 if voters else len(self.setting.voters)

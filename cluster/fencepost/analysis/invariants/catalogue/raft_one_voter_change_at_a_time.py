@@ -26,7 +26,10 @@ class RaftOneVoterChangeAtATime(Invariant):
         return dict.fromkeys((NodeConfigured.kind, RaftVotersChanged.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: NodeConfigured | RaftVotersChanged) -> None:
-        """Check a leader's change. After NodeConfigured, a node reports its state, which is not a change."""
+        """Report a leader that changes other than one voter, or does so before its previous change is committed.
+
+        After NodeConfigured, a node reports its existing voter set, which is not a change.
+        """
         before = self._previous.pop(traced.node, None)
         if not isinstance(event, RaftVotersChanged):
             return
@@ -35,11 +38,12 @@ class RaftOneVoterChangeAtATime(Invariant):
         if before is None or not before.voters or voter.role != "leader":
             return
         message = f"{traced.node} appends the voter set of entry {event.index}"
-        if (changes := len(_keys(before) ^ _keys(event))) != 1:
+        if (changes := len(_voter_identities(before) ^ _voter_identities(event))) != 1:
             self.violated(Violation(traced.time_us, f"{message}, which makes {changes} changes"))
         elif before.index > voter.commit_index:
             self.violated(Violation(traced.time_us, f"{message} before that of entry {before.index} is committed"))
 
 
-def _keys(event: RaftVotersChanged) -> set[tuple[int, str]]:
+def _voter_identities(event: RaftVotersChanged) -> set[tuple[int, str]]:
+    """Return each voter's node ID and directory ID. The same node with a new disk is another voter."""
     return set(zip(event.voters, event.directories, strict=True))

@@ -28,6 +28,7 @@ class RaftTermsMonotonic(Invariant):
         return dict.fromkeys((RaftCommitted.kind, RaftRoleChanged.kind, RaftVoted.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: RaftCommitted | RaftRoleChanged | RaftVoted) -> None:
+        """Report a term that is lower than the voter's last one. In a dynamic quorum, a new disk is a new voter."""
         voter = self.model.replica_key(traced.node)
         if event.term < self._terms.get(voter, -1):
             message = f"{traced.node} went back from term {self._terms[voter]} to {event.term}"

@@ -29,7 +29,10 @@ class RaftVoterChangeAfterCommit(Invariant):
         return dict.fromkeys(kinds, self._on_event)
 
     def _on_event(self, traced: Traced, event: TraceEvent) -> None:
-        """Report a change of voters by a new leader. It stops being new when it commits, resigns or restarts."""
+        """Report a change of voters by a leader that has not committed in its term yet.
+
+        A leader stops being new when it commits, resigns or restarts. The first voter set, at index 1, is no change.
+        """
         if isinstance(event, RaftRoleChanged) and event.role == "leader":
             self._new_leaders[traced.node] = event.term
         elif not isinstance(event, RaftVotersChanged):

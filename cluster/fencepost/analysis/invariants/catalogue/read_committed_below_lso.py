@@ -37,12 +37,14 @@ class ReadCommittedBelowLso(Invariant):
         }
 
     def _on_decided(self, traced: Traced, event: TransactionDecided) -> None:
+        """Note that a producer has requested a commit or an abort, under the name that its records' values carry."""
         self._decided.add(f"{event.transactional_id}.{event.attempt}")
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
         self._sent.add(event.value)
 
     def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
+        """Report a read_committed fetch that returned a record at or beyond the last stable offset."""
         if event.committed_only and event.last_offset >= event.last_stable_offset:
             partition = TopicPartition(event.topic, event.partition)
             message = f"{event.client} received {partition}@{event.last_offset}, beyond the last stable offset"
@@ -50,7 +52,7 @@ class ReadCommittedBelowLso(Invariant):
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
         """Report a workload's record whose transaction is undecided. Its value names that transaction after an `@`."""
-        if not (event.committed_only or event.final):
+        if not (event.committed_only or event.final):  # the final read-back uses read_committed too
             return
         _, separator, transaction = event.value.rpartition("@")
         if separator and event.value in self._sent and transaction not in self._decided:

@@ -31,7 +31,10 @@ class ReplicasIdentical(Invariant):
     needs_disks = True
 
     def at_end(self, evidence: Evidence) -> None:
-        """Compare every replica of every partition with the first."""
+        """Check each replica's log, and compare it with the partition's first replica.
+
+        On a running cluster, a replica that could not be read makes the result inconclusive.
+        """
         for partition, by_node in sorted(evidence.replicas.items()):
             high_watermark = evidence.high_watermarks.get(partition, 0)
             if evidence.is_running and (unread := set(self.model.replicas(partition)) - set(by_node)):
@@ -74,13 +77,13 @@ class ReplicasIdentical(Invariant):
         }
         if not committed:
             return
-        start = max(max(replica.log_start_offset, replica.head_offset) for replica in by_node.values())
+        common_start = max(max(replica.log_start_offset, replica.head_offset) for replica in by_node.values())
         has_gaps = any(replica.has_gaps for replica in by_node.values())
         (reference_node, reference), *others = committed.items()
         for node, batches in others:
             for offset in sorted({**reference, **batches}):
                 expected, found = reference.get(offset), batches.get(offset)
-                if offset >= start and not _agree(expected, found, has_gaps=has_gaps):
+                if offset >= common_start and not _agree(expected, found, has_gaps=has_gaps):
                     message = f"{partition}@{offset}: {reference_node} has {_text(expected)}, {node} has {_text(found)}"
                     self.violated(Violation(time_us, message, partition, offset))
                     break

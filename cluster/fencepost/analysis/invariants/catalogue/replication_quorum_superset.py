@@ -45,7 +45,11 @@ class MaximalIsrCovers(Invariant):
         traced: Traced,
         event: HighWatermarkAdvanced | IsrChangeAnswered | IsrChangeRequested | PartitionMetadataApplied,
     ) -> None:
-        """Check the partition's leader when it commits, or when its ISR or the controller's changes."""
+        """Report a current leader that can commit without waiting for a replica that the controller may elect.
+
+        The leader waits for its maximal ISR: the current ISR together with the one that it has proposed. Each partition
+        epoch is reported once.
+        """
         key = (event.topic, event.partition)
         partition = self.model.partition(*key)
         newest = partition.metadata
@@ -60,11 +64,11 @@ class MaximalIsrCovers(Invariant):
         can_commit = len(leader.isr) >= self.model.min_isr(leader.node, event.topic, len(newest.replicas))
         if not can_commit:
             return
-        missing = [number for number in electable if number not in waits_for]
+        missing = [broker_id for broker_id in electable if broker_id not in waits_for]
         reported = (*key, newest.partition_epoch)
         if missing and reported not in self._reported:
             self._reported[reported] = None
             where = TopicPartition(*key)
-            names = ", ".join(self.model.name(number) for number in missing)
+            names = ", ".join(self.model.name(broker_id) for broker_id in missing)
             message = f"{leader.node} leads {where} and does not wait for {names}, which the controller may elect"
             self.violated(Violation(traced.time_us, message, where))

@@ -21,6 +21,7 @@ from fencepost.base.trace.shares import (
 
 
 def _is_final(event: ShareRecordsAcknowledged) -> bool:
+    """Whether a member has accepted or rejected the records, and the leader has confirmed that to it."""
     return event.is_confirmed and event.acknowledgement in FINAL
 
 
@@ -32,7 +33,8 @@ class ShareAcknowledgementsKept(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._finished: dict[ShareKey, dict[int, int]] = {}
+        self._finished_epochs: dict[ShareKey, dict[int, int]] = {}
+        """By share partition and offset: the leader epoch in which the record was accepted or rejected."""
 
     @property
     def handlers(self) -> Handlers:
@@ -45,19 +47,24 @@ class ShareAcknowledgementsKept(Invariant):
         return dict.fromkeys(kinds, self._on_event)
 
     def _on_event(self, traced: Traced, event: TraceEvent) -> None:
-        """Compare a delivery with the confirmed acknowledgements."""
+        """Report the delivery of a record that was accepted or rejected before.
+
+        A leader of an earlier epoch than that acknowledgement is exempt, because it cannot know of it.
+        """
         if isinstance(event, ShareStateReset):
-            self._finished.pop(key_of(event), None)
+            self._finished_epochs.pop(key_of(event), None)
         elif isinstance(event, SharePartitionLoaded):
             # After a truncation, other records get the offsets that were lost.
-            finished = self._finished.get(key_of(event), {})
-            for offset in [offset for offset in finished if offset >= event.log_end_offset]:
-                if finished[offset] < event.leader_epoch:
-                    del finished[offset]
+            finished_epochs = self._finished_epochs.get(key_of(event), {})
+            for offset in [offset for offset in finished_epochs if offset >= event.log_end_offset]:
+                if finished_epochs[offset] < event.leader_epoch:
+                    del finished_epochs[offset]
         elif isinstance(event, ShareRecordsAcknowledged) and _is_final(event):
-            self._finished.setdefault(key_of(event), {}).update(dict.fromkeys(offsets_of(event), event.leader_epoch))
+            self._finished_epochs.setdefault(key_of(event), {}).update(
+                dict.fromkeys(offsets_of(event), event.leader_epoch)
+            )
         elif isinstance(event, ShareRecordsAcquired):
-            finished = self._finished.get(key_of(event), {})
+            finished_epochs = self._finished_epochs.get(key_of(event), {})
             for offset in offsets_of(event):
-                if offset in finished and finished[offset] <= event.leader_epoch:
+                if offset in finished_epochs and finished_epochs[offset] <= event.leader_epoch:
                     self.violated(violation(traced, event, offset, "is delivered after its acknowledgement"))

@@ -27,7 +27,10 @@ class ShareDeliveryLimit(Invariant):
         return dict.fromkeys((SharePartitionLoaded.kind, ShareRecordsAcquired.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: SharePartitionLoaded | ShareRecordsAcquired) -> None:
-        """Compare a delivery's count with the limit and with the previous count."""
+        """Report a delivery whose count exceeds the limit, or is not one more than the record's previous count.
+
+        A leader that loads the share partition may know lower counts, so any count is valid for its first delivery.
+        """
         if isinstance(event, SharePartitionLoaded):
             self._counts[traced.node, key_of(event)] = {}
         elif isinstance(event, ShareRecordsAcquired):

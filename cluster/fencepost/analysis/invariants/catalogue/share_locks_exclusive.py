@@ -52,12 +52,16 @@ class ShareLocksExclusive(Invariant):
                 del locks[offset]
         elif isinstance(event, ShareRecordsAcquired):
             self._on_access(traced, event, "is delivered to", takes_lock=True)
-        elif isinstance(event, ShareRecordsAcknowledged) and not event.is_confirmed:
+        elif isinstance(event, ShareRecordsAcknowledged) and not event.is_confirmed:  # a confirmation only repeats it
             self._on_access(traced, event, "is acknowledged by", takes_lock=event.acknowledgement == "renew")
 
     def _on_access(
         self, traced: Traced, event: ShareRecordsAcquired | ShareRecordsAcknowledged, verb: str, *, takes_lock: bool
     ) -> None:
+        """Report a delivery of a locked record, or its acknowledgement by a member that does not hold the lock.
+
+        Either ends the old lock. With `takes_lock`, as for a delivery or a renewal, the member gets a new one.
+        """
         locks = self._locks.setdefault((traced.node, key_of(event)), {})
         for offset in offsets_of(event):
             holder, expires_ms = locks.pop(offset, ("", event.clock_ms))

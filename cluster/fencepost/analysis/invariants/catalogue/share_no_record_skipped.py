@@ -14,6 +14,7 @@ from fencepost.analysis.outcomes.evidence import Evidence
 
 
 def _passed_records(evidence: Evidence) -> Observations:
+    """Yield the times and numbers of the records that share groups have finished, archived or skipped."""
     for part in consumption_in_scope(evidence):
         if isinstance(part.records, ShareGroupRecords):
             yield from spread(part.records.done + part.records.archived + part.records.skipped, part.times_us)

@@ -35,7 +35,7 @@ class TransactionsAtomic(Invariant):
     def __init__(self) -> None:
         super().__init__()
         self._resolved: list[tuple[int, str, TransactionResolved]] = []
-        self._read: set[str] = set()
+        self._read_back: set[str] = set()
 
     @property
     def handlers(self) -> Handlers:
@@ -45,8 +45,9 @@ class TransactionsAtomic(Invariant):
         self._resolved.append((traced.time_us, traced.node, event))
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        """Note the values of the final read-back, which uses read_committed."""
         if event.final:
-            self._read.add(event.value)
+            self._read_back.add(event.value)
 
     def at_end(self, evidence: Evidence) -> None:
         """Check how many of each transaction's records are readable."""
@@ -60,10 +61,14 @@ class TransactionsAtomic(Invariant):
         self._check_early_commits(evidence, [batches[-1] for batches in transactions.values()])
 
     def _check_workloads(self, evidence: Evidence) -> None:
-        """Compare the outcome that each workload saw for a transaction with how many of its records were read back."""
-        cleaned = self._cleaned(evidence)
+        """Compare the outcome that each workload saw for a transaction with how many of its records were read back.
+
+        A committed transaction must be whole, apart from deleted or compacted records. An aborted one must be absent,
+        and one with an unknown outcome may be either.
+        """
+        cleaned = self._deleted_or_compacted(evidence)
         for time_us, client, event in self._resolved:
-            readable = sum(value in self._read for value in event.values)
+            readable = sum(value in self._read_back for value in event.values)
             is_whole = readable == sum(value not in cleaned for value in event.values)
             is_absent = readable == 0
             is_atomic = {"committed": is_whole, "aborted": is_absent}.get(event.outcome, is_whole or is_absent)
@@ -72,7 +77,7 @@ class TransactionsAtomic(Invariant):
                 message = f"{text}, and {readable} of its {len(event.values)} records can be read"
                 self.violated(Violation(time_us, message, value=event.values[0], clients=(client,)))
 
-    def _cleaned(self, evidence: Evidence) -> set[str]:
+    def _deleted_or_compacted(self, evidence: Evidence) -> set[str]:
         """Return the records that were not read back, and that deletion or compaction had reached."""
         writes, cleaned = evidence.ledger.writes, set()
         unknown = {
@@ -81,11 +86,12 @@ class TransactionsAtomic(Invariant):
         records: Iterable[Traced[Any]] = select(evidence.trace, RecordSent, RecordAcknowledged)
         for traced in records:
             event = traced.event
-            if event.value in self._read:
+            if event.value in self._read_back:
                 continue
             if isinstance(event, RecordAcknowledged) and writes.is_cleaned(event, traced.time_us):
                 cleaned.add(event.value)
-            elif isinstance(event, RecordSent) and event.value in unknown:  # its offset is not known
+            elif isinstance(event, RecordSent) and event.value in unknown:
+                # Its offset is not known, so use that of its producer's next batch in the partition.
                 later_batches = (batch for batch in writes.batches if batch.appended_us >= traced.time_us)
                 place = traced.node, (event.topic, event.partition)
                 first = next((batch for batch in later_batches if (batch.event.client, batch.log.key) == place), None)
@@ -94,13 +100,17 @@ class TransactionsAtomic(Invariant):
         return cleaned
 
     def _check_early_commits(self, evidence: Evidence, last_batches: list[LedgerBatch]) -> None:
-        """Be inconclusive if a producer got INVALID_TXN_STATE after a commit: a delayed EndTxn may have caused it."""
+        """Be inconclusive if a producer got INVALID_TXN_STATE after a commit: a delayed EndTxn may have caused it.
+
+        `last_batches` has the last batch of each transaction.
+        """
         for traced in select(evidence.trace, RequestFailed):
             event = traced.event
             if event.error == "INVALID_TXN_STATE" and not event.injected:
                 own = [batch for batch in last_batches if batch.event.client == event.client]
                 before = [batch for batch in own if batch.appended_us <= traced.time_us]
-                if before and evidence.ledger.transactions.decision(before[-1]):
+                follows_commit = before and evidence.ledger.transactions.decision(before[-1])
+                if follows_commit:
                     cause = "a delayed EndTxn request may have committed a part of its transaction"
                     self.inconclusive.append(
                         InconclusiveReason(
@@ -110,7 +120,10 @@ class TransactionsAtomic(Invariant):
                     )
 
     def _check_observed(self, evidence: Evidence, batches: list[LedgerBatch]) -> None:
-        """Check the acknowledged batches of one transaction of a user's client."""
+        """Report a committed transaction of a user's client of which an acknowledged batch cannot be read.
+
+        A transaction that is still open is inconclusive.
+        """
         visible = [evidence.ledger.transactions.is_visible(batch) for batch in batches]  # None while it is open
         name, clients = batches[0].event.transactional_id, evidence.ledger.connections.names(batches[0].connection)
         has_missing_batch = False in visible

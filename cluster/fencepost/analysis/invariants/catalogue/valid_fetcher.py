@@ -33,6 +33,7 @@ class OneWriterPerLog(Invariant):
     def __init__(self) -> None:
         super().__init__()
         self._replicas: defaultdict[str, dict[tuple[str, int], tuple[str, int, int]]] = defaultdict(dict)
+        """By node and partition: the replica's role, leader epoch and log end offset."""
         self._compacted: dict[tuple[str, int], None] = {}
 
     @property
@@ -48,34 +49,38 @@ class OneWriterPerLog(Invariant):
 
     def _on_appended(self, traced: Traced, event: BatchAppended) -> None:
         """Check an append against the replica's (role, epoch, end offset), which is known from its first role on."""
-        own, key = self._replicas[traced.node], (event.topic, event.partition)
-        if key in own:
-            role, epoch, end = own[key]
-            is_right = event.role == role and (role != "leader" or event.leader_epoch == epoch)
-            if not is_right or event.base_offset != end:
-                self._check(traced, event, own[key])
-            own[key] = (role, epoch, event.last_offset + 1)
+        replicas, key = self._replicas[traced.node], (event.topic, event.partition)
+        if key in replicas:
+            role, epoch, end = replicas[key]
+            has_right_role_and_epoch = event.role == role and (role != "leader" or event.leader_epoch == epoch)
+            if not has_right_role_and_epoch or event.base_offset != end:
+                self._check(traced, event, replicas[key])
+            replicas[key] = (role, epoch, event.last_offset + 1)
 
     def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
-        own = self._replicas[traced.node]
-        own[event.topic, event.partition] = (event.role, event.leader_epoch, event.log_end_offset)
+        """Record a replica's role, leader epoch and log end offset, against which its next append is checked."""
+        replicas = self._replicas[traced.node]
+        replicas[event.topic, event.partition] = (event.role, event.leader_epoch, event.log_end_offset)
 
     def _on_truncated(self, traced: Traced, event: LogTruncated) -> None:
-        own, key = self._replicas[traced.node], (event.topic, event.partition)
-        if key in own:
-            role, epoch, _ = own[key]
-            own[key] = (role, epoch, event.to_offset)
+        """Move the expected end of a replica's log back to where it was truncated."""
+        replicas, key = self._replicas[traced.node], (event.topic, event.partition)
+        if key in replicas:
+            role, epoch, _ = replicas[key]
+            replicas[key] = (role, epoch, event.to_offset)
 
     def _on_compaction(self, traced: Traced, event: CompactionBegan) -> None:
+        """Note that a partition is compacted, after which its followers may append with gaps."""
         self._compacted[(event.topic, event.partition)] = None
 
     def _on_deleted(self, traced: Traced, event: TopicDeleted) -> None:
-        own = self._replicas[traced.node]
+        replicas = self._replicas[traced.node]
         self._replicas[traced.node] = {
-            (topic, number): known for (topic, number), known in own.items() if topic != event.topic
+            (topic, number): known for (topic, number), known in replicas.items() if topic != event.topic
         }
 
     def _on_started(self, traced: Traced, event: NodeStarted) -> None:
+        """Forget a restarted node's replicas, until it reports their roles and log ends again."""
         self._replicas[traced.node].clear()
 
     def _check(self, traced: Traced, event: BatchAppended, known: tuple[str, int, int]) -> None:
@@ -87,14 +92,18 @@ class OneWriterPerLog(Invariant):
             message = f"{traced.node} appends {place} as {event.role} and is {role}"
         elif role == "leader" and event.leader_epoch != epoch:
             message = f"{traced.node} leads in epoch {epoch} and appends {place} under {event.leader_epoch}"
-        elif role == "follower" and event.base_offset > end and self._may_leave_out(traced.node, event):
+        elif role == "follower" and event.base_offset > end and self._may_leave_gap(traced.node, event):
             return
         else:
             message = f"{traced.node} appends {place} to a log that ends at {end}"
         self.violated(Violation(traced.time_us, message, where, event.base_offset))
 
-    def _may_leave_out(self, node: str, event: BatchAppended) -> bool:
-        """Whether an append may leave a gap. A log that restarts at a new offset has its high watermark there."""
+    def _may_leave_gap(self, node: str, event: BatchAppended) -> bool:
+        """Whether a follower's append may leave a gap: the partition was compacted, or the log restarts there.
+
+        A follower restarts its log at a new offset if the leader has deleted the records that it lacks. Its high
+        watermark is then at that offset.
+        """
         key = (event.topic, event.partition)
         restart_offset = self.model.replica_of(*key, node).high_watermark  # it can be within the first batch
         return key in self._compacted or event.base_offset <= restart_offset <= event.last_offset

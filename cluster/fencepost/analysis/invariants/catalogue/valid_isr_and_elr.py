@@ -37,10 +37,14 @@ class ValidIsrAndElr(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._seen: dict[tuple[str, int, int], None] = {}
+        self._checked_versions: dict[tuple[str, int, int], None] = {}
         self._fenced: dict[str, dict[int, int]] = {}
+        """By node: the brokers that it knows as fenced, each with the metadata offset of its fencing."""
         self._views: dict[str, dict[Key, PartitionMetadataApplied]] = {}
-        self._unchecked: dict[str, int] = {}  # by node: the metadata offset of a fencing that has yet to be checked
+        """By node: the latest metadata that it has applied for each partition."""
+        self._unchecked_fencings: dict[
+            str, int
+        ] = {}  # by node: the metadata offset of a fencing that has yet to be checked
         self._has_elr: dict[str, bool] = {}  # for the nodes that have applied a change of the feature
         self._offline_without_elr: dict[Key, int] = {}  # the leader epoch in which a partition went offline
 
@@ -56,13 +60,17 @@ class ValidIsrAndElr(Invariant):
         return dict.fromkeys(kinds, self._on_event)
 
     def _on_event(self, traced: Traced, event: TraceEvent) -> None:
-        """Update a node's view. If this event starts a new metadata batch, check the previous view first."""
+        """Update a node's view of the metadata, and check each version of a partition once.
+
+        A broker's fencing and its removal from the ISRs are in one metadata batch. So a fencing is checked only when an
+        event with a higher metadata offset shows that the whole batch has been applied.
+        """
         if isinstance(event, NodeStarted):
-            for known in (self._fenced, self._views, self._unchecked, self._has_elr):
+            for known in (self._fenced, self._views, self._unchecked_fencings, self._has_elr):
                 known.pop(traced.node, None)
             return
         assert isinstance(event, (BrokerStateChanged, FeatureApplied, PartitionMetadataApplied, TopicDeleted))
-        if self._unchecked.get(traced.node, event.metadata_offset) < event.metadata_offset:
+        if self._unchecked_fencings.get(traced.node, event.metadata_offset) < event.metadata_offset:
             self._check_fenced(traced.time_us, traced.node)
         if isinstance(event, BrokerStateChanged):
             self._on_broker(traced.node, event)
@@ -75,13 +83,13 @@ class ValidIsrAndElr(Invariant):
         else:
             self._views.setdefault(traced.node, {})[(event.topic, event.partition)] = event
             version = (event.topic, event.partition, event.metadata_offset)
-            if version not in self._seen:
-                self._seen[version] = None
+            if version not in self._checked_versions:
+                self._checked_versions[version] = None
                 self._check_version(traced, event)
 
     def at_end(self, evidence: Evidence) -> None:
         """Check the fencings that no later metadata followed."""
-        for node in list(self._unchecked):
+        for node in list(self._unchecked_fencings):
             self._check_fenced(evidence.time_us, node)
 
     def _on_broker(self, node: str, event: BrokerStateChanged) -> None:
@@ -89,20 +97,20 @@ class ValidIsrAndElr(Invariant):
         fenced = self._fenced.setdefault(node, {})
         if event.state in ("fenced", "registered", "unregistered"):
             fenced[event.broker] = event.metadata_offset
-            self._unchecked[node] = event.metadata_offset
+            self._unchecked_fencings[node] = event.metadata_offset
         elif event.state == "unfenced":
             fenced.pop(event.broker, None)
 
     def _check_fenced(self, time_us: int, node: str) -> None:
         """Check that no fenced broker is in an ISR, once the node has applied the whole batch of its last fencing."""
-        del self._unchecked[node]
+        del self._unchecked_fencings[node]
         fenced = self._fenced.get(node, {})
         if not fenced:
             return
         for key, view in self._views.get(node, {}).items():
-            for number in view.isr:
-                if number in fenced and not self._may_keep_last_member(node, view):
-                    name = self.model.name(number)
+            for broker_id in view.isr:
+                if broker_id in fenced and not self._may_keep_last_member(node, view):
+                    name = self.model.name(broker_id)
                     where = TopicPartition(*key)
                     self._report(time_us, where, f"{name} is fenced and in the ISR {self._named(view.isr)} of {where}")
 
@@ -113,17 +121,20 @@ class ValidIsrAndElr(Invariant):
         return (not has_elr or predates_elr) and len(view.isr) == 1 and view.leader == NO_NODE
 
     def _check_version(self, traced: Traced, event: PartitionMetadataApplied) -> None:
-        """Check that the ISR has only replicas, shares none with the ELR, and is too small if there is an ELR."""
+        """Check that the ISR has only replicas, and shares none with the ELR.
+
+        There may be an ELR only while the ISR is below min.insync.replicas.
+        """
         where = TopicPartition(event.topic, event.partition)
         if event.leader == NO_NODE and not self._has_elr.get(traced.node, self.setting.eligible_leader_replicas):
             self._offline_without_elr[event.topic, event.partition] = event.leader_epoch
         isr, elr = self._named(event.isr), self._named(event.elr)
-        if any(number not in event.replicas for number in event.isr):
+        if any(broker_id not in event.replicas for broker_id in event.isr):
             self._report(traced.time_us, where, f"ISR {isr} of {where} names a broker without a replica")
-        if any(number in event.isr for number in event.elr):
+        if any(broker_id in event.isr for broker_id in event.elr):
             self._report(traced.time_us, where, f"ISR {isr} and ELR {elr} of {where} share a member")
-        has_candidates = len(event.electable) > len(event.isr)
-        if has_candidates and len(event.isr) >= self.model.min_isr(traced.node, event.topic, len(event.replicas)):
+        has_elr_members = len(event.electable) > len(event.isr)
+        if has_elr_members and len(event.isr) >= self.model.min_isr(traced.node, event.topic, len(event.replicas)):
             self._report(traced.time_us, where, f"{where} has an ELR {elr} although its ISR {isr} is large enough")
 
     def _named(self, numbers: tuple[int, ...]) -> str:

@@ -42,25 +42,28 @@ class WeakIsr(Invariant):
         self._progress[(traced.node, event.topic, event.partition, event.follower)] = event
 
     def _on_high_watermark(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
-        """Check a leader that advances its high watermark."""
+        """Report each running member of a leader's own ISR that lacks the last record below its new high watermark.
+
+        A member is exempt if it had the record at its last fetch, and lost it afterwards, as in a power loss.
+        """
         partition = self.model.reported_partition(traced.node, event.topic, event.partition)
         if partition is None:
             return
         leader = partition.replicas[traced.node]
         last = event.high_watermark - 1
         epoch = leader.log.epoch_at(last)
-        for number in leader.isr:
-            member = partition.members.get(number)
+        for broker_id in leader.isr:
+            member = partition.members.get(broker_id)
             if member is None or member is leader or _holds(member.log, last, epoch):
                 continue
-            had_fetched_it = self._reported_offset(traced.node, number, event)
+            had_fetched_it = self._has_fetched_up_to(traced.node, broker_id, event)
             if had_fetched_it and any(_holds(log, last, epoch) for log in member.lost):
                 continue  # it lost the record only after that fetch
             where = TopicPartition(event.topic, event.partition)
             message = f"{traced.node} commits {where}@{last}, which {member.node} of its ISR does not hold"
             self.violated(Violation(traced.time_us, message, where, last))
 
-    def _reported_offset(self, leader: str, follower: int, event: HighWatermarkAdvanced) -> bool:
+    def _has_fetched_up_to(self, leader: str, follower: int, event: HighWatermarkAdvanced) -> bool:
         """Whether the follower's last fetch in this leader epoch covers the new high watermark."""
         progress = self._progress.get((leader, event.topic, event.partition, follower))
         return (

@@ -26,7 +26,11 @@ class WorkedAtMostOnce(ClientInvariant):
     anomalies = ("group-repeat", "share-repeat")
 
     def at_end(self, evidence: Evidence) -> None:
-        """Also report the records that were processed before their transaction or their lost write was repeated."""
+        """Also report a record that was processed once from an aborted transaction, and again from its resent copy.
+
+        If the first record was lost from the log instead, the second is not certain to be a copy of it, so that is only
+        inconclusive.
+        """
         super().at_end(evidence)
         for first, (cursor, report) in repeats_of_aborted(evidence):
             aborted = f"{first.cursor.key}@{first.report.offset}"
@@ -49,5 +53,6 @@ class WorkedAtMostOnce(ClientInvariant):
 
 
 def _clients(evidence: Evidence, cursor: ReadCursor) -> tuple[str, ...]:
+    """Return every name by which a check may refer to the consumers of a cursor."""
     names = () if cursor.connection is None else evidence.ledger.connections.names(cursor.connection)
     return *cursor.clients, *names
