@@ -246,11 +246,11 @@ class ClusterOutages:
         needed = self._state.min_isr(leader, key.topic, len(replicas))
         if len(isr) < needed:
             text = f"{key} has {count(len(isr), 'replica')} in sync, and needs {needed} (min.insync.replicas)"
-            return Reason(text, tuple(name for name in replicas if name not in isr), (leader,), needs_controller=True)
+            return Reason(text, tuple(name for name in replicas if name not in isr), needs_controller=True)
         starting = [name for name in isr if name in self._restarting and name != leader]
         if missing := tuple(dict.fromkeys((*self._unreachable_from(leader, isr), *starting))):
             text = f"writes to {key} wait for {listed(missing)}, still in the ISR"
-            return Reason(text, missing, (leader,), needs_controller=True)
+            return Reason(text, missing, needs_controller=True)
         return None
 
     def _unreachable_from(self, source: str, names: Iterable[str]) -> tuple[str, ...]:
@@ -279,7 +279,7 @@ class ClusterOutages:
             cannot_stay_up = name in looping or name in self._exited_by_themselves
             # A broker that a step simply keeps down is out of service, but is not failing.
             is_failing = cannot_serve if node.is_running else cannot_stay_up
-            reason = Reason(f"{name} is fenced" if is_fenced else "", (name,), state.voters(), needs_controller=True)
+            reason = Reason(f"{name} is fenced" if is_fenced else "", (name,), needs_controller=True)
             self.failing_brokers[name].update(now_us, reason if is_failing else None)
             self.brokers[name].update(
                 now_us, reason if is_failing or name in self._absent_nodes else None, f"{name} is back"

@@ -16,12 +16,11 @@ from fencepost.base.ids import TopicPartition
 class Reason(NamedTuple):
     """A state of the cluster that prevents service, and the nodes that are missing in it.
 
-    `peers` are the nodes that wait for those. With `needs_controller`, a controller could end the state.
+    With `needs_controller`, a controller could end the state.
     """
 
     text: str
     nodes: tuple[str, ...] = ()
-    peers: tuple[str, ...] = ()
     needs_controller: bool = False
 
 

@@ -93,7 +93,6 @@ class Reader:
         """When each working member exited at the end of the run."""
         self.positions: dict[TopicPartition, Position] = {}
         self.progress: defaultdict[str, Progress] = defaultdict(Progress)
-        self.repeated_us = array("q")
         self.stalls: list[Period] = []
         self.delays = WaitTimes(backlog.origin_us)
         self._backlog = backlog
@@ -149,7 +148,6 @@ class Reader:
             position.delays.finish_through(offset, now_us)
         is_repeat = offset in position.finished if self.finishes_out_of_order else offset < position.offset
         if is_repeat:  # that is no progress
-            self.repeated_us.append(now_us)
             return
         if self.finishes_out_of_order:
             position.finished.add(offset)
