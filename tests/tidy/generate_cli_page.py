@@ -22,8 +22,8 @@ VARIABLES = {
     "FENCEPOST_DIR": "Set for a [service under test](../testing-a-service.md): its scratch directory",
     "FENCEPOST_INSTANCE": "Set for a service under test: its instance number",
     "FENCEPOST_UNIQUE": "Set for a service under test: a name that no other schedule has",
-    "FENCEPOST_ID": "Set for a feed command: the input's ID",
-    "FENCEPOST_RELAY_IMAGE": "The image of the [relay](../compose.md) in a Compose test",
+    "FENCEPOST_ID": "Set for a command that sends a test's input: the input's ID",
+    "FENCEPOST_RELAY_IMAGE": "The image that forwards connections to the brokers in a [Compose test](../compose.md)",
     "FENCEPOST_ADMIN_PROPERTIES": "Internal: the client properties of an admin tool that configures OpenSSL",
     "FENCEPOST_ORDER": "Internal: the launch parameters of a node in a container",
     "SCHEMA_REGISTRY_URL": "Printed by `up --schema-registry`: the address of the registry",
@@ -34,13 +34,13 @@ VARIABLES = {
 """Environment variables that are not named after an option."""
 
 INTRODUCTION = """\
-A *scenario* is a YAML file with a cluster, clients, faults and checks, and a *variant* is a named change to it. Its
-*seed* determines every random choice of a simulated run, and its *backend* is the kind of cluster that runs it. A
-*report* is the HTML page of a result. A *history* is a client's own record of its calls. A *moment* is a point at which
-a lesson stops and shows a text. The *quorum* is the controllers that vote, with the *Raft* protocol, and a
-[dynamic](quorum.md) one can change. A *link* is the traffic between two nodes or clients.
+A partition has copies (*replicas*) on several brokers, and the one that takes writes is its *leader*. *Controllers*
+are the servers that elect leaders, and those that vote on decisions are the *voters*, or the *quorum*. A *node* is a
+broker or a controller.
 
-A *schedule* is the faults of a run and their timing. The [glossary](glossary.md) has the other terms."""
+A *scenario* is a YAML file with a cluster, clients, faults and checks, and a *variant* is a named change to it. A
+*seed* is the number that determines every random choice of a simulated run. A *schedule* is the faults of a run and
+their timing. A *history* is a client's own record of its calls. The [glossary](glossary.md) has the other terms."""
 
 KAFKA_TOOLS = "Kafka's command-line tools, with the same flags"
 """The section whose options Kafka documents. The page lists only its commands."""
@@ -117,7 +117,7 @@ def kafka_tools(commands):
 def variables(commands):
     yield from ("## Environment variables", "", "| Variable | Meaning |", "| --- | --- |")
     yield from (f"| `{name}` | {text} |" for name, text in sorted(VARIABLES.items()))
-    yield from ("", "These set the default of the option with the same name:", "")
+    yield from ("", "Each of these variables sets the default of the option that it is named after:", "")
     for path, command in commands:
         if names := [f"`{each.envvar}`" for each in options_of(command) if each.envvar not in (None, *VARIABLES)]:
             yield f"- For `{path}`: {', '.join(names)}."

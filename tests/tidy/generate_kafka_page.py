@@ -121,7 +121,7 @@ def _by_reason(basis: Basis) -> str:
 
 
 def _limits() -> list[tuple[str, ...]]:
-    """Return the limits that clients can reach, each with its docstring from the `limits` module."""
+    """Return the limits that clients can reach, each with the summary of its docstring in the `limits` module."""
     lines = ast.parse(Path(limits.__file__).read_text()).body
     meanings = {
         line.targets[0].id: text.value.value
@@ -129,7 +129,7 @@ def _limits() -> list[tuple[str, ...]]:
         if isinstance(line, ast.Assign) and isinstance(line.targets[0], ast.Name)
         if isinstance(text, ast.Expr) and isinstance(text.value, ast.Constant)
     }
-    return [(f"{getattr(limits, name):,}", str(meanings[name])) for name in _LIMITS]
+    return [(f"{getattr(limits, name):,}", str(meanings[name]).partition("\n\n")[0]) for name in _LIMITS]
 
 
 def _table(head: tuple[str, ...], rows: list[tuple[str, ...]]) -> str:

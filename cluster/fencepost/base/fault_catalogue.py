@@ -132,12 +132,12 @@ class FaultKind:
 OPTIONS: Mapping[str, Option] = {
     option.name: option
     for option in (
-        Option("apis", "words", "only these Kafka APIs (Produce) or RPCs between nodes (Fetch, Deliver)"),
+        Option("apis", "words", "only these kinds of request, from clients (Produce) or nodes (Fetch, Deliver)"),
         Option("latency", "duration", "delay added to each message or disk operation"),
         Option("jitter", "duration", "random extra delay: its maximum, or its mean if exponential"),
         Option("distribution", "spread", "distribution of the jitter: uniform or exponential", "uniform"),
         Option("rate", "share", "fraction of messages, requests or disk operations to affect, such as 20%"),
-        Option("direction", "direction", "forward, backward or both; a partition defaults to both", "forward"),
+        Option("direction", "direction", "forward, backward or both; a network partition defaults to both", "forward"),
         Option("bandwidth", "bandwidth", "bytes per second, such as 64KB/s"),
         Option("request-time", "duration", "time for which each request occupies a request handler"),
         Option("handler-rate", "bandwidth", "bytes of requests that one handler processes per second, such as 1MB/s"),
@@ -154,12 +154,16 @@ OPTIONS: Mapping[str, Option] = {
         Option("bump", "offset", "jump of the wall clock, such as 5m or -30s"),
         Option("drift", "drift", "how much faster the clock runs, such as 10% or -50%"),
         Option("strobe", "offset", "jump of the wall clock that is applied and reverted repeatedly"),
-        Option("period", "duration", "time between two jumps of a strobe", "200ms"),
+        Option("period", "duration", "with strobe: time between two jumps", "200ms"),
         Option("up", "duration", "time between a start and the next shutdown", "5s"),
         Option("down", "duration", "time that a process stays down", "1s"),
         Option("grace", "duration", "kill a node that has not shut down after this time, as Kubernetes does"),
-        Option("rejoin", "duration", "wait up to this long for each broker to be back in sync, or else stop the roll"),
-        Option("version", "version", "Kafka release as which a broker starts, such as 4.4: its APIs, not its bugs"),
+        Option(
+            "rejoin", "duration", "wait up to this long for each broker to be back in sync, or else stop restarting"
+        ),
+        Option(
+            "version", "version", "start a broker with the APIs, but not the bugs, of this Kafka release, such as 4.4"
+        ),
     )
 }
 
@@ -172,9 +176,9 @@ _CAPACITY = ("request-time", "handler-rate", "bandwidth")
 _STARTS = "starts the process"
 _RETRANSMITS = "retransmits what was blocked"
 _ENDS = "ends the effect"
-_NOT_ON_STREAMS = "affects only Raft messages and single RPCs between nodes, not streams or client connections"
+_NOT_ON_STREAMS = "only between nodes, and not for followers' fetches or the metadata that brokers receive"
 _NEEDS_USERS = "needs security: sasl or both"
-_NEEDS_DYNAMIC_QUORUM = "needs a cluster with voters"
+_NEEDS_DYNAMIC_QUORUM = "needs a cluster that was created with `voters`"
 
 _on_any_process = partial(FaultKind, signals_clients=True)
 _operator_step = partial(FaultKind, ends_process="no", loses_responses=False)
@@ -219,7 +223,7 @@ CATALOGUE: tuple[FaultKind, ...] = (
     FaultKind(
         "readdress", "process", "nodes", "kill a broker, which returns at a new address, as a rescheduled pod does",
         "starts the process; the address stays", example="readdress: b1", takes_down=True,
-        limits="only its port for clients changes; see `stable-bootstrap` in a scenario's network",
+        limits="only its port for clients changes; a scenario's `stable-bootstrap` lets clients start at the old one",
         lacking=dict.fromkeys(("docker", "kafka"), "its brokers have fixed ports"),
         ends_process="abruptly", loses_responses=False,
     ),
@@ -244,7 +248,7 @@ CATALOGUE: tuple[FaultKind, ...] = (
         "damage", "disk", "nodes", "kill a node and corrupt one of its files at a random position",
         "starts the process; the damage stays", ("files", "way", "directory"),
         example="{damage: one(followers(orders-0)), way: zeros}",
-        limits="a controller cannot start without its Raft log and vote, so they are spared unless `files` names them",
+        limits="the files that a controller needs to start are spared unless `files` names them",
         takes_down=True, damages_disk=True,
         lacking={"kafka": "Fencepost has no model of how Apache Kafka handles corrupt files"},
         ends_process="abruptly", loses_responses=False,
@@ -280,7 +284,7 @@ CATALOGUE: tuple[FaultKind, ...] = (
     FaultKind(
         "disk-lie", "disk", "nodes", "acknowledge syncs without performing them, which a power loss then reveals",
         "later syncs work again", ("files", "directory"), example="disk-lie: brokers",
-        limits="files that are replaced atomically (votes, checkpoints) stay durable",
+        limits="small files that are replaced whole, such as a controller's vote, still survive",
         spares_processes=True, damages_disk=True, lacking=_DISK, ends_process="no", loses_responses=False,
     ),
     # --- clocks ---
@@ -288,13 +292,13 @@ CATALOGUE: tuple[FaultKind, ...] = (
         "clock", "clock", "nodes", "make a node's clock jump, drift, or jump back and forth",
         "resets the wall clock; the monotonic clock continues",
         ("bump", "drift", "strobe", "period"), ("bump", "drift", "strobe"), "{clock: leader(orders-0), bump: 10m}",
-        limits="clients keep the right time; as on Linux, a jump does not move the monotonic clock",
+        limits="clients keep the right time; as on Linux, a jump does not move the monotonic clock of timers",
         spares_processes=True, lacking={"kafka": "Apache Kafka reads this machine's clock directly"},
         ends_process="no", loses_responses=False,
     ),
     # --- links ---
     FaultKind(
-        "partition", "network", "sides", "block traffic between sides; a member of two sides reaches both",
+        "partition", "network", "sides", "split the network into sides; a member of two sides reaches both",
         _RETRANSMITS, ("direction",), example="partition: {one: [leader(orders-0), p1], other: [rest]}",
         limits="with direction: forward, only traffic from earlier sides to later ones is blocked",
         spares_processes=True, ends_process="no", loses_responses=True,
@@ -367,7 +371,7 @@ CATALOGUE: tuple[FaultKind, ...] = (
     FaultKind(
         "lose-reply", "requests", "nodes", "execute client requests, then close the connection without responding",
         _ENDS, ("apis", "clients", "rate", "count"), (), "{lose-reply: leader(orders-0), apis: [Produce], rate: 10%}",
-        "between nodes, use hold or drop on the return direction", spares_processes=True,
+        "to lose a response between nodes, use hold or drop", spares_processes=True,
         ends_process="no", loses_responses=True,
     ),
     FaultKind(
@@ -380,8 +384,7 @@ CATALOGUE: tuple[FaultKind, ...] = (
         "expire-certificate", "requests", "nodes",
         "expire a node's TLS certificate: open connections keep working, new ones fail",
         "restores the certificate", example="expire-certificate: b1",
-        limits="needs TLS, such as security: both; on local and docker only clients are affected, because nodes use "
-        "a separate key with each other",
+        limits="needs TLS, such as security: both; outside the simulator, only clients are affected",
         spares_processes=True, lacking={"kafka": "Apache Kafka is started without certificates"},
         ends_process="no", loses_responses=False,
     ),

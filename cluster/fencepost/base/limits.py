@@ -12,7 +12,10 @@ RPC_MESSAGE_SIZE_BYTES_MAX = 128 * 1024 * 1024
 """The largest gRPC message between nodes; it must hold the largest fetch response and the largest snapshot."""
 
 STRING_BYTES_MAX = 2**15 - 1
-"""Bytes in a protocol string; older versions and coordinator records cannot hold more."""
+"""Bytes in one string of a request.
+
+Older versions and coordinator records cannot hold more.
+"""
 
 ERROR_MESSAGE_LENGTH_MAX = 4_000
 """Characters in an error message, which may quote client input and must fit into a protocol string."""
@@ -75,10 +78,16 @@ PARTITIONS_PER_TOPIC_MAX = 10_000
 """Partitions of one topic."""
 
 PARTITIONS_PER_CLUSTER_MAX = 10_000
-"""Partitions per cluster, so that fencing a broker fits into one metadata batch."""
+"""Partitions per cluster.
+
+Fencing a broker must fit into one metadata batch.
+"""
 
 REQUEST_ELEMENTS_MAX = 50_000
-"""Array elements in one request: enough for all partitions and their replicas."""
+"""Array elements in one request.
+
+That is enough for all partitions and their replicas.
+"""
 
 PARTITION_CHANGE_BYTES_MAX = 100
 """The size of one partition's change in a controller decision, for common replication factors."""

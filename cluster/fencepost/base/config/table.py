@@ -17,9 +17,9 @@ The indented line documents it. Configs without effect are grouped by the reason
 
 EFFECTIVE = """
 controller.quorum.fetch.timeout.ms int 2000 1..
-    Time without contact with the leader after which a voter starts an election
+    Time without contact with the active controller after which a voter starts an election
 controller.quorum.election.timeout.ms int 1000 1..
-    Time after which a candidate without a majority starts a new election
+    Time after which a controller without a majority of votes starts a new election
 controller.quorum.request.timeout.ms int 2000 0..
     Timeout of a broker's request for the metadata log
 metadata.log.max.record.bytes.between.snapshots long 20971520 1..
@@ -342,9 +342,9 @@ fencepost.as.version string "" as:release
 fencepost.broker.version string "" as:broker-version
     Kafka release whose API versions and feature levels this broker supports, from 3.9 on
 fencepost.trace.records.enable boolean false
-    Trace the records of each Produce request; fencepost test enables it to find IDs in rejected writes
+    Log the records of each Produce request in the run's trace; fencepost test enables it
 fencepost.startup.time.ms int 0 0..3600000
-    Time that a restarted broker takes before it registers
+    Time that a restarted broker takes before it contacts the controller
 fencepost.loading.time.ms int 0 0..3600000
     Time that a registered broker takes to load its logs; a second opinion sets it to Kafka's
 fencepost.handoff.time.ms int 0 0..3600000
@@ -360,11 +360,11 @@ fencepost.shutdown.time.ms int 0 0..3600000
 fencepost.safeguards.enable boolean false
     Protect records from damaged files, and skip some waits, unlike Kafka; fencepost up and fencepost node enable it
 fencepost.initial.voters list ""
-    Node IDs of the first voters of a dynamic quorum (KIP-853); the other controllers observe. Empty for a static one
+    Node IDs of the first voters, if voters can be added later (KIP-853). If empty, all controllers vote
 fencepost.controlled.shutdown.timeout.ms int 300000 0..
     Time after which a stopping broker no longer waits for the controller; Kafka's value is fixed
 eligible.leader.replicas.enable boolean true
-    Enable eligible leader replicas in a new cluster (KIP-966)
+    In a new cluster, track which replicas outside the ISR can safely lead (KIP-966)
 initial.transaction.version int 2 0..2
     Level of transaction.version in a new cluster. From 2, every transaction has its own epoch (KIP-890)
 initial.group.version int 1 0..1
@@ -374,7 +374,7 @@ initial.share.version int 1 0..1
 initial.metadata.version int 29 7..33
     Level of metadata.version in a new cluster. It limits only the versions of brokers and the other features
 min.incremental.fetch.session.eviction.ms int 120000 0..
-    Idle time after which a fetch session can be evicted
+    Idle time after which a broker may forget which partitions a client fetches
 group.share.auto.offset.reset string latest as:offset-reset group:share.auto.offset.reset
     Initial offset of a share group: latest, earliest, or by_duration:PT1H
 group.share.isolation.level string read_uncommitted read_committed|read_uncommitted group:share.isolation.level

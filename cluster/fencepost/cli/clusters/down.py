@@ -26,10 +26,10 @@ def down(
     purge: Annotated[bool, typer.Option("--purge", help="Remove the cluster's data as well.")] = False,
     as_json: JsonOption = False,
 ) -> None:
-    """Stop a cluster; its data is kept unless it is purged.
+    """Stop a cluster; its data is kept unless you give --purge.
 
-    To save this state, copy the directory that `down` prints. To return to it, start from a copy of that copy, which
-    --rm removes again:
+    To save the data, copy the directory that `down` prints. To use the saved data without changing it, start a
+    cluster on a second copy, which --rm deletes afterwards:
 
     \b
       fencepost down

@@ -23,13 +23,13 @@ def register(app: typer.Typer) -> None:
 def top(
     *,
     topic: Annotated[str, typer.Option(help="Show only this topic.")] = "",
-    once: Annotated[bool, typer.Option("--once", help="Print one frame, as it does without a terminal.")] = False,
+    once: Annotated[bool, typer.Option("--once", help="Print the screen once, as without a terminal.")] = False,
     name: NameOption = DEFAULT,
 ) -> None:
-    """Watch the replicas' logs, the clients and the events of a running cluster, and break it with keys.
+    """Watch the replicas' logs, the clients and the events of a running cluster, and press keys to inject faults.
 
-    Each line of a partition is one replica's log, as a row of offsets. The bar is the high watermark: the records
-    before it are committed. The last lines of the screen list the keys.
+    Each replica is drawn as a row of offsets. A bar marks the high watermark: consumers can read only the records
+    before it. The last lines of the screen list the keys.
     """
     nodes = send_command(name, "ps")["nodes"]  # fails before the slow imports if the cluster is not running
     if topic and any(node["state"] == "running" for node in nodes):

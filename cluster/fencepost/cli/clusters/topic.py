@@ -17,7 +17,7 @@ from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.topic_names import topic_remedy
 
 TopicArgument = Annotated[str | None, typer.Argument(help="Topic name.")]
-TopicFlag = Annotated[str | None, typer.Option("--topic", help="The same as the argument, as in Kafka's tools.")]
+TopicFlag = Annotated[str | None, typer.Option("--topic", help="Another way to give TOPIC.")]
 
 _NOTES_MAX = 5
 
@@ -87,7 +87,7 @@ def describe(
     name: NameOption = DEFAULT,
     as_json: JsonOption = False,
 ) -> None:
-    """Show leader, epoch, ISR and ELR of each partition, and each replica's log end offset and high watermark."""
+    """Show each partition's leader, which replicas keep up with it (the ISR), and each replica's offsets."""
     topic, rows = _chosen(topic, flag), send_command(name, "topic-describe")
     if topic is not None:
         require_topic(topic, rows)

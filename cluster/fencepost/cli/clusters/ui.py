@@ -26,7 +26,7 @@ def ui(
     *,
     cluster: Annotated[str | None, typer.Option(help="Show this running cluster.")] = None,
     variant: Annotated[str | None, typer.Option(help="A variant of the scenario.")] = None,
-    seed: Annotated[int | None, typer.Option(help="The seed of its run.", min=0)] = None,
+    seed: Annotated[int | None, typer.Option(help="The seed for the scenario.", min=0)] = None,
     port: Annotated[int, typer.Option(help="0 picks a free port.", min=0, max=65535)] = 0,
 ) -> None:
     """Start the web UI: take lessons, replay and compare runs, or watch and break a running cluster."""

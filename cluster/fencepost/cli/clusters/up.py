@@ -68,7 +68,7 @@ def up(
         int | None, typer.Option("-c", "--controllers", help="Number of controllers. Default: up to 3.")
     ] = None,
     voters: Annotated[
-        str, typer.Option(help="Make a new cluster's quorum dynamic, with these first voters, such as c1,c2,c3.")
+        str, typer.Option(help="A new cluster's first voters, such as c1,c2,c3. More can be added later.")
     ] = "",
     combined: Annotated[bool, typer.Option("--combined", help="Brokers are the controllers as well.")] = False,
     scenario: Annotated[
@@ -94,7 +94,9 @@ def up(
     ] = "local",
     image: Annotated[str, typer.Option(help="With --on docker: the image of every node.")] = IMAGE,
     data_dir: Annotated[Path | None, typer.Option("--data-dir", help="Where the nodes keep their data.")] = None,
-    profile: Annotated[str, typer.Option("--profile", help="Timeouts: kafka (real) or fast (a tenth).")] = "kafka",
+    profile: Annotated[
+        str, typer.Option("--profile", help="kafka for Kafka's timeouts, or fast for a tenth.")
+    ] = "kafka",
     topic: Annotated[
         list[str] | None, typer.Option("--topic", help="name:partitions:replication-factor; repeatable.")
     ] = None,
@@ -122,7 +124,7 @@ def up(
         bool, typer.Option("--reset-settings", help="Do not reuse the settings that are stored with the data.")
     ] = False,
     trace: Annotated[
-        bool, typer.Option("--trace", help="Record the nodes' events, for conditions and checks.")
+        bool, typer.Option("--trace", help="Record a trace of the nodes' events, which checks need.")
     ] = False,
     trace_limit: Annotated[
         str, typer.Option(metavar="SIZE", help="Disk space for the trace; older events are deleted.")
@@ -146,7 +148,7 @@ def up(
     ready_file: Annotated[Path | None, typer.Option(help="Create this file when the cluster is ready.")] = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Start a cluster; it is ready when it accepts acks=all. On existing data, it reuses the last settings."""
+    """Start a cluster, which is ready once it accepts writes. If it already has data, it reuses its last settings."""
     data = data_dir.absolute() if data_dir else own_data_directory(name)
     spec, settings, scenario_topics = cluster_of(context, data)
     spec.check()

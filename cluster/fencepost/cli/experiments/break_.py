@@ -94,7 +94,7 @@ def register(app: typer.Typer) -> None:
     group = typer.Typer(
         cls=_Verbs,
         no_args_is_help=True,
-        help="Inject a fault into a running cluster, or perform an operator step. `fencepost heal` undoes faults.",
+        help="Inject a fault into a running cluster, or make an admin change. `fencepost heal` undoes faults.",
     )
     for kind in CATALOGUE:
         group.command(kind.verb, help=_help(kind), cls=_COMMAND_CLASSES.get(kind.takes, _FaultCommand))(_command(kind))

@@ -66,11 +66,11 @@ def check(
     replication_factor: Annotated[int | None, typer.Option(help="Default replication factor of topics.")] = (None),
     min_insync_replicas: Annotated[int | None, typer.Option(help="Default min.insync.replicas of topics.")] = None,
     unclean_elections: Annotated[bool | None, typer.Option(help="Default unclean.leader.election.enable.")] = None,
-    power_losses: Annotated[int, typer.Option(min=0, help="How many replicas lost power, and so unsynced data.")] = 0,
+    power_losses: Annotated[int, typer.Option(min=0, help="How many replicas lost power.")] = 0,
     damaged_disks: Annotated[int, typer.Option(min=0, help="How many replicas had a damaged disk.")] = 0,
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
 ) -> None:
-    """Find the anomalies in a client history, and say which of them its configuration permits."""
+    """Find lost, duplicated, reordered or skipped records in a history, and say whether its configs allow that."""
     from fencepost.analysis.causes.summary import summarize_history
     from fencepost.analysis.cluster.setting import SettingError, setting_from_json
     from fencepost.analysis.logs.timeline import DiskFault

@@ -61,7 +61,7 @@ def explore(
     port: Port = 0,
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object per seed.")] = False,
 ) -> None:
-    """Inject random faults into a scenario's cluster, and check what its configuration guarantees."""
+    """Inject random faults into a scenario's cluster, and check that Kafka's guarantees for its settings hold."""
     from fencepost.scenario import Exploration, ExploredSeeds, ScenarioError, explored, make_plan, with_override
     from fencepost.scenario.explore.process_pool import ProcessPool, handle_sigterm
     from fencepost.scenario.explore.search import ProgramTrials, TrialPool

@@ -22,7 +22,7 @@ def heal(
     name: NameOption = DEFAULT,
     as_json: JsonOption = False,
 ) -> None:
-    """Undo a fault: restore links, and start or resume the nodes that it took down."""
+    """Undo a fault: restore the network, and start or resume the nodes that it took down."""
     healed = send_command(name, "heal", what=fault)
     if as_json:
         show_json(healed)

@@ -30,15 +30,15 @@ def import_cluster(
     command_config: kafka_options.CommandConfigOption = None,
     rack: Racks = None,
     topic: Topics = None,
-    full: Annotated[bool, typer.Option("--full", help="Do not reduce a large cluster.")] = False,
+    full: Annotated[bool, typer.Option("--full", help="Do not scale a large cluster down.")] = False,
     name: Annotated[str, typer.Option(help="The scenario's name.")] = "my-cluster",
     timeout: kafka_options.TimeoutOption = kafka_options.DEFAULT_TIMEOUT_MS,
 ) -> None:
     """Print a scenario that models your own Kafka cluster.
 
     Reads the output of kafka-topics --describe, server.properties, producer and consumer properties, resources of
-    Strimzi or Confluent for Kubernetes, rendered Helm charts, Terraform and Compose files. What is assumed, not
-    understood or left out is listed on standard error. Secrets are never copied.
+    Strimzi or Confluent for Kubernetes, rendered Helm charts, Terraform and Compose files. Standard error lists what
+    the command assumed, did not understand or left out. Secrets are never copied.
     """
     from fencepost.importer.files import read_files
     from fencepost.importer.generator import generate_scenario

@@ -34,7 +34,8 @@ def run(
         str | None,
         typer.Option(
             metavar="sim|local|docker|kafka",
-            help="The backend, or several to compare, such as sim,kafka. Default: sim, or local for programs.",
+            help="sim (simulator), local (processes), docker, kafka, or several to compare, such as sim,kafka. "
+            "Default: sim, or local if the scenario runs programs.",
         ),
     ] = None,
     image: Annotated[str, typer.Option(help="With --on docker: the image of every node.")] = IMAGE,
@@ -55,7 +56,7 @@ def run(
     ] = None,
     as_csv: Annotated[bool, typer.Option("--csv", help="With --seeds: one CSV row per run.")] = False,
     why: Annotated[
-        bool, typer.Option("--why", help="Find what the harm needs and what helps, by repeating the run with changes.")
+        bool, typer.Option("--why", help="Repeat the run with changes, to find why it lost records or stalled.")
     ] = False,
     budget: Annotated[int | None, typer.Option(help="With --why: at most this many runs. Default: 200.", min=1)] = None,
     save_variants: Annotated[
@@ -65,7 +66,7 @@ def run(
     variant: Annotated[str | None, typer.Option(help="Run one variant.")] = None,
     all_variants: Annotated[bool, typer.Option("--all-variants", help="Run and compare all variants.")] = False,
     jobs: Annotated[
-        int | None, typer.Option(help="Simulate at most this many runs at once. Default: by the cores.", min=1)
+        int | None, typer.Option(help="Simulate at most this many runs at once. Default: by core count.", min=1)
     ] = None,
     override: Annotated[
         list[str] | None, typer.Option("--set", metavar="PATH=VALUE", help="Override a value: clients/p1/acks=1.")
@@ -80,7 +81,7 @@ def run(
     no_report: Annotated[bool, typer.Option("--no-report", help="Do not save the run.")] = False,
     ui: Annotated[bool, typer.Option("--ui", help="Open the run in the web UI afterwards.")] = False,
 ) -> None:
-    """Run a scenario: inject faults, heal, read everything back, and exit 0 if every check is as expected."""
+    """Run a scenario, undo its faults, and look for lost records. Exit with 0 if every check is as expected."""
     from fencepost.cli.runs.run_request import RunRequest
     from fencepost.scenario import ScenarioError, make_all_plans, make_plan
 

@@ -15,7 +15,7 @@ def register(app: typer.Typer) -> None:
 
 
 def scenarios(as_json: JsonOption = False) -> None:
-    """List the bundled scenarios, lessons, exercises and incidents."""
+    """List the bundled scenarios, including lessons, exercises and incidents (known Kafka problems)."""
     from fencepost.scenario import check_schema, read_document
     from fencepost.scenario.library import known_scenarios
 

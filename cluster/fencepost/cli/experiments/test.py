@@ -68,9 +68,9 @@ def test(
 ) -> None:
     """Test whether your service loses or duplicates records when Kafka or the service itself fails.
 
-    Settings come from fencepost-test.yaml, whose commands are executed, and from flags, which override it. The service
-    finds the cluster in BOOTSTRAP_SERVERS, or in an argument {bootstrap}. Exit codes: 0 passed, 1 failed, 2 usage,
-    3 inconclusive, 4 could not start.
+    Settings come from fencepost-test.yaml, and flags override them. Commands in that file are executed. The service
+    gets the brokers' addresses in the variable BOOTSTRAP_SERVERS, and wherever its arguments say {bootstrap}. Exit
+    codes: 0 passed, 1 failed, 2 usage, 3 inconclusive, 4 could not start.
     """
     from fencepost.service.suite import options, schedules, settings_file
     from fencepost.service.suite.dependency_schedules import FOLDER, dependency_schedules

@@ -19,9 +19,10 @@ def register(app: typer.Typer) -> None:
 
 
 def validate(files: Annotated[list[Path], typer.Argument(metavar="FILE...", help="Scenarios.")]) -> None:
-    """Check scenarios and all their variants: keys, names, selectors, steps, configs.
+    """Find mistakes in scenarios and all their variants, such as an unknown key, broker or config.
 
-    A lesson's moments and an exercise's solution are run in the simulator. No command in a file is executed.
+    It also runs the simulator, to check an exercise's solution and the points at which a lesson pauses. No command in
+    a file is executed.
     """
     from fencepost.scenario import ScenarioError, make_all_plans
     from fencepost.scenario.language.planning.planner import check_lesson

@@ -27,11 +27,11 @@ def assignment(
         typer.Argument(metavar="FILE", dir_okay=False, help="Your answer, by default NAME.py. Created if missing."),
     ] = None,
     *,
-    hint: Annotated[bool, typer.Option("--hint", help="After a failure, show the hints for its rule.")] = False,
+    hint: Annotated[bool, typer.Option("--hint", help="After a failure, show hints.")] = False,
     seeds: Annotated[int, typer.Option(min=1, help="The number of random schedules.")] = 8,
     timeout: Annotated[int, typer.Option(min=1, max=86_400, help="Seconds allowed for all tests.")] = 120,
 ) -> None:
-    """Write a rule of replication or of Raft in Python, and test it inside a simulated cluster.
+    """Test your own Python version of one of Kafka's rules, such as who becomes leader, in a simulated cluster.
 
     This executes FILE with your permissions, as `python FILE` would. For other people's answers, see `fencepost grade`.
     """

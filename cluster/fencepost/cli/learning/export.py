@@ -46,7 +46,7 @@ def export(
     ] = False,
     jobs: Annotated[int, typer.Option(help="Number of parallel runs.", min=1)] = os.cpu_count() or 1,
 ) -> None:
-    """Write the course as a site that works from any web host, or from a folder."""
+    """Write the lessons and exercises as a site that works from any web host, or from a folder."""
     from fencepost.course.notes import exposure_warnings, prepare_notes
     from fencepost.scenario import ScenarioError, make_all_plans
     from fencepost.ui.course.site import CourseLesson, write_course

@@ -40,7 +40,7 @@ def grade(
         typer.Option("--allow-exec", help="Run the students' code to grade assignments. This is not a sandbox."),
     ] = False,
 ) -> None:
-    """Grade a folder of progress files into CSV, with one row for each file. Every answer is graded again."""
+    """Grade a folder of progress files into CSV, with one row for each file. Grades in the files are ignored."""
     from fencepost.course.gradebook import Gradebook, as_csv
     from fencepost.course.submissions import read_submission
 

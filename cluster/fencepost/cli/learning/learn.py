@@ -62,7 +62,7 @@ def learn(
     no_report: Annotated[bool, typer.Option("--no-report", help="Do not save the runs.")] = False,
     ui: Annotated[bool, typer.Option("--ui", help="Open the course in the web UI.")] = False,
 ) -> None:
-    """Learn Kafka in short lessons: predict, run, and change one thing."""
+    """Learn Kafka in short lessons: predict what a fault does, run it, and then change a setting."""
     if no_report and report is not None:
         raise typer.BadParameter("--report and --no-report are mutually exclusive.")
     lessons = find_lessons()

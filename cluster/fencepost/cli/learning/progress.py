@@ -18,7 +18,7 @@ def progress(
     file: Annotated[Path, typer.Argument(metavar="FILE", help="File to write, such as progress.json.")],
     name: Annotated[str, typer.Option(help="Your name, as your teacher knows it.")],
 ) -> None:
-    """Export your predictions and answers, to hand them in."""
+    """Write your answers to the lessons into a progress file for your teacher."""
     from fencepost.course.submissions import own_submission, read_submission
 
     submission = own_submission(name)

@@ -20,7 +20,7 @@ def attach(
     project: Annotated[str, typer.Argument(help="The Compose project, as listed by `docker compose ls`.")],
     detach: Annotated[bool, typer.Option("-d", "--detach", help="Return when ready for faults.")] = False,
 ) -> None:
-    """Attach to a Compose project to inject faults. Ctrl-C heals them and leaves the project running."""
+    """Let `fencepost break` work on a Docker Compose project. Ctrl-C undoes the faults and leaves it running."""
     if detach:
         prestart.detach()
     import asyncio

@@ -61,9 +61,11 @@ def container(
     network_port: Annotated[
         int, typer.Option(help="First port for clients in the container's network.", min=1, max=PORT_MAX)
     ] = NETWORK_PORT,
-    random_ports: Annotated[bool, typer.Option("--random-ports", help="Wait for `container publish`.")] = False,
+    random_ports: Annotated[
+        bool, typer.Option("--random-ports", help="Wait until `container publish` gives the host's ports.")
+    ] = False,
 ) -> None:
-    """The image's entry point: run a whole cluster, one node, or another command."""
+    """The entry point of Fencepost's Docker image: run a whole cluster, one node, or another command."""
     words = context.args
     if words[:1] == ["publish"]:
         _publish(",".join(words[1:]))

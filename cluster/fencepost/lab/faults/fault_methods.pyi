@@ -319,7 +319,7 @@ class FaultMethods(Generic[_R]):
         optional: bool | None = None,
         client_ids: _Names | None = None,
     ) -> _R:
-        """Block traffic between sides; a member of two sides reaches both. Options: direction."""
+        """Split the network into sides; a member of two sides reaches both. Options: direction."""
     def ring(
         self,
         targets: _Names | None = None,

@@ -12,12 +12,14 @@
 - kafka: Error messages come from Java exceptions, and some errors have none
   fencepost: Messages state the cause and, if there is one, the remedy
   why: They help with diagnosis
+  internal: true
   seen:
     - {field: "*error_message", fencepost: "?*"}
 
 - kafka: Some invalid requests cause UNKNOWN_SERVER_ERROR and a stack trace in the log
   fencepost: The error identifies the problem
   why: An internal error does not help the client
+  internal: true
   seen:
     - {field: "*error_code", kafka: "UNKNOWN_SERVER_ERROR"}
     - {api: "ShareFetch", conversation: "rejected_share_fetches", field: "responses", kafka: "*UNKNOWN_SERVER_ERROR*"}
@@ -43,7 +45,7 @@
 - kafka: Brokers store the metadata log on disk
   fencepost: Brokers keep metadata in memory and fetch it again at startup
   why: The controllers have the log, and it is small
-  risk: If the controllers lose metadata, as after a `wipe` of all of them, brokers keep their records and ignore the controllers. Kafka's brokers may exit instead
+  risk: If the controllers lose metadata, as when all their disks are erased, brokers keep their records and ignore the controllers. Kafka's brokers may exit instead
   warning: metadata-in-memory
 
 - kafka: A snapshot of the cluster's metadata is sent in chunks, so it can have any size (KIP-630)
@@ -51,7 +53,7 @@
   why: Test clusters have little metadata
 
 - kafka: Brokers use the Kafka protocol with each other
-  fencepost: Nodes use gRPC. So a Kafka broker cannot join the cluster, and a client that poses as a follower is treated as a consumer
+  fencepost: Brokers use gRPC. So a Kafka broker cannot join the cluster, and a client that poses as a follower is treated as a consumer
   why: Faults can target each inter-node call by name
 
 - kafka: A cluster with a fixed set of controllers can be upgraded, so that controllers can be added (KIP-853)
@@ -151,7 +153,7 @@
     - {api: "ApiVersions", field: "api_keys[87]", fencepost: "absent"}
 
 - kafka: Describing a share group shows its lag (KIP-1226)
-  fencepost: The lag is unknown. The group's start offset is current, whereas Kafka's is one acknowledgement old
+  fencepost: The lag is unknown. The first unfinished offset is shown up to date, whereas Kafka's lags by one acknowledgement
   why: Only admin tools see the difference
 
 - kafka: Where a share group starts, and its isolation level, must be set for each group
@@ -238,13 +240,13 @@
     - {api: "*Configs", conversation: "topic_config_internal_segment_bytes"}
 
 - kafka: A power loss can undo the renaming or deletion of a file
-  fencepost: In the simulator, it undoes only recent writes, including those that replace a small file
+  fencepost: In the simulator, it undoes only recent writes, or the replacement of a small file
   why: This matches a journaling file system
 
 - kafka: A broker sends corrupt records to clients unchecked, and may not start if another of its files is corrupt
   fencepost: A read of corrupt records fails with CORRUPT_MESSAGE. Index and checkpoint files are rebuilt
   why: The file formats differ in their details
-  risk: After `damage`, `bit-rot` or `disk-misread`, Kafka may fail in another way
+  risk: After the fault `damage`, `bit-rot` or `disk-misread`, Kafka may fail in another way
   warning: corrupt-files
 
 - kafka: A broker needs several seconds to start, and more to recover large logs
@@ -254,7 +256,7 @@
   warning: startup-time
 
 - kafka: A broker of an older release runs that release's code
-  fencepost: A broker with an older `version` offers that release's APIs and features, but has the behavior of 4.2
+  fencepost: A broker that is set to an older `version` offers that release's APIs and features, but has the behavior of 4.2
   why: Fencepost implements one release
 
 - kafka: Kafka 4.3 can close a disk to new replicas (`cordoned.log.dirs`), and reassigns the partitions of a KIP-848 or share group at most once a second. 4.4 adds dead-letter topics for share groups, and UnregisterController
@@ -264,6 +266,7 @@
 - kafka: DescribeConfigs lists only Kafka's configs
   fencepost: It also lists the `fencepost.*` configs that are set
   why: They change how a broker behaves
+  internal: true
   seen:
     - {api: "DescribeConfigs", field: "*[fencepost.*", kafka: "absent"}
 

@@ -52,7 +52,7 @@ public abstract class FaultMethods {
     }
 
     public static final class StartOptions extends Options<StartOptions> {
-        /** Kafka release as which a broker starts, such as 4.4: its APIs, not its bugs. */
+        /** Start a broker with the APIs, but not the bugs, of this Kafka release, such as 4.4. */
         public StartOptions version(String value) { return put(own, "version", value); }
     }
 
@@ -67,7 +67,7 @@ public abstract class FaultMethods {
     public static final class RestartOptions extends Options<RestartOptions> {
         /** Kill a node that has not shut down after this time, as Kubernetes does. */
         public RestartOptions grace(Duration value) { return put(own, "grace", Api.text(value)); }
-        /** Kafka release as which a broker starts, such as 4.4: its APIs, not its bugs. */
+        /** Start a broker with the APIs, but not the bugs, of this Kafka release, such as 4.4. */
         public RestartOptions version(String value) { return put(own, "version", value); }
     }
 
@@ -127,9 +127,9 @@ public abstract class FaultMethods {
         public RollingRestartOptions down(Duration value) { return put(own, "down", Api.text(value)); }
         /** Kill a node that has not shut down after this time, as Kubernetes does. */
         public RollingRestartOptions grace(Duration value) { return put(own, "grace", Api.text(value)); }
-        /** Kafka release as which a broker starts, such as 4.4: its APIs, not its bugs. */
+        /** Start a broker with the APIs, but not the bugs, of this Kafka release, such as 4.4. */
         public RollingRestartOptions version(String value) { return put(own, "version", value); }
-        /** Wait up to this long for each broker to be back in sync, or else stop the roll. */
+        /** Wait up to this long for each broker to be back in sync, or else stop restarting. */
         public RollingRestartOptions rejoin(Duration value) { return put(own, "rejoin", Api.text(value)); }
         /** Heal it after this long. */
         public RollingRestartOptions lasting(Duration value) { return put(request, "for", Api.text(value)); }
@@ -333,22 +333,22 @@ public abstract class FaultMethods {
         public ClockOptions drift(String value) { return put(own, "drift", value); }
         /** Jump of the wall clock that is applied and reverted repeatedly. */
         public ClockOptions strobe(Duration value) { return put(own, "strobe", Api.text(value)); }
-        /** Time between two jumps of a strobe. */
+        /** With strobe: time between two jumps. */
         public ClockOptions period(Duration value) { return put(own, "period", Api.text(value)); }
         /** Heal it after this long. */
         public ClockOptions lasting(Duration value) { return put(request, "for", Api.text(value)); }
     }
 
-    /** Block traffic between sides; a member of two sides reaches both. */
+    /** Split the network into sides; a member of two sides reaches both. */
     public Fault partition(List<String> sides) { return partition(sides, options -> options); }
 
-    /** Block traffic between sides; a member of two sides reaches both. */
+    /** Split the network into sides; a member of two sides reaches both. */
     public Fault partition(List<String> sides, UnaryOperator<PartitionOptions> options) {
         return inject("partition", sides, options.apply(new PartitionOptions()));
     }
 
     public static final class PartitionOptions extends Options<PartitionOptions> {
-        /** Forward, backward or both; a partition defaults to both. */
+        /** Forward, backward or both; a network partition defaults to both. */
         public PartitionOptions direction(String value) { return put(own, "direction", value); }
         /** Heal it after this long. */
         public PartitionOptions lasting(Duration value) { return put(request, "for", Api.text(value)); }
@@ -386,7 +386,7 @@ public abstract class FaultMethods {
     }
 
     public static final class SlowOptions extends Options<SlowOptions> {
-        /** Only these Kafka APIs (Produce) or RPCs between nodes (Fetch, Deliver). */
+        /** Only these kinds of request, from clients (Produce) or nodes (Fetch, Deliver). */
         public SlowOptions apis(String... value) { return put(own, "apis", List.of(value)); }
         /** Delay added to each message or disk operation. */
         public SlowOptions latency(Duration value) { return put(own, "latency", Api.text(value)); }
@@ -394,7 +394,7 @@ public abstract class FaultMethods {
         public SlowOptions jitter(Duration value) { return put(own, "jitter", Api.text(value)); }
         /** Distribution of the jitter: uniform or exponential. */
         public SlowOptions distribution(String value) { return put(own, "distribution", value); }
-        /** Forward, backward or both; a partition defaults to both. */
+        /** Forward, backward or both; a network partition defaults to both. */
         public SlowOptions direction(String value) { return put(own, "direction", value); }
         /** Number of client requests to affect, over all brokers; for bit-rot, bits to flip. */
         public SlowOptions count(int value) { return put(own, "count", value); }
@@ -411,11 +411,11 @@ public abstract class FaultMethods {
     }
 
     public static final class DropOptions extends Options<DropOptions> {
-        /** Only these Kafka APIs (Produce) or RPCs between nodes (Fetch, Deliver). */
+        /** Only these kinds of request, from clients (Produce) or nodes (Fetch, Deliver). */
         public DropOptions apis(String... value) { return put(own, "apis", List.of(value)); }
         /** Fraction of messages, requests or disk operations to affect, such as 20%. */
         public DropOptions rate(double value) { return put(own, "rate", value); }
-        /** Forward, backward or both; a partition defaults to both. */
+        /** Forward, backward or both; a network partition defaults to both. */
         public DropOptions direction(String value) { return put(own, "direction", value); }
         /** Heal it after this long. */
         public DropOptions lasting(Duration value) { return put(request, "for", Api.text(value)); }
@@ -430,9 +430,9 @@ public abstract class FaultMethods {
     }
 
     public static final class HoldOptions extends Options<HoldOptions> {
-        /** Only these Kafka APIs (Produce) or RPCs between nodes (Fetch, Deliver). */
+        /** Only these kinds of request, from clients (Produce) or nodes (Fetch, Deliver). */
         public HoldOptions apis(String... value) { return put(own, "apis", List.of(value)); }
-        /** Forward, backward or both; a partition defaults to both. */
+        /** Forward, backward or both; a network partition defaults to both. */
         public HoldOptions direction(String value) { return put(own, "direction", value); }
         /** Number of client requests to affect, over all brokers; for bit-rot, bits to flip. */
         public HoldOptions count(int value) { return put(own, "count", value); }
@@ -459,11 +459,11 @@ public abstract class FaultMethods {
     }
 
     public static final class ThrottleOptions extends Options<ThrottleOptions> {
-        /** Only these Kafka APIs (Produce) or RPCs between nodes (Fetch, Deliver). */
+        /** Only these kinds of request, from clients (Produce) or nodes (Fetch, Deliver). */
         public ThrottleOptions apis(String... value) { return put(own, "apis", List.of(value)); }
         /** Bytes per second, such as 64KB/s. */
         public ThrottleOptions bandwidth(String value) { return put(own, "bandwidth", value); }
-        /** Forward, backward or both; a partition defaults to both. */
+        /** Forward, backward or both; a network partition defaults to both. */
         public ThrottleOptions direction(String value) { return put(own, "direction", value); }
         /** Heal it after this long. */
         public ThrottleOptions lasting(Duration value) { return put(request, "for", Api.text(value)); }
@@ -475,11 +475,11 @@ public abstract class FaultMethods {
     }
 
     public static final class DuplicateOptions extends Options<DuplicateOptions> {
-        /** Only these Kafka APIs (Produce) or RPCs between nodes (Fetch, Deliver). */
+        /** Only these kinds of request, from clients (Produce) or nodes (Fetch, Deliver). */
         public DuplicateOptions apis(String... value) { return put(own, "apis", List.of(value)); }
         /** Fraction of messages, requests or disk operations to affect, such as 20%. */
         public DuplicateOptions rate(double value) { return put(own, "rate", value); }
-        /** Forward, backward or both; a partition defaults to both. */
+        /** Forward, backward or both; a network partition defaults to both. */
         public DuplicateOptions direction(String value) { return put(own, "direction", value); }
         /** Heal it after this long. */
         public DuplicateOptions lasting(Duration value) { return put(request, "for", Api.text(value)); }
@@ -491,11 +491,11 @@ public abstract class FaultMethods {
     }
 
     public static final class ReorderOptions extends Options<ReorderOptions> {
-        /** Only these Kafka APIs (Produce) or RPCs between nodes (Fetch, Deliver). */
+        /** Only these kinds of request, from clients (Produce) or nodes (Fetch, Deliver). */
         public ReorderOptions apis(String... value) { return put(own, "apis", List.of(value)); }
         /** Fraction of messages, requests or disk operations to affect, such as 20%. */
         public ReorderOptions rate(double value) { return put(own, "rate", value); }
-        /** Forward, backward or both; a partition defaults to both. */
+        /** Forward, backward or both; a network partition defaults to both. */
         public ReorderOptions direction(String value) { return put(own, "direction", value); }
         /** Heal it after this long. */
         public ReorderOptions lasting(Duration value) { return put(request, "for", Api.text(value)); }
@@ -507,7 +507,7 @@ public abstract class FaultMethods {
     }
 
     public static final class FailOptions extends Options<FailOptions> {
-        /** Only these Kafka APIs (Produce) or RPCs between nodes (Fetch, Deliver). */
+        /** Only these kinds of request, from clients (Produce) or nodes (Fetch, Deliver). */
         public FailOptions apis(String... value) { return put(own, "apis", List.of(value)); }
         /** Name of a Kafka error, such as NOT_LEADER_OR_FOLLOWER. */
         public FailOptions error(String value) { return put(own, "error", value); }
@@ -534,7 +534,7 @@ public abstract class FaultMethods {
     }
 
     public static final class LoseReplyOptions extends Options<LoseReplyOptions> {
-        /** Only these Kafka APIs (Produce) or RPCs between nodes (Fetch, Deliver). */
+        /** Only these kinds of request, from clients (Produce) or nodes (Fetch, Deliver). */
         public LoseReplyOptions apis(String... value) { return put(own, "apis", List.of(value)); }
         /** Only requests from these clients. */
         public LoseReplyOptions clients(String... value) { return put(own, "clients", List.of(value)); }
