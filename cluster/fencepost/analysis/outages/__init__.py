@@ -9,6 +9,9 @@ At the end of a run, `delays` and `explanation` turn them into the values of the
 3. An outage lists facts of its own time: the `active_steps`, and its subject's `related_events`.
 4. Its `ended` gives the order of events. Only an experiment can show what ended it.
 
+A workload is a built-in client, and a history is the recorded calls of a user's client. A reader is a group, or a
+consumer without one. A step is a scenario's action, such as a fault. The final healing undoes the faults of a run.
+
 For example, step crash kills b2, the leader of orders-0, from 2 s to 20 s. b3 is elected at 11 s. Partition orders-0
 has an outage of 9 s, which lists the step and the state "the leader of orders-0, b2, is down". Producer shop has one
 too, which lists the step and its own failed connections. Both ended by `itself`, because no step ended before 11 s.

@@ -54,7 +54,7 @@ class Step(NamedTuple):
         return self.ended_us == self.fired_us
 
     def is_active_during(self, period: Period) -> bool:
-        """Whether it had an effect at any time in a period.
+        """Whether this step of a scenario had an effect at any time in a period. A rejected step had none.
 
         An instantaneous step, such as a restart, counts as active for a second, or for good if its change stays.
         """
@@ -66,15 +66,19 @@ class Step(NamedTuple):
 
 
 def steps_of(trace: Sequence[Traced]) -> list[Step]:
-    """Return the steps that act on the cluster or on a client, in the order in which they fired."""
-    record = Steps.of(trace)
+    """Return the steps that act on the cluster or on a client, in the order in which they fired.
+
+    A step is an action of the scenario, such as a fault. One without a duration ends when it fires. `link_ends` has the
+    nodes at either end of a faulty link, and is empty for a network partition.
+    """
+    recorded_steps = Steps.of(trace)
     arguments = {traced.event.step: traced.event.arguments for traced in select(trace, OperationRequested)}
     steps = []
-    for execution in record.executions.values():
+    for execution in recorded_steps.executions.values():
         event, name = execution.event, base_step(execution.event.step)
         if event.action in (*BY_VERB, "reconfigure"):
             text = shown(f"{step_text(event)} {arguments.get(event.step, event.options)}".strip(" →"), _TEXT_LENGTH_MAX)
-            is_rejected = name in record.refused
+            is_rejected = name in recorded_steps.refused
             text = f"rejected: {text}" if is_rejected else text
             ended_us = execution.ended_us if _has_duration(execution) else execution.fired_us
             link_ends = () if event.action == "partition" else sides_of(event)
@@ -90,10 +94,11 @@ def _has_duration(execution: StepExecution) -> bool:
 
 
 def last_to_end(steps: Sequence[Step], period: Period, absent_brokers: Collection[str]) -> Step | None:
-    """Return the last step that ended during an outage, or just after it, but not in its first moments.
+    """Return the scenario's last step whose end may have ended an outage, or None.
 
-    A step on `absent_brokers`, without which service resumed, does not count, nor does one on their links. Neither does
-    a rolling restart, whose nodes return without help.
+    The step must have ended during the outage or just after it, but not in its first moments. A step on
+    `absent_brokers`, without which service resumed, does not count, nor does one on their links. Neither does a rolling
+    restart, whose nodes return without help.
     """
     first_us, last_us = period.began_us + min(OUTAGE_US, period.length_us) // 2, period.ended_us + HANDOVER_US
 

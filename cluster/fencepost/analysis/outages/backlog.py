@@ -68,7 +68,11 @@ class ReadyRecords:
         return self.ends[index - 1] if index else 0
 
     def waiting(self, position: int, time_us: int) -> int:
-        """Return how many records from a position on were ready at a time."""
+        """Return a consumer's lag: how many records from the offset `position` on could be fetched at a time.
+
+        `ends` and `times_us` have each batch's end offset and since when it could be fetched. `_records_before` is a
+        running total of the batches' sizes.
+        """
         first_unread, ready_batches = bisect_right(self.ends, position), bisect_right(self.times_us, time_us)
         if ready_batches <= first_unread:
             return 0
@@ -85,7 +89,9 @@ class PartitionBacklog:
     """
 
     def __init__(self) -> None:
+        """Begin without records. A record is ready once consumers can fetch it."""
         self.all = self.committed = ReadyRecords()
+        """The ready records for read_uncommitted and for read_committed. They are one object until a transaction."""
         self.above_high_watermark: deque[tuple[int, ProduceAppended | TransactionEnded]] = deque()
         """The batches and transaction markers that are not committed yet, each with its end offset."""
         self.open_transactions: dict[int, list[ProduceAppended]] = {}
@@ -95,8 +101,9 @@ class PartitionBacklog:
         self.blocked = Track()
         """The periods in which ready records waited behind an open transaction."""
         self.sent = SendTimes()
+        """When the record at each offset was sent."""
         self.furthest_read_end = 0
-        """No reader has finished a record at this offset or beyond."""
+        """No group or consumer has finished a record at this offset or beyond."""
         self.elected_us = 0
         """When the latest leader took over."""
 
@@ -195,9 +202,13 @@ class Backlog:
     """Follows the leaders' logs. If the brokers are not traced, acknowledgements stand in for them."""
 
     def __init__(self, state: ClusterView, ledger: Ledger, *, is_traced: bool) -> None:
+        """Prepare to follow when each record was sent, and since when consumers could fetch it.
+
+        `is_traced` is false for brokers that write no trace, as on Apache Kafka. There are then no appends to follow.
+        """
         self._state, self._writes, self._histories = state, ledger.writes, ledger.histories
         self._first_copy_offsets: dict[Send, int] = {}
-        """The offsets of the sends that were recognized when they were appended, until they are acknowledged."""
+        """For each recorded send that was matched with an appended batch: its offset, until the client reports one."""
         self.is_traced = is_traced
         self.origin_us = 0
         """When measuring began."""
@@ -225,16 +236,17 @@ class Backlog:
                 self.partitions[key].sent = SendTimes(end, self._state.now_us - 1)
 
     def locate(self, send: Send) -> bool:
-        """Date the record at a send's offset from the call of `send`, now that this offset is known.
+        """Set the send time of the record at a send's offset to the time of that call, now that the offset is known.
 
-        Until now it had the time of its append. Returns whether a reader may have finished it already, so that the wait
-        measured for that reader is too short.
+        Until now the record counted as sent at its append. Returns whether a group or consumer may have finished it
+        already, so that the wait that was measured for it is too short.
         """
         partition = self.partitions[send.partition]
         may_be_finished = send.offset < partition.furthest_read_end
         if not self.is_traced:
             partition.sent.put(send.offset, 1, send.called_us)
             return may_be_finished
+        # A send that began a batch may have been recognized, and dated, as soon as that batch was appended.
         first_copy = self._first_copy_offsets.pop(send, None)
         was_dated_at_append = first_copy is not None and partition.sent.at(first_copy) == send.called_us
         if was_dated_at_append:
@@ -275,7 +287,10 @@ class Backlog:
         self._append(traced, event.offset + 1, event)
 
     def _append(self, traced: Traced, end: int, event: ProduceAppended | TransactionEnded) -> None:
-        """Queue a batch or a marker of the current leader until the high watermark passes it."""
+        """Queue a batch or a marker of the current leader until the high watermark passes it.
+
+        The records of a batch count as sent at this append, until a client reports the call that sent them.
+        """
         key = partition_key(event.topic, event.partition)
         if self._is_leader(traced.node, key):
             partition = self.partitions[key]
@@ -289,13 +304,14 @@ class Backlog:
                 partition.commit(end, traced.time_us)
 
     def _backdate_first_record(self, partition: PartitionBacklog, batch: ProduceAppended) -> None:
-        """Give a batch's first record, which is its oldest, the time of the call that a history has for it.
+        """Set the send time of an appended batch's first record to that of the client's recorded call, if it is known.
 
-        This cannot wait for the send's outcome, because one whose response is lost may never get an offset.
+        That record is the batch's oldest, and would otherwise count as sent at its append. This cannot wait for the
+        send's outcome, because one whose response is lost may never get an offset.
         """
         if (send := self._histories.first_send_of(batch)) is not None:
             first_copy = self._first_copy_offsets.get(send)
-            # A retry keeps the time of its append as long as the first copy is in the log.
+            # If an earlier attempt's copy is still in the log, that has the time of the call, and this is a duplicate.
             if first_copy is None or partition.sent.at(first_copy) != send.called_us:
                 partition.sent.backdate(batch.base_offset, send.called_us)
                 self._first_copy_offsets[send] = batch.base_offset

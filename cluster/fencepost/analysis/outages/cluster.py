@@ -52,8 +52,8 @@ class Track:
     def update(self, time_us: int, reason: Reason | None, recovery: str = "", isr: tuple[str, ...] = ()) -> None:
         """Record why the subject has the problem now, or with no `reason`, that it does not have it.
 
-        That ends the current period, which is dropped if it was as short as a planned leader change. `recovery` and
-        `isr` describe the state in which service resumed.
+        Having no `reason` ends the current period, which is dropped if it was as short as a planned leader change.
+        `recovery` and `isr` describe the state in which service resumed.
         """
         if reason is not None:
             _, latest_reason = self._reasons[-1] if self._reasons else (0, None)
@@ -77,10 +77,14 @@ class ClusterOutages:
     """Call `refresh` when measuring begins, and subscribe `handlers` from then on."""
 
     def __init__(self, state: ClusterView) -> None:
+        """Begin without any outage. A `Track` holds the periods in which one subject had one problem."""
         self._state = state
         self.unreadable: defaultdict[TopicPartition, Track] = defaultdict(Track)
+        """While a partition has no reachable leader. Every known partition has an entry."""
         self._unwritable: defaultdict[TopicPartition, Track] = defaultdict(Track)
+        """While the cluster's state shows that a write with acks=all cannot succeed."""
         self.controllers = Track()
+        """While the quorum has no working controller."""
         self.brokers: defaultdict[str, Track] = defaultdict(Track)
         """While a broker serves no clients, for any reason."""
         self.failing_brokers: defaultdict[str, Track] = defaultdict(Track)
@@ -88,6 +92,7 @@ class ClusterOutages:
         self.leaders: defaultdict[TopicPartition, list[tuple[int, str, int, int]]] = defaultdict(list)
         """Each change of a partition's leader or of the size of its ISR: time, leader, ISR size and replica count."""
         self._current_commit_waits: dict[TopicPartition, _CommitWait] = {}
+        """For each leader with uncommitted records: since when its high watermark has not advanced."""
         self._past_commit_waits: defaultdict[TopicPartition, list[Period]] = defaultdict(list)
         self._absent_nodes: dict[str, str] = {}
         """The nodes that no other can reach, and whether each is down, paused or isolated."""
@@ -107,7 +112,11 @@ class ClusterOutages:
         }
 
     def unwritable(self, key: TopicPartition, now_us: int) -> list[Period]:
-        """Return when a partition could not be written with acks=all."""
+        """Return when a partition could not be written with acks=all.
+
+        These are the periods that the cluster's state explains, such as a missing leader or a small ISR, and those in
+        which the leader's high watermark was stuck for another reason, such as a blocked link.
+        """
         known = self._unwritable[key].periods(now_us)
         waits = [*self._past_commit_waits.get(key, ()), *self._commit_wait_as_outage(key, now_us, is_open=True)]
         # A wait for the high watermark adds nothing if a known state covers nearly all of it.
@@ -148,10 +157,10 @@ class ClusterOutages:
     def _on_partition(
         self, traced: Traced, event: events.PartitionMetadataApplied | events.PartitionRoleChanged
     ) -> None:
-        """Evaluate a partition after a change of its role, or after the first node has applied new metadata.
+        """Update whether a partition is readable and writable, after a replica's role or the metadata has changed.
 
-        The cluster's state keeps that first node's event, so the same metadata from other nodes changes nothing. If the
-        topic was ever deleted, all of its partitions are evaluated.
+        Every node applies the same metadata, so only the first node's event counts, which is the one that the cluster's
+        state keeps. If the topic was ever deleted, all of its known partitions are updated.
         """
         key = partition_key(event.topic, event.partition)
         if event.topic in self._state.deleted_at:  # the new topic may have fewer partitions
@@ -160,7 +169,10 @@ class ClusterOutages:
             self._update_partitions([key])
 
     def _on_appended(self, traced: Traced, event: events.BatchAppended) -> None:
-        """Begin a wait for the high watermark, unless one is running or a former leader appended the batch."""
+        """Begin to time how long a leader waits for its high watermark, which is an outage if it takes too long.
+
+        Nothing changes if it is waiting already, or if a former leader appended the batch.
+        """
         key = partition_key(event.topic, event.partition)
         if key not in self._current_commit_waits and key in self._state.partitions:
             metadata = self._state.partitions[key].metadata
@@ -223,7 +235,10 @@ class ClusterOutages:
             self._unwritable[key].update(now_us, self._why_unwritable(key, leader, isr), recovery, isr)
 
     def _why_leaderless(self, key: TopicPartition) -> Reason | None:
-        """Return why a partition has no reachable leader, or None if it has not been created yet."""
+        """Return why a partition has no reachable leader, or None if it has not been created yet.
+
+        A reason also has the nodes that are missing, and whether a controller could end the state.
+        """
         state = self._state
         metadata = state.metadata(key)
         if metadata is None:

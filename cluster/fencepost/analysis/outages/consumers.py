@@ -35,10 +35,15 @@ class ConsumerOutages:
     """Call `begin` when measuring begins, and subscribe `handlers` from then on."""
 
     def __init__(self, state: ClusterView, backlog: Backlog, clients: Clients) -> None:
+        """Begin without any reader. A reader measures the waits of a group, or of a consumer without a group.
+
+        A workload is one of Fencepost's built-in clients, whose settings are known. All other consumers are users'.
+        """
         self._state, self._backlog, self._clients = state, backlog, clients
         self.is_run_ending = False
-        """Whether the final healing has begun."""
+        """Whether the faults are over, and the run is healing the cluster before it ends."""
         self._all_readers: list[_Readers] = []
+        """For each group or consumer: one reader for each stage of delivery (processed, polled, fetched)."""
         self._groups: dict[str, _Readers] = {}
         self._standalone: dict[Client, _Readers] = {}
         """The consumers without a group, by their latest instance."""
@@ -46,15 +51,15 @@ class ConsumerOutages:
         """The reader of each built-in consumer, by the consumer's name."""
         self._workload_settings: dict[str, waits.WorkloadStarted] = {}
         self._running_workloads: set[str] = set()
-        self._groups_of: dict[tuple[str, TopicPartition], dict[str, None]] = {}
+        self._groups_by_assignment: dict[tuple[str, TopicPartition], dict[str, None]] = {}
         """By client ID and partition: the groups in which it was assigned."""
         self._subscribers: dict[str, dict[str, None]] = {}
         """By topic: the users' groups that were assigned a partition of it."""
         self._unknown_starts: set[tuple[str, TopicPartition]] = set()
         """By group: the partitions of users' consumers whose first offset is not known yet."""
         self.handlers: Handlers = {
-            waits.WorkloadStarted.kind: self._on_started,
-            waits.WorkloadEnded.kind: self._on_ended,
+            waits.WorkloadStarted.kind: self._on_workload_started,
+            waits.WorkloadEnded.kind: self._on_workload_ended,
             events.ConsumerPlaced.kind: self._on_placed,
             shares.SharePartitionLoaded.kind: self._on_share_start,
             shares.ShareStartOffsetStored.kind: self._on_share_start,
@@ -69,13 +74,13 @@ class ConsumerOutages:
             events.PartitionRoleChanged.kind: self._on_role,
         }
         if not backlog.is_traced:
-            self.handlers = {**self.handlers, groups.OffsetCommitted.kind: self._on_polled_offset}
+            self.handlers = {**self.handlers, groups.OffsetCommitted.kind: self._on_untraced_commit}
 
     def readers(self) -> Iterator[Reader]:
         """Yield one reader for each group or consumer: that of the latest stage of delivery that saw any progress.
 
-        The stages are tried in the order processed, polled, fetched. A built-in workload always reports its processing,
-        so that stage counts even without progress.
+        A reader measures the waits at one stage, and the stages are tried in the order processed, polled, fetched. A
+        built-in consumer always reports its processing, so that stage counts even without progress.
         """
         for stages in self._all_readers:
             usable = (
@@ -94,9 +99,11 @@ class ConsumerOutages:
     def begin(self) -> None:
         """Follow the deliveries from now on, and add the groups that have connected members."""
         self._clients.on.opened.append(self._on_opened)
+        # A send is located once the offset of its record is known.
         self._clients.on.located.append(self._on_located)
         self._clients.on.delivered.append(self._on_delivered)
         self._clients.on.interrupted.append(self._on_interrupted)
+        # These members got their partitions before measuring began, so no assignment event will announce them.
         for group in self._state.groups.values():
             for member, partitions in group.owned.items():
                 client = self._state.observed.get(group.clients.get(member, ""))
@@ -110,16 +117,20 @@ class ConsumerOutages:
         )
         return self._all_readers[-1]
 
-    def _of_group(self, name: str) -> _Readers:
+    def _readers_of_group(self, name: str) -> _Readers:
         """Return a group's reader for each stage of delivery, and create them on first use."""
         if name not in self._groups:
             self._groups[name] = self._new_readers(name, self._state.now_us, is_group=True)
         return self._groups[name]
 
-    def _of_consumer(self, client: Client) -> _Readers:
-        """Return the readers of a consumer's group, or else its own. It inherits those of an ended instance."""
+    def _readers_of_consumer(self, client: Client) -> _Readers:
+        """Return the reader for each stage of delivery that measures a consumer: its group's, or else its own.
+
+        A consumer without a group takes over the readers of an ended instance with the same name and machine, because
+        the application's records have kept waiting in between.
+        """
         if client.group:
-            return self._of_group(client.group)
+            return self._readers_of_group(client.group)
         if client not in self._standalone:
             predecessor = next((peer for peer in self._other_instances(client) if not peer.is_running), None)
             if predecessor is None:
@@ -151,7 +162,7 @@ class ConsumerOutages:
     def _on_delivered(self, delivery: Delivery) -> None:
         """Pass a delivery to the reader of its stage: processed, polled or fetched.
 
-        A built-in workload reports each record that it finishes, so a fetch is no progress for it.
+        A workload (a built-in consumer) reports each record that it finishes, so a fetch is no progress for it.
         """
         consumer = delivery.consumer
         if consumer.source == "workload":
@@ -173,7 +184,11 @@ class ConsumerOutages:
             self._on_fetched(delivery)
 
     def _on_role(self, traced: Traced, event: events.PartitionRoleChanged) -> None:
-        """Apply an election: drop the records that the new leader lacks, and follow a partition that is new."""
+        """Apply an election: drop the records that the new leader lacks, and follow a partition that is new.
+
+        An event of an older epoch than the highest in which a replica has led (`acting_epoch`) is stale, and is
+        ignored.
+        """
         key, log_end, now_us = partition_key(event.topic, event.partition), event.log_end_offset, traced.time_us
         partition = self._state.partitions.get(key)
         if event.role != "leader" or partition is None or event.leader_epoch < partition.acting_epoch:
@@ -189,8 +204,9 @@ class ConsumerOutages:
     def _follow_new_partition(self, key: TopicPartition, now_us: int, *, is_empty: bool) -> None:
         """Let a partition's records wait for the readers of its topic, which may not have noticed that it was added.
 
-        This runs at every election, and leaves existing positions alone. A user's group is added only while the
-        partition `is_empty`, because only then is it certain to start at offset 0.
+        This runs at every election, and leaves existing positions alone. A built-in consumer follows the partition if
+        its settings cover it. A user's group does so only while the partition `is_empty`, because only then is it
+        certain to start at offset 0.
         """
         for name, settings in self._workload_settings.items():
             reads_partition = settings.reads == key.topic and (settings.group or key.partition == settings.partition)
@@ -199,7 +215,7 @@ class ConsumerOutages:
         if not is_empty:
             return
         for group in self._subscribers.get(key.topic, ()):
-            for reader in self._of_group(group).values():
+            for reader in self._readers_of_group(group).values():
                 if key not in reader.positions:
                     self._unknown_starts.add((group, key))
                     reader.expect(key, 0, now_us)
@@ -222,13 +238,13 @@ class ConsumerOutages:
 
     # --- built-in workloads -------------------------------------------------------------------------
 
-    def _on_started(self, traced: Traced, event: waits.WorkloadStarted) -> None:
+    def _on_workload_started(self, traced: Traced, event: waits.WorkloadStarted) -> None:
         """Add a built-in consumer to its reader, with its settings and the partitions that it is going to read."""
         name, now_us = traced.node, traced.time_us
         if not event.reads:
             return
         setting = self._state.setting.client(name)
-        reader = self._workloads[name] = self._of_consumer(self._clients.workloads.clients[name])["processed"]
+        reader = self._workloads[name] = self._readers_of_consumer(self._clients.workloads.clients[name])["processed"]
         self._workload_settings[name] = event
         self._running_workloads.add(name)
         reader.members.setdefault(name, now_us)
@@ -242,7 +258,7 @@ class ConsumerOutages:
                 self._expect_start(reader, key, is_earliest=setting.offset_reset == "earliest")
 
     def _expect_start(self, reader: Reader, key: TopicPartition, *, is_earliest: bool) -> None:
-        """Follow a partition from where a workload will start: its committed offset, or else one end of the log."""
+        """Follow a partition from where a built-in consumer will start: its committed offset, or one end of the log."""
         now_us, committed = self._state.now_us, self._committed_offsets(reader.name) if reader.kind == "group" else {}
         if key in reader.positions:
             return
@@ -255,11 +271,11 @@ class ConsumerOutages:
     def _committed_offsets(self, group: str) -> dict[TopicPartition, int]:
         return self._state.groups[group].committed if group in self._state.groups else {}
 
-    def _on_ended(self, traced: Traced, event: waits.WorkloadEnded) -> None:
-        """Record a workload's exit, and whether it had a problem.
+    def _on_workload_ended(self, traced: Traced, event: waits.WorkloadEnded) -> None:
+        """Record the exit of a built-in consumer at the end of the run, and whether it was working or had a problem.
 
-        Records continue to wait for one that exits in the fault phase. At the end of the run, a reader ends with its
-        last running member.
+        The measurement of a group or consumer (its reader) ends with its last running member. An exit in the fault
+        phase ends nothing, because records continue to wait for that member.
         """
         if traced.node in self._running_workloads:
             self._running_workloads.remove(traced.node)
@@ -283,10 +299,11 @@ class ConsumerOutages:
             key = partition_key(event.topic, event.partition)
             self._workloads[event.group].finish(key, (event.offset - 1,), event.group, traced.time_us)
 
-    def _on_polled_offset(self, traced: Traced, event: groups.OffsetCommitted) -> None:
-        """Count a copying workload's committed offsets as its progress, if the brokers are not traced.
+    def _on_untraced_commit(self, traced: Traced, event: groups.OffsetCommitted) -> None:
+        """Count the offsets that a built-in client commits as its progress, if it copies records to another topic.
 
-        On Apache Kafka, nothing else shows that progress. The workload's group has its name.
+        This is used only on Apache Kafka, whose brokers write no trace, so that nothing else shows that progress. The
+        client's group has the same name as the client.
         """
         if event.group in self._workload_settings and self._workload_settings[event.group].writes:
             key = partition_key(event.topic, event.partition)
@@ -303,13 +320,13 @@ class ConsumerOutages:
     def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
         """Follow auto.offset.reset: an offset that a consumer looks up with ListOffsets is where it continues.
 
-        For a user's group, that only sets its first position. A workload looks up offsets for no other reason, until
-        the run is ending.
+        A user's consumer may also look up offsets for other reasons, so that only sets its group's first position. A
+        built-in consumer has no other reason until the run is ending, so it skips the records before the offset.
         """
         key = partition_key(event.topic, event.partition)
         reader = self._workloads.get(event.client)
         if reader is None:
-            for group in self._groups_of.get((event.client, key), ()):
+            for group in self._groups_by_assignment.get((event.client, key), ()):
                 self._start_at(group, key, event.offset)
         elif not self.is_run_ending and key in reader.positions:
             reader.skip_to(key, event.offset, traced.time_us)
@@ -327,7 +344,10 @@ class ConsumerOutages:
             self._assign(client.group, client.stated_id, ())
 
     def _on_interrupted(self, interruption: Interruption) -> None:
-        """A closed consumer wants no more records if another instance on its machine goes on."""
+        """Stop measuring a closed consumer without a group, if another instance on its machine is still running.
+
+        Without such an instance, its records continue to wait, because a successor may take over.
+        """
         client = interruption.client
         is_closed_standalone = interruption.cause == "closed" and client in self._standalone
         if is_closed_standalone and any(peer.is_running for peer in self._other_instances(client)):
@@ -340,20 +360,21 @@ class ConsumerOutages:
     def _assign(self, group: str, client: str, keys: Sequence[TopicPartition], *, is_new: bool = True) -> None:
         """Add a user's consumer to a group, and begin to follow the partitions that it was assigned.
 
-        A partition is assumed to start at the committed offset, or else at the end of the log, until a lookup or a
-        fetch shows the real start. If the assignment `is_new`, that lookup is still to come, so it is undecided whether
-        the group wants the records that exist already.
+        A partition is assumed to start at the committed offset, or else at the end of the log, until a ListOffsets
+        response or a fetch shows the real start. If the assignment `is_new`, that response is still to come, so it is
+        undecided whether the group wants the records that exist already.
         """
+        # Built-in consumers report their own assignments, and internal clients are not measured.
         if client in self._workloads or client in OWN_CLIENTS:
             return
         committed, observed = self._committed_offsets(group), self._state.observed.get(client)
-        for reader in self._of_group(group).values():
+        for reader in self._readers_of_group(group).values():
             reader.members.setdefault(client, self._state.now_us)
             reader.names.update((client, *(observed.owners if observed else ())))
             for key in keys:
                 reader.assigned_us.setdefault(client, self._state.now_us)
                 self._subscribers.setdefault(key.topic, {})[group] = None
-                self._groups_of.setdefault((client, key), {})[group] = None
+                self._groups_by_assignment.setdefault((client, key), {})[group] = None
                 if key not in reader.positions:
                     self._unknown_starts.add((group, key))
                     start = committed.get(key, reader.records(key).end_at(self._state.now_us))
@@ -362,7 +383,10 @@ class ConsumerOutages:
                         reader.undecided_starts.add(key)
 
     def _start_at(self, group: str, key: TopicPartition, offset: int) -> None:
-        """Set a user's group's first offset in a partition, as a lookup or a fetch shows it, unless it has moved."""
+        """Replace the assumed first offset of a user's group with the one that ListOffsets or a fetch has shown.
+
+        The group has one reader for each stage of delivery. A reader that has already advanced keeps its position.
+        """
         if (group, key) in self._unknown_starts:
             for reader in self._readers_of(key, group):
                 reader.undecided_starts.discard(key)
@@ -377,27 +401,30 @@ class ConsumerOutages:
         A fetch names no group. If there are several, it may belong to any, so they are marked as sharing a client ID.
         """
         key, now_us = fetch.partition, fetch.time_us
-        candidates = self._groups_of.get((fetch.consumer.client_id, key), {})
+        candidates = self._groups_by_assignment.get((fetch.consumer.client_id, key), {})
         for group in candidates:
             self._start_at(group, key, fetch.offsets[0])
             self._unknown_starts.discard((group, key))
             for reader in self._readers_of(key, group):
                 reader.reads_committed = fetch.committed_only
                 reader.fetched(key, fetch.offsets[-1], now_us)
-            reader = self._of_group(group)["fetched"]
+            reader = self._readers_of_group(group)["fetched"]
             reader.shares_client_id |= len(candidates) > 1
             reader.finish(key, fetch.offsets, member="", now_us=now_us)
 
     def _on_share_fetched(self, fetch: Delivery) -> None:
         """Count the records that a broker has delivered to a share group as that group's progress."""
         self._assign(fetch.share_group, fetch.consumer.client_id, ())
-        reader = self._of_group(fetch.share_group)["fetched"]
+        reader = self._readers_of_group(fetch.share_group)["fetched"]
         reader.is_share_group = reader.reads_committed = True
         reader.finish(fetch.partition, fetch.offsets, member="", now_us=fetch.time_us)
 
     def _on_polled(self, poll: Delivery) -> None:
-        """Count a poll as progress, and let its records wait for their processing."""
-        consumer, stages = poll.consumer, self._of_consumer(poll.consumer)
+        """Count a poll as progress of the stage `polled`, and let its records wait in the stage `processed`.
+
+        A poll's records have been handed to the application, which has yet to report that it has processed them.
+        """
+        consumer, stages = poll.consumer, self._readers_of_consumer(poll.consumer)
         for reader in stages["polled"], stages["processed"]:
             reader.names |= consumer.names
             if not consumer.group:  # its isolation level is unknown, so it may skip aborted records
@@ -406,9 +433,10 @@ class ConsumerOutages:
         stages["polled"].finish(poll.partition, poll.offsets, consumer.host, poll.time_us)
 
     def _on_processed(self, report: Delivery) -> None:
-        """Count a report of processing as its reader's progress. An application may process records in any order.
+        """Count an application's report that it processed records as the progress of its group or consumer.
 
-        If several readers may have made the report, none gets it, and each is marked as possibly lacking reports.
+        An application may process records in any order. If the report may be for several groups or consumers, none gets
+        it, and each is marked as possibly lacking reports.
         """
         candidates = self._possible_reporters(report)
         if len(candidates) == 1:
@@ -423,27 +451,31 @@ class ConsumerOutages:
     def _possible_reporters(self, report: Delivery) -> list[_Readers]:
         """Return the groups or consumers that a report of processing may be for.
 
-        Without a group, it is for the only group that reads the partition, or else for the only consumer. Readers on
-        the machine that made the report take precedence.
+        A report that names its group is for that group. Otherwise the candidates are all that may have received the
+        record. They are narrowed to those on the machine that made the report, if there are any, and then to groups, if
+        there are any.
         """
         if report.consumer.group:
-            return [self._of_group(report.consumer.group)]
-        subjects = [stages for stages in self._all_readers if _may_have_received(stages, report)]
+            return [self._readers_of_group(report.consumer.group)]
+        candidates = [stages for stages in self._all_readers if _may_have_received(stages, report)]
         if report.consumer.host:
-            subjects = [stages for stages in subjects if report.consumer.host in stages["processed"].names] or subjects
-        return [stages for stages in subjects if stages["processed"].kind == "group"] or subjects
+            candidates = [
+                stages for stages in candidates if report.consumer.host in stages["processed"].names
+            ] or candidates
+        return [stages for stages in candidates if stages["processed"].kind == "group"] or candidates
 
     def _on_assignment_changed(self, traced: Traced, event: histories.AssignmentChanged) -> None:
         """Note from when on a recorded consumer may want the records of each partition that it was assigned."""
         if (consumer := self._clients.histories.instances.get(traced.node)) is not None:
-            for reader in self._of_consumer(consumer).values():
+            for reader in self._readers_of_consumer(consumer).values():
                 for key in parse_partitions(event.partitions):
                     reader.wanted_us.setdefault(key, self._wanted_since_us(consumer, reader, key))
 
     def _wanted_since_us(self, consumer: Client, reader: Reader, key: TopicPartition) -> int:
         """Return the time after which a partition's new records may be for a consumer, or 0 if older ones are too.
 
-        A history shows an assignment only at the next poll, so the consumer may have had it since it was opened.
+        The consumer's recorded calls show an assignment only at the next poll, so it may have had the partition since
+        it was opened.
         """
         committed = self._committed_offsets(consumer.group).get(key)
         if committed is None:
@@ -453,11 +485,15 @@ class ConsumerOutages:
         return 0 if wants_older_records else consumer.opened_us
 
     def _on_seek(self, traced: Traced, event: histories.SeekCalled) -> None:
-        """End the waits of the records that an application skips with a seek."""
+        """End the waits of the records that an application skips with a seek.
+
+        A seek backward is ignored, because reading records again is no progress. Any other seek also shows where the
+        consumer starts.
+        """
         key, consumer = partition_key(event.topic, event.partition), self._clients.histories.instances.get(traced.node)
         if consumer is None:
             return
-        for reader in self._of_consumer(consumer).values():
+        for reader in self._readers_of_consumer(consumer).values():
             offset = reader.records(key).end_at(traced.time_us) if event.offset == histories.LATEST else event.offset
             position = reader.positions.get(key)
             if position is None or offset < position.offset:

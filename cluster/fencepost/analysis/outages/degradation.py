@@ -26,7 +26,7 @@ class _LagSample(NamedTuple):
 def client_services(
     explanation: Explanation, outages: Sequence[Outage], delays: Sequence[Delay]
 ) -> Iterator[ClientService]:
-    """Yield the peak latency of each producer that reports its sends, and then the peak lag of each reader.
+    """Yield the peak latency of each producer that reports its sends, and the peak lag of each group or consumer.
 
     A name stands for its worst instance. Producers of a single `produce` step, and those without a measured latency (a
     negative peak), are left out.
@@ -75,10 +75,11 @@ def _latency(explanation: Explanation, producer: ProducerWaits) -> ClientService
 
 
 def _lag(explanation: Explanation, reader: Reader) -> ClientService:
-    """Return a reader's peak lag, before the first fault and since.
+    """Return the peak lag of a group or consumer, before the first fault and since.
 
     It is degraded if the lag has multiplied, and some of its records had waited as long as an outage. In a run without
-    faults, a peak during the reader's start does not count.
+    faults, a peak during its start does not count. If it had no lag before the fault, the first sample is compared
+    instead.
     """
     fault_us = explanation.tracker.first_fault_us
     end_us = explanation.tracker.observed_until_us(reader, explanation.now_us)
@@ -99,7 +100,10 @@ def _lag(explanation: Explanation, reader: Reader) -> ClientService:
 
 
 def _lag_samples(reader: Reader, end_us: int) -> list[_LagSample]:
-    """Return a reader's total lag at regular times and at the end of each stall, without that of its first join."""
+    """Return the total lag of a group or consumer at regular times, and at the end of each stall, where it peaks.
+
+    The lag that builds up while it first joins is normal, so that time is not sampled.
+    """
     first_moves_us = (position.times_us[0] for position in reader.positions.values() if position.times_us)
     all_moving_us = max(first_moves_us, default=end_us)
     # Sampling begins a second after it has moved in every partition, or when the time for its start is over.

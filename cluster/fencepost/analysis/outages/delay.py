@@ -28,9 +28,11 @@ class Lane:
         return self.step_s * len(self.waited_s)
 
     def resampled(self, columns: int, length_s: float) -> Lane:
-        """Return a lane of `columns` cells that covers `length_s`. A cell counts in the column that has its middle.
+        """Return this time series redrawn with `columns` equal columns that cover `length_s`.
 
-        If the columns are narrower than the cells, a column without a middle shows the age of the cell that it is in.
+        Each present cell (interval) counts in the column that has its middle. A column gets the sum of its cells'
+        failed sends, and their greatest wait. If the columns are narrower than the cells, a column that has no cell's
+        middle shows the wait of the cell that it is in.
         """
         step_s = length_s / columns
         waited_s: list[float | None] = []

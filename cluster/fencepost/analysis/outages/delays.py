@@ -31,26 +31,30 @@ class _Measurement:
     """Each method takes all instances that share a name."""
 
     def __init__(self, tracker: OutageTracker, now_us: int) -> None:
+        """Prepare to summarize the clients' delays, from the start of the fault phase to the end of the last wait."""
         self._tracker, self._now_us = tracker, now_us
         self._origin_us = tracker.phases["faults"]
         self._length_us = max(0, tracker.clients_until_us(now_us) - self._origin_us)
         self._failures: defaultdict[str, list[Send]] = defaultdict(list)
+        """The sends that failed in that time, by the name under which a result lists their producer."""
         for send in tracker.clients.errors():
             if send.ended_us >= self._origin_us:
                 self._failures[send.producer.subject].append(send)
 
     def of_producer(self, instances: Sequence[ProducerWaits]) -> Delay:
-        """Return the delay of a producer's sends.
+        """Return the delay of a producer's sends, over all instances that share its name.
 
         A producer with acks=0 never waits for a broker, so it has no delay. For it, the result states how many records
-        arrived instead.
+        arrived instead. A delay is unusual if the producer's own settings cannot account for it.
         """
         name, source = instances[0].name, instances[0].client.source
         waiting = [producer.waiting(self._now_us) for producer in instances]
         waits = self._merged((producer.delays for producer in instances), waiting)
         failures = self._failures[name]
         failed, records = len(failures), sum(producer.records for producer in instances)
-        if source == "brokers":  # they cannot tell a failed send from an attempt that is retried, so count records
+        # If only brokers saw it, a failed request may have been retried. So count the records without an
+        # acknowledgement instead, apart from aborted ones and those that arrived with acks=0.
+        if source == "brokers":
             seen = self._tracker.state.observed[name]
             arrived = self._tracker.clients.requests.arrived[name]
             unacknowledged = seen.failed - seen.aborted + seen.unknown
@@ -59,7 +63,7 @@ class _Measurement:
         never_waited_for_broker = may_use_acks_0 and not any(producer.has_offsets for producer in instances)
         has_delay = waits.longest_us >= 0 and not never_waited_for_broker
         is_unusual = has_delay and waits.longest_us >= max(producer.expected_delay_us for producer in instances)
-        # A send also lacks an offset if its library reports only errors, and instances may differ in their acks.
+        # A missing offset only suggests acks=0, so also require that no request of this client asked for acks.
         has_only_acks_0 = may_use_acks_0 and name not in self._tracker.clients.requests.awaiting_acks
         has_arrivals = has_only_acks_0 and self._tracker.backlog.is_traced
         return Delay(
@@ -81,8 +85,8 @@ class _Measurement:
     def of_reader(self, instances: Sequence[Reader]) -> Delay:
         """Return the delay of a group's or a consumer's records, including those that still wait.
 
-        Its unusual wait is the longest one if the settings and the first join cannot account for that. Otherwise it is
-        the longest outage, if there was any.
+        `unusual_s` is the longest wait that needs an explanation. That is the longest of all, if the clients' settings
+        and the group's first join cannot account for it. Otherwise it is the longest outage, or 0 without any.
         """
         tracker = self._tracker
         waiting = [tracker.waiting_for(reader, self._now_us) for reader in instances]
@@ -109,7 +113,11 @@ class _Measurement:
         )
 
     def _source(self, instances: Sequence[Reader]) -> Source:
-        """Return the weakest source behind a reader's delays: `brokers` if they timed either end of any wait."""
+        """Return who observed the waits of a group's or a consumer's records, by the least complete source.
+
+        That is `brokers` if only they saw the start or the end of some wait, which may then be longer than measured.
+        Otherwise it is `workload` for built-in consumers, and `history` for the recorded calls of a user's.
+        """
         tracker = self._tracker
         for reader in instances:
             if (
@@ -121,7 +129,10 @@ class _Measurement:
         return "workload" if instances[0].is_built_in else "history"
 
     def _merged(self, finished: Iterable[WaitTimes], waiting: Sequence[Waiting]) -> WaitTimes:
-        """Return the finished waits of some instances together with those in progress."""
+        """Return one summary of the finished waits of a client's instances, and of their waits in progress.
+
+        Of an instance's records that still wait, only the oldest is added.
+        """
         waits = WaitTimes.merged(self._origin_us, finished)
         for records in waiting:
             if records.longest_us > 0:
@@ -137,7 +148,10 @@ class _Measurement:
         return tuple(sorted(errors, key=lambda errors: -errors.count))
 
     def _lane(self, waits: WaitTimes, failures: Sequence[Send]) -> Lane:
-        """Return the age of the oldest waiting record, and the number of failed sends, in each cell of time."""
+        """Return a client's row of the delay chart, which divides the run into intervals of `step_us`.
+
+        For each interval, it has the age of the oldest waiting record, and the number of sends that failed.
+        """
         step_us, ages_us = step_for(self._length_us), waits.ages_us(self._length_us)
         failed = [0] * len(ages_us)
         for send in failures:

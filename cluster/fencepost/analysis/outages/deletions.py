@@ -8,7 +8,11 @@ from fencepost.analysis.outages.periods import Period
 
 
 def until_deletion(periods: Iterable[Period]) -> list[Period]:
-    """Return a partition's periods, which end with the deletion of its topic if that was final."""
+    """Return a partition's outages without the time after its topic was deleted for good.
+
+    A period has a list of reasons, each with its start. One whose last reason is that deletion is cut off there, or is
+    dropped if it has no other reason.
+    """
     found = []
     for period in periods:
         if not _ends_in_deletion(period):

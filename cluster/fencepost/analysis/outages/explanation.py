@@ -69,7 +69,10 @@ class Explanation:
         return Overloads(self._trace, self.tracker.state)
 
     def outages(self) -> tuple[Outage, ...]:
-        """Return those of clients, of topics and controllers, of internal topics, and of brokers; longest first."""
+        """Return all outages: of clients, then of topics and controllers, of internal topics, and of brokers.
+
+        Within each of these, the longest is first. A client's simultaneous waits in several partitions are one outage.
+        """
         outages = list(self._of_cluster())
         for producer in self.tracker.sends.producers.values():
             outages += (self._of_producer(producer, waits) for waits in simultaneous(producer.periods(self.now_us)))
@@ -108,6 +111,8 @@ class Explanation:
         """Return a partition's interruptions: without a leader, unwritable, or blocked by an open transaction.
 
         An unwritable period is left out if a period without a leader covers nearly all of it.
+
+        So is a period that only began while the run was undoing its faults, unless it never ended.
         """
         offline = self.tracker.cluster.unreadable[key].periods(self.now_us)
         problems: list[tuple[Problem, Period]] = [("unreadable", period) for period in until_deletion(offline)]
@@ -120,9 +125,10 @@ class Explanation:
         return [(problem, period) for problem, period in problems if self.tracker.is_open_or_predates_healing(period)]
 
     def ending(self, period: Period, keys: Iterable[TopicPartition]) -> tuple[Ending, str]:
-        """Return what came last before an outage ended. `keys` are its partitions.
+        """Return how an outage ended, and a phrase that says when. `keys` are its partitions.
 
-        This is the order of events. It does not show that a step ended the outage.
+        It ended `never`, with the final `healing` that undoes all faults, after a `step` of the scenario, or by
+        `itself`. This is only the order of events. It does not show that a step caused the end.
         """
         period = period.until_resumed()
         if period.is_interrupted:
@@ -172,10 +178,10 @@ class Explanation:
                 )
 
     def _state_events(self, period: Period) -> Iterator[RelatedEvent]:
-        """Yield the states of a partition, a broker or the controllers, and the events of the nodes that they name.
+        """Yield the events that an outage of a partition, a broker or the controllers lists.
 
-        Of several states in one outage, those that lasted less than half a second are only transitions, and are left
-        out.
+        These are the states that prevented service (its `reasons`), what happened to the nodes that they name, and the
+        recovery. Of several states, those that lasted less than half a second are only transitions, and are left out.
         """
         ends_us = [*(time_us for time_us, _ in period.reasons[1:]), period.ended_us]
         first_named_us: dict[str, int] = {}
@@ -230,7 +236,11 @@ class Explanation:
         return replace(outage, problem="unwritable", records=records, failed=failed)
 
     def _of_reader(self, reader: Reader, waits: Sequence[Period]) -> Outage:
-        """Return the outage for a reader's simultaneous stalls, with its members' events and its highest lag."""
+        """Return one outage for the simultaneous stalls of a group or consumer, with its members' events and peak lag.
+
+        `waits` has the stall in each partition, the longest first. The problem is `stopped` if faults kept all members
+        from running, and otherwise `stalled`.
+        """
         longest, keys, members = waits[0], self._partitions(waits), sorted(reader.names)
         since_us = longest.began_us - OUTAGE_US
         related = [event for name in members for event in self._index.of_process(name, since_us, longest.ended_us)]
@@ -258,10 +268,11 @@ class Explanation:
     ) -> Outage:
         """Return a client's outage with its errors, and with the partitions and nodes that were out at the same time.
 
-        `names` are all names of the client. Its `coordinator` counts only if one of its errors is about that.
+        `waits` are its simultaneous waits, the longest first, and `names` are all of its names. `coordinator` is the
+        partition that stores its group or transactional ID, which counts only if one of its errors is about that.
         """
         period, keys = waits[0].until_resumed(), self._partitions(waits)
-        since_us = period.began_us - OUTAGE_US  # its errors may begin before a record is due
+        since_us = period.began_us - OUTAGE_US  # its errors may begin a little before its wait does
         errors = [error for client in names for error in self._index.of_client(client, since_us, period.ended_us)]
         if any(error.is_about_coordinator for error in errors):
             keys += coordinator
@@ -287,7 +298,7 @@ class Explanation:
         return [TopicPartition(topic, key_hash(name) % partitions)] if partitions and name else []
 
     def _membership_events(self, reader: Reader, waits: Sequence[Period]) -> Iterator[RelatedEvent]:
-        """Yield the changes of a group's membership that are facts of a stall.
+        """Yield the changes of a group's membership that happened during a stall, for its outage to list.
 
         These are its rebalances, each member that was between its start and its first assignment, and the stalled
         partitions if no member owned them. `waits` are simultaneous stalls, the longest first.
@@ -330,10 +341,14 @@ class Explanation:
         keys: Sequence[TopicPartition],
         related: Iterable[RelatedEvent],
     ) -> Outage:
-        """Return the outage of the first of some simultaneous periods. The caller sets its problem and harm."""
+        """Return the outage of the first of some simultaneous periods. The caller sets its problem and harm.
+
+        It lists the scenario's steps that were active, and the `related` events. `keys` are the partitions that it
+        depended on, which help to tell how it ended.
+        """
         period = periods[0]
         ended, until = self.ending(period, keys)
-        own_keys = sorted({other.partition for other in periods if other.partition is not None})
+        waited_partitions = sorted({other.partition for other in periods if other.partition is not None})
         return Outage(
             kind,
             name,
@@ -344,13 +359,17 @@ class Explanation:
             harm="",
             ended=ended,
             until=until,
-            partitions=tuple(str(key) for key in own_keys if key.partition >= 0),
+            partitions=tuple(str(key) for key in waited_partitions if key.partition >= 0),
             events=self._events([*map(step_event, self.active_steps(period.until_resumed())), *related]),
         )
 
     def _events(self, related: Iterable[RelatedEvent]) -> tuple[OutageEvent, ...]:
-        """Return related events as a result lists them: in order, without repeats, and linked to their obstacles."""
-        obstacle_indexes = {key: index for index, key in enumerate(self.obstacles)}
+        """Return an outage's events as a result lists them: in order, and with repeats counted.
+
+        An obstacle is a failure that the result also lists separately, such as a rejected login. An event that is one
+        has its index in that list.
+        """
+        obstacle_indexes = {obstacle: index for index, obstacle in enumerate(self.obstacles)}
         return tuple(
             OutageEvent(
                 self.seconds(event.time_us),
@@ -374,11 +393,16 @@ def _until_text(delay_us: int, change: str) -> str:
 
 def _partitions_text(waits: Sequence[Period]) -> str:
     """Name the partitions of some waits: up to two by name, and otherwise by their number or only their topics."""
-    keys = sorted({wait.partition for wait in waits if wait.partition is not None})
-    topics = listed(sorted({key.topic for key in keys if key.topic}) or ["its topics"])
-    if not keys or any(key.partition < 0 for key in keys):
+    partitions = sorted({wait.partition for wait in waits if wait.partition is not None})
+    topics = listed(sorted({key.topic for key in partitions if key.topic}) or ["its topics"])
+    # A send that has no partition yet has the number -1.
+    if not partitions or any(key.partition < 0 for key in partitions):
         return topics
-    return listed([str(key) for key in keys]) if len(keys) <= 2 else f"{len(keys)} partitions of {topics}"
+    return (
+        listed([str(key) for key in partitions])
+        if len(partitions) <= 2
+        else f"{len(partitions)} partitions of {topics}"
+    )
 
 
 def _length_text(period: Period) -> str:

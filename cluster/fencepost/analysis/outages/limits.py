@@ -28,7 +28,11 @@ class Longest(NamedTuple):
 
 
 def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
-    """Return the longest outage of a client, group, topic, partition or broker, or of the controllers."""
+    """Return the longest outage of a client, group, topic, partition or broker, or of the controllers.
+
+    An outage of the cluster that only began while the run was undoing its faults does not count, unless it never ended.
+    The result is uncertain for a subject that was never seen.
+    """
     if kind in ("client", "group"):
         return _outage_of_client(tracker, kind, name, now_us)
     cluster = tracker.cluster
@@ -38,6 +42,7 @@ def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int) ->
         is_known = name in cluster.brokers
         periods = cluster.brokers[name].periods(now_us) if is_known else []
     else:
+        # `unreadable` has an entry for every known partition. One without a leader also counts as unwritable.
         keys = [key for key in cluster.unreadable if name == (key.topic if kind == "topic" else str(key))]
         is_known = bool(keys)
         periods = [period for key in keys for period in cluster.unwritable(key, now_us) + tracker.blocked(key, now_us)]
@@ -80,7 +85,10 @@ def _subjects(tracker: OutageTracker, kind: str, name: str) -> tuple[list[Produc
 
 
 def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
-    """Return the longest outage of a client or a group, with the first reason why it may have been longer."""
+    """Return the longest outage of a client or a group, with the first reason why it may have been longer.
+
+    `is_open` marks an uncertainty that more time could remove. A caveat only states what the measurement leaves out.
+    """
     producers, readers = _subjects(tracker, kind, name)
     periods = [period for producer in producers for period in producer.periods(now_us)]
     periods += [period for reader in readers for period in tracker.stalls(reader, now_us)]
@@ -139,8 +147,9 @@ def _unknown_send_times(tracker: OutageTracker, readers: Sequence[Reader]) -> st
 def _failed_sends(tracker: OutageTracker, producers: Sequence[ProducerWaits], readers: Sequence[Reader]) -> str:
     """Return why records may have waited on after their sends had failed or were cancelled, or an empty string.
 
-    The library may still deliver such a record, or the application may send it again. A reader would then count it
-    from its arrival or from the later call. A workload repeats no record, and each of its records can be recognized.
+    The library may still deliver such a record, or the application may send it again. A consumer's wait would then
+    count only from the arrival or from the later call. So this concerns the given producers, and the users' recorded
+    producers that write to the topics of `readers`. A built-in producer never sends a record again.
     """
     topics = {topic for reader in readers for topic in reader.topics}
     recorded = (producer for producer in tracker.sends.producers.values() if producer.client.source == "history")
@@ -172,13 +181,18 @@ def _outage_caveat(
     """Return what a client's measured outages leave out, or an empty string. That does not change the verdict."""
     if any(reader.stage != "processed" for reader in readers):
         return f"{name} reports no processing, so receiving a record counts as progress"
+    # Only a built-in producer has a `topic`. `faulted_clients` are those that a step stopped, killed or paused.
     if not readers and any(producer.topic and producer.name in tracker.faulted_clients for producer in producers):
         return f"{name} sent nothing while a step kept it from running, so that time does not count"
     return _unknown_send_times(tracker, readers)
 
 
 def _delay_caveat(tracker: OutageTracker, name: str, readers: Sequence[Reader]) -> str:
-    """Return what a client's measured delays leave out, or an empty string. That does not change the verdict."""
+    """Return what a client's measured delays leave out, or an empty string. That does not change the verdict.
+
+    A record's delay should run from the call of send to its processing. The first is known only if the producer's calls
+    are recorded (it has a history), and the second only if the consumer reports it.
+    """
     if unrecorded := [producer for reader in readers for producer in tracker.unrecorded_producers(reader)]:
         return f"{shown(unrecorded[0].name)} has no history, so its records count from their arrival at a broker"
     if any(reader.stage != "processed" for reader in readers):

@@ -45,14 +45,16 @@ def obstacles(trace: Sequence[Traced], since_us: int, start_us: int) -> dict[str
     Failures of a node's process, saturated resources and missing coordinators are all listed. Of the other failures,
     only the first few are. Times count from `start_us`.
     """
-    exits = _summarize(select(trace, NodeFaulted, GracePeriodExpired, RegistrationRejected), since_us, start_us)
+    process_failures = _summarize(
+        select(trace, NodeFaulted, GracePeriodExpired, RegistrationRejected), since_us, start_us
+    )
     others = _summarize(
         select(trace, LoginFailed, HandshakeFailed, RequestFailed, DiskFailed, LogDirectoryChanged, WorkloadFailed),
         since_us,
         start_us,
     )
-    states = (*saturations(trace, since_us, start_us), *_without_coordinator(trace, since_us))
-    return dict((*exits, *((text, text) for text in states), *others[:_LISTED_MAX]))
+    lasting_problems = (*saturations(trace, since_us, start_us), *_without_coordinator(trace, since_us))
+    return dict((*process_failures, *((text, text) for text in lasting_problems), *others[:_LISTED_MAX]))
 
 
 def _without_coordinator(trace: Sequence[Traced], since_us: int) -> list[str]:
@@ -73,7 +75,11 @@ def _without_coordinator(trace: Sequence[Traced], since_us: int) -> list[str]:
 
 
 def _summarize(events: Iterable[Traced], since_us: int, start_us: int) -> list[tuple[str, str]]:
-    """Return the text of each obstacle, with a sentence that adds how often and from when it happened."""
+    """Return the text of each obstacle, with a sentence that adds how often and from when it happened.
+
+    An obstacle is a failure that a result always names, such as a full disk. Those before `since_us` are left out, and
+    times count from `start_us`.
+    """
     times_us: dict[str, list[int]] = {}
     for traced in events:
         if traced.time_us >= since_us and (text := obstacle_of(traced)):

@@ -44,7 +44,8 @@ class Overloads:
     def waits(self, names: Collection[str], period: Period) -> Iterator[RelatedEvent]:
         """Yield an event for each resource that one of these clients or followers waited for in a period.
 
-        Short waits within one measurement are ignored, and the rest must add up to half a second.
+        A resource is a broker's request handlers or network card. Short waits within one measurement are ignored, and
+        the rest must add up to half a second.
         """
         for name in names:
             by_resource: defaultdict[tuple[str, str], list[_Sample]] = defaultdict(list)
@@ -61,7 +62,10 @@ class Overloads:
 
 
 def _samples(trace: Sequence[Traced]) -> Iterator[tuple[str, _Sample]]:
-    """Yield each peer's waits, with the load that their broker measured last. A pause of the broker does not count."""
+    """Yield each wait for a broker's capacity, with the client or follower that waited and the broker's last load.
+
+    A broker measures at regular intervals. An overlong interval means that it was paused, and is left out.
+    """
     loads: dict[str, LoadMeasured] = {}
     for traced in select(trace, LoadMeasured, CapacityAwaited):
         match event := traced.event:

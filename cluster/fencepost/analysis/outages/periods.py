@@ -78,7 +78,11 @@ class Period(Struct, frozen=True):
 
 
 def union(periods: Iterable[Period]) -> list[Period]:
-    """Join the periods that overlap. Two that only touch stay apart, because there was service between them."""
+    """Join the periods that overlap. Two that only touch stay apart, because there was service between them.
+
+    A joined period has the reasons of all its parts. It ends like the part that ends last, from which it takes the
+    description of the recovery and the ISR at that time, if that part has them.
+    """
     joined: list[Period] = []
     for period in sorted(periods, key=lambda period: period.began_us):
         if joined and period.began_us < joined[-1].ended_us:

@@ -62,9 +62,14 @@ class ProducerWaits:
     """The waits of one producer, and of the instances that it replaced."""
 
     def __init__(self, client: Client, origin_us: int) -> None:
+        """Begin to measure a producer. `origin_us` is when the fault phase, and so the measuring, began.
+
+        A workload is one of Fencepost's built-in clients, whose settings are known.
+        """
         self.client = client
         self.name = client.subject
         self.names = client.names
+        """Every name that means it in a condition: those of its instances, their client IDs and their machines."""
         self.may_use_acks_0 = False
         """With acks=0, a send succeeds even if it never reaches a broker."""
         self.has_failed_last = False
@@ -72,23 +77,26 @@ class ProducerWaits:
         self.shortest_outage_us = OUTAGE_US
         """The shortest wait that is an outage."""
         self.topic = ""
-        """That of a workload."""
+        """The topic that a workload is configured to write. It is empty for a user's producer."""
         self.partitions: defaultdict[TopicPartition, PartitionWrites] = defaultdict(PartitionWrites)
         self.acked_us = array("q")
+        """When each successful send ended, in order."""
         self.peak_us = -1
         """The longest wait of a send, or -1 without any. It starts again at the first fault."""
         self.peak_before_fault_us = -1
         """The longest wait before the first fault, or -1 without any."""
         self.slowest = Period(0, 0)
+        """The period of the wait that `peak_us` measures."""
         self.delays = WaitTimes(origin_us)
         self.has_offsets = False
         """Whether any of its sends was acknowledged with an offset."""
         self.transaction_us = 0
         """How long a workload is configured to keep a transaction open. Its sends end with the transaction."""
-        self._ended_records = 0
+        self._ended_record_count = 0
         self._left_without_outcome: dict[str, Waiting] = {}
         """By topic: the records that had no outcome when the run or their process ended."""
         self._unreported_us = 0
+        """How much longer than measured a send may have waited, because the application polled for its outcome late."""
         self._failure_runs: dict[TopicPartition, Period] = {}
         """For each partition whose latest sends have failed: the period from the first of those to the last."""
 
@@ -114,7 +122,7 @@ class ProducerWaits:
     @property
     def records(self) -> int:
         """The number of its sends."""
-        return self._ended_records + sum(send.count for send in self.client.pending.values())
+        return self._ended_record_count + sum(send.count for send in self.client.pending.values())
 
     @property
     def topics(self) -> set[str]:
@@ -132,18 +140,20 @@ class ProducerWaits:
         return not self.client.is_running or (self.has_failed_last and not self.client.pending)
 
     def ended(self, send: Send) -> None:
-        """Measure a send that has its outcome.
+        """Measure a send that has its outcome, as a record's delay and as a success or a failure in its partition.
 
-        A send that its workload aborted on purpose counts as a success, because the brokers have served it.
+        A send whose transaction a built-in producer was configured to abort counts as a success, because the brokers
+        have served it.
         """
-        if send.producer.client_id:  # a history may not have stated it
+        if send.producer.client_id:  # it may have become known only with an acknowledged batch
             self.names.add(send.producer.client_id)
+        # A call other than send, such as the start of the producer, has no topic.
         if send.partition is NO_TOPIC:
             self._end_call_without_record(send)
             return
         # A library that reports outcomes only when it is polled learns them `late_us` after the broker's response.
         now_us = send.ended_us - send.late_us
-        self._ended_records += send.count
+        self._ended_record_count += send.count
         if send.late_us and send.batch is None:  # without its batch, the time of the response is not known
             self._unreported_us = max(self._unreported_us, send.late_us)
         if send.outcome != "acknowledged" and not send.is_aborted_on_purpose:
@@ -177,9 +187,9 @@ class ProducerWaits:
     def withdrawn(self, send: Send) -> None:
         """Forget a failure that turned out to be back pressure, after which the application repeated the call.
 
-        The wait for its partition continues.
+        The repeated call counts the record, so this one no longer does. The wait for its partition continues.
         """
-        self._ended_records -= 1
+        self._ended_record_count -= 1
         failures = self.partitions[send.partition].failures
         for index in reversed(range(len(failures))):
             if failures[index].called_us == send.called_us:
@@ -189,8 +199,9 @@ class ProducerWaits:
     def responded(self, send: Send, now_us: int) -> None:
         """Measure a broker's response to a send whose transaction is still open.
 
-        It counts as a success, unless the partition is in a run of failures. Only a transaction that ends well ends
-        such a run, and a slow response extends it.
+        It counts as a success, unless the latest sends to the partition have failed (a run of failures). A producer
+        whose transactions keep failing may still get responses, so only a transaction that ends well ends such a run. A
+        slow response extends it.
         """
         key, called_us = send.partition, now_us if send.waiting_us is None else send.waiting_us
         if key not in self._failure_runs:
@@ -199,10 +210,11 @@ class ProducerWaits:
             self._failure_runs[key] = replace(self._failure_runs[key], ended_us=now_us)
 
     def interrupted(self, interruption: Interruption, *, is_at_end: bool) -> None:
-        """End the current waits, because the process no longer runs. Closing a producer fails its pending sends.
+        """End the current waits, because the producer was closed or paused, or its process exited.
 
-        With `is_at_end`, the run is ending, and an outage stays open unless the workload exited while it was working.
-        Otherwise a fault has interrupted the outage.
+        Closing a producer fails its pending sends. In the other cases, each long wait becomes an outage. If the run is
+        ending (`is_at_end`), that outage stays open, which means that service never resumed, unless the producer has
+        recovered. Earlier in the run, it is marked as interrupted by a fault.
         """
         self._unreported_us = self.unreported_us(interruption.time_us)
         now_us = self.client.known_until_us(interruption.time_us)
@@ -211,6 +223,8 @@ class ProducerWaits:
         if interruption.cause == "closed":  # the application runs on, so its outage lasts until a successor succeeds
             self._count_as_failed(interruption.sends, now_us)
             return
+        # `finished` means that a built-in producer exited and reported no problem. If it was in a blocking call then
+        # (`sends`), that call was not stuck.
         has_recovered = interruption.cause == "finished" and bool(interruption.sends)
         for wait in self.current(now_us):
             if wait.partition is not None and wait.length_us >= self.shortest_outage_us:
@@ -224,11 +238,14 @@ class ProducerWaits:
             if send.partition is not NO_TOPIC:
                 ended_us = max(now_us, send.called_us)
                 self.delays.add(send.called_us, ended_us)
-                self._ended_records += send.count
+                self._ended_record_count += send.count
                 self._add_without_outcome(send, ended_us)
 
     def _count_as_failed(self, sends: Sequence[Send], now_us: int) -> None:
-        """Count the pending sends that were waiting for a broker as failures."""
+        """Count the pending sends of a closed producer as failures, if they were waiting for a broker.
+
+        A call without a record has a `count` of 0, and a send that was not waiting has no `waiting_us`.
+        """
         for send in sends:
             if send.count and send.waiting_us is not None:
                 failure = Failure(send.waiting_us, max(now_us, send.waiting_us), is_rejected=False)
@@ -236,7 +253,10 @@ class ProducerWaits:
                 insort(self.partitions[send.partition].failures, failure, key=_ended_us)
 
     def waiting(self, now_us: int, topics: Container[str] | None = None) -> Waiting:
-        """Return the records without an outcome, or only those for some topics."""
+        """Return the number and longest wait of the records without an outcome, or only of those for some topics.
+
+        These are the pending sends, and the records that were left over when the run or an instance ended.
+        """
         waiting, now_us = Waiting(), self.client.known_until_us(now_us)
         for topic, records in self._left_without_outcome.items():
             if topics is None or topic in topics:
@@ -265,6 +285,8 @@ class ProducerWaits:
 
         It is the partition's run of failures, extended to the present if a pending send continues it. Without such a
         run, it begins with the oldest pending send, or with the last acknowledgement if that came later.
+
+        A run of failures is the period of a partition's latest sends, if those have all failed.
         """
         now_us = self.client.known_until_us(now_us)
         oldest_us: dict[TopicPartition, int] = {}  # since when the oldest pending send to each partition has waited
@@ -290,7 +312,8 @@ class ProducerWaits:
     def without_rejections(self, now_us: int) -> Iterator[Period]:
         """Yield the parts of its outages that are not due to a record's content or to an ACL.
 
-        Each rejected send cuts out the time from the previous failure to its own.
+        A healthy cluster would reject such a send too. So each one cuts out the time from the previous failure to its
+        own, and the remaining parts count if they are still long enough for an outage.
         """
         for outage in self.periods(now_us):
             assert outage.partition is not None
@@ -305,7 +328,10 @@ class ProducerWaits:
             yield from (part for part in parts if part.length_us >= self.shortest_outage_us)
 
     def was_served_during(self, outage: Period) -> bool:
-        """Whether it made a successful send to the partition of an outage in each third of that outage."""
+        """Whether it made a successful send to the partition of an outage in each third of that outage.
+
+        The outage may be another producer's. Successes throughout it show that the partition itself was available.
+        """
         if outage.partition is None or outage.partition not in self.partitions:
             return False
         third_us, calls_us = outage.length_us // 3, self.partitions[outage.partition].acked_calls_us
@@ -320,7 +346,8 @@ class ProducerWaits:
 
     def sends_during(self, outages: Sequence[Period]) -> tuple[int, int]:
         """Return how many sends waited in some outages, and how many of those failed."""
-        if not self.reports_its_sends or self.transactional_id:  # it is not known how long each record waited
+        # Brokers see only requests, and a transaction's sends end together. Neither shows each record's own wait.
+        if not self.reports_its_sends or self.transactional_id:
             return 0, 0
         waited = failed = 0
         for outage in outages:
@@ -337,7 +364,10 @@ class ProducerWaits:
         return [called_us for called_us in calls_us if outage.began_us <= called_us < outage.ended_us]
 
     def _add_without_outcome(self, send: Send, now_us: int) -> None:
-        """Keep a record that is never going to get an outcome. A call that has no record yet does not count."""
+        """Add a record that is never going to get an outcome to the count and the longest wait of its topic.
+
+        A call that still waits for metadata has no record yet (its `count` is 0), and is left out.
+        """
         if send.count:
             earlier = self._left_without_outcome.get(send.partition.topic, Waiting())
             self._left_without_outcome[send.partition.topic] = earlier.plus(
@@ -349,7 +379,7 @@ class ProducerWaits:
         return called_us <= failing.ended_us or now_us - called_us >= self.shortest_outage_us
 
     def _acknowledged(self, key: TopicPartition, called_us: int, now_us: int) -> None:
-        """Record a successful send, which ends its partition's run of failures.
+        """Record a successful send. It ends its partition's run of failures, which is a period of only failed sends.
 
         Its own wait counts from the call, or from the previous acknowledgement if that came later, and is an outage if
         it was long. If the send continues the run of failures, that outage begins with the run.
@@ -372,7 +402,11 @@ class ProducerWaits:
             self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
 
     def _extend_failure_run(self, key: TopicPartition, called_us: int, now_us: int) -> None:
-        """Begin or extend a partition's run of failures. It stays open until a send succeeds."""
+        """Add a failed send to its partition's run of consecutive failures, which stays open until a send succeeds.
+
+        A new run begins with the call, or with the last acknowledgement if that came later. The send's wait also counts
+        toward the producer's peak latency.
+        """
         acked_us = self.partitions[key].acked_us
         began_us = self._failure_runs[key].began_us if key in self._failure_runs else max(called_us, acked_us)
         self._failure_runs[key] = Period(began_us, now_us, is_open=True, partition=key)
@@ -381,7 +415,10 @@ class ProducerWaits:
             self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
 
     def _end_call_without_record(self, call: Send) -> None:
-        """Measure a call that has no record, such as the start of the producer. Its waits are kept under NO_TOPIC."""
+        """Measure a call that has no record, such as the start of the producer. Its waits are kept under NO_TOPIC.
+
+        Failed calls and the successful one that follows them are one wait, which is an outage if it was long.
+        """
         called_us = call.ended_us if call.waiting_us is None else call.waiting_us
         if call.has_failed:
             self._extend_failure_run(NO_TOPIC, called_us, call.ended_us)
@@ -398,33 +435,41 @@ class ProducerOutages:
     """Call `begin` when measuring begins, and subscribe `handlers` from then on."""
 
     def __init__(self, state: ClusterView, clients: Clients) -> None:
+        """Begin without any producer. A `Client` is one instance, and its successor may continue its waits."""
         self._state, self._clients = state, clients
         self._origin_us = 0
+        """When measuring began."""
         self.is_run_ending = False
+        """Whether the faults are over, and the run is healing the cluster before it ends."""
         self.producers: dict[str, ProducerWaits] = {}
         """By the name of the first instance."""
         self._by_client: dict[Client, ProducerWaits] = {}
         self._by_machine: defaultdict[tuple[str, str], list[ProducerWaits]] = defaultdict(list)
-        """By subject and host."""
+        """By the name that instances share, and their host: the waits that a new instance may continue."""
         self.handlers: Handlers = {WorkloadStarted.kind: self._on_started}
 
     def begin(self, now_us: int) -> None:
-        """Follow the sends from now on."""
+        """Subscribe to the sends of all clients from now on.
+
+        A send is `responded` when a broker responds while its transaction is still open. It is `withdrawn` when its
+        failure turns out to be back pressure. A client is `interrupted` when it is closed, paused or exits.
+        """
         self._origin_us = now_us
         self._clients.on.called.append(self._on_called)
-        self._clients.on.responded.append(lambda send, time_us: self._waits(send.producer).responded(send, time_us))
+        self._clients.on.responded.append(lambda send, time_us: self._waits_of(send.producer).responded(send, time_us))
         self._clients.on.ended.append(self._on_ended)
-        self._clients.on.withdrawn.append(lambda send: self._waits(send.producer).withdrawn(send))
+        self._clients.on.withdrawn.append(lambda send: self._waits_of(send.producer).withdrawn(send))
         self._clients.on.interrupted.append(self._on_interrupted)
 
     def named(self, name: str) -> list[ProducerWaits]:
         """Return the producers that a name means."""
         return [producer for producer in self.producers.values() if name in producer.names]
 
-    def _waits(self, client: Client) -> ProducerWaits:
-        """Return a producer's waits.
+    def _waits_of(self, client: Client) -> ProducerWaits:
+        """Return the measurement of a producer instance, and create or take over one on first use.
 
-        A new instance continues those of one on its machine that has ended or given up.
+        A new instance of a user's recorded producer (source `history`) continues the waits of one on its machine that
+        has ended or given up, because the application has had no service in between.
         """
         if client not in self._by_client:
             peers = self._by_machine[client.subject, client.host] if client.source == "history" else []
@@ -432,7 +477,8 @@ class ProducerOutages:
             if waits is None:
                 waits = ProducerWaits(client, self._origin_us)
                 peers.append(waits)
-                is_revived = client.name in self.producers  # it was taken for replaced, but is still in use
+                # If a successor took over this instance's waits although it is still in use, its name is taken.
+                is_revived = client.name in self.producers
                 self.producers[f"{client.name}/{len(self.producers)}" if is_revived else client.name] = waits
             self._by_client.pop(waits.client, None)
             self._by_client[client], waits.client = waits, client
@@ -442,7 +488,7 @@ class ProducerOutages:
     def _on_started(self, traced: Traced, event: WorkloadStarted) -> None:
         """Take from a built-in producer's settings how long its sends may wait without that being an outage."""
         if event.writes:
-            producer = self._waits(self._clients.workloads.clients[traced.node])
+            producer = self._waits_of(self._clients.workloads.clients[traced.node])
             producer.shortest_outage_us, producer.topic = OUTAGE_US + event.send_delay_us, event.writes
             producer.transaction_us = min(event.transaction_us, TRANSACTION_US_MAX)
             producer.may_use_acks_0 |= self._state.setting.client(traced.node).acks == "0"
@@ -450,16 +496,19 @@ class ProducerOutages:
     def _on_called(self, send: Send) -> None:
         """Begin to measure a producer at its first send, unless it is one of the lab's own clients."""
         if send.producer not in self._by_client and send.producer.name not in OWN_CLIENTS:
-            self._waits(send.producer)
+            self._waits_of(send.producer)
 
     def _on_ended(self, send: Send) -> None:
-        """Measure a send's outcome, unless its client had closed or exited first, which ended its wait."""
+        """Measure a send's outcome, unless its client had closed or exited first, which ended its wait.
+
+        Fencepost's internal clients are not measured.
+        """
         if send.is_abandoned:
             return
         if (producer := self._by_client.get(send.producer)) is not None:
             producer.ended(send)
         elif send.producer.name not in OWN_CLIENTS:
-            self._waits(send.producer).ended(send)
+            self._waits_of(send.producer).ended(send)
 
     def _on_interrupted(self, interruption: Interruption) -> None:
         if (producer := self._by_client.get(interruption.client)) is not None:

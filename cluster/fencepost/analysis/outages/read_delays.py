@@ -19,6 +19,11 @@ class ReadDelays:
     """Adds the waits to `waits`, which all partitions of the reader share."""
 
     def __init__(self, backlog: PartitionBacklog, waits: WaitTimes, start: int, began_us: int) -> None:
+        """Begin to measure one partition's records for a reader, which is a group or a consumer without one.
+
+        The reader starts at the offset `start`, and has existed since `began_us`. Each record's wait runs from its send
+        until the reader finishes it, and is added to `waits`.
+        """
         self._backlog, self._waits, self._began_us = backlog, waits, began_us
         self.is_start_known = True
         """False while the reader has yet to look up the latest offset, where it is going to start."""
@@ -32,7 +37,7 @@ class ReadDelays:
         """By offset: when a record was finished whose append is not in the trace yet, or never will be."""
         self._examined_log_end = 0
         """The end of the log when `_finished_before_append` was last compared with it."""
-        self._past_read_ends, self._times_us = array("q"), array("q")
+        self._past_read_ends, self._advance_times_us = array("q"), array("q")
         """Each value that `_read_end` has had, and since when."""
 
     def start_at(self, offset: int) -> None:
@@ -44,7 +49,8 @@ class ReadDelays:
     def finish_through(self, offset: int, now_us: int) -> None:
         """End the waits of a record and of all before it, for a reader that finishes records in order.
 
-        Only the oldest record's wait is added, because it is the longest.
+        `_read_end` is the first offset that it has not passed, so a lower one is a repeat. Of several records, only the
+        oldest one's wait is added, because it is the longest.
         """
         if offset == self._read_end:
             self._finish(offset, now_us)
@@ -71,16 +77,19 @@ class ReadDelays:
             return
         if offset >= self._read_end:
             self._unfinished.add(self._read_end, offset + 1)
-            self._add_wait(
-                self._backlog.sent.oldest_us(self._read_end, offset + 1), now_us
-            )  # they have waited at least so long
+            # The records that it passes over have waited at least until now.
+            self._add_wait(self._backlog.sent.oldest_us(self._read_end, offset + 1), now_us)
             self._advance(offset + 1, now_us)
         if offset in self._unfinished and not is_released:
             self._unfinished.remove(offset, offset + 1)
             self._finish(offset, now_us)
 
     def skip_to(self, offset: int, now_us: int) -> None:
-        """End the waits of the records below an offset, which the reader is not going to get."""
+        """End the waits of the records below an offset, which the reader is not going to get.
+
+        These are the records that it had passed without finishing them, and those from its furthest position
+        (`_read_end`) on. Of each range, only the oldest record's wait is added, because it is the longest.
+        """
         if not self.is_start_known:
             self.start_at(offset)
         for skipped in self._unfinished.below(offset):
@@ -98,31 +107,37 @@ class ReadDelays:
             self._add_wait(self._backlog.sent.oldest_us(max(first, self._read_end), end), now_us)
 
     def truncate(self, end: int) -> None:
-        """Wait again for the offsets that a new leader is going to reuse."""
+        """Forget the consumer's progress from the offset `end` on, where a new leader's log ends.
+
+        Other records are going to get those offsets, and their waits must be measured too.
+        """
         if end < self._read_end:
             self._start, self._read_end = min(self._start, end), end
             self._unfinished = self._unfinished.below(end)
             kept = bisect_right(self._past_read_ends, end)
-            del self._past_read_ends[kept:], self._times_us[kept:]
+            del self._past_read_ends[kept:], self._advance_times_us[kept:]
 
     def correct(self, offset: int, called_us: int) -> tuple[int, int] | None:
         """Lengthen the wait of a record that was finished before its producer learned its offset.
 
-        Returns when the reader last moved before it finished the record, and when it finished it. Returns None if the
-        record is before the reader's start, or has not been passed yet.
+        The wait now counts from the call of send, at `called_us`, instead of from the append.
+
+        Returns when the consumer last advanced before it finished the record, and when it finished it. Returns None if
+        the record is before its first offset, or has not been passed yet.
         """
         index = bisect_right(self._past_read_ends, offset)
         if offset < self._start or index == len(self._past_read_ends):
             return None
-        self._add_wait(called_us, self._times_us[index])
-        previous_move_us = self._times_us[index - 1] if index else self._began_us
-        return previous_move_us, self._times_us[index]
+        self._add_wait(called_us, self._advance_times_us[index])
+        previous_move_us = self._advance_times_us[index - 1] if index else self._began_us
+        return previous_move_us, self._advance_times_us[index]
 
     def pending(self, *, committed_only: bool, intact_from: int) -> tuple[int, int]:
         """Return how many records still wait, and since when the oldest has.
 
-        Below the offset `intact_from`, a record that the reader has passed may have been deleted or compacted instead.
-        Among those that existed when measuring began, it may have been a marker or an aborted one.
+        A record that the consumer has passed without finishing it still waits, with two exceptions. Below the offset
+        `intact_from`, it may have been deleted or compacted. Among the offsets that existed when measuring began, it
+        may have been a transaction marker or an aborted record.
         """
         if not self.is_start_known:
             return 0, NO_RECORD
@@ -139,16 +154,17 @@ class ReadDelays:
         if self._examined_log_end == self._backlog.sent.end:
             return
         self._examined_log_end = self._backlog.sent.end
-        traced = {
+        now_appended = {
             offset: time_us
             for offset, time_us in self._finished_before_append.items()
             if offset < self._backlog.sent.end
         }
         remaining = {
-            offset: time_us for offset, time_us in self._finished_before_append.items() if offset not in traced
+            offset: time_us for offset, time_us in self._finished_before_append.items() if offset not in now_appended
         }
+        # Empty it for the loop, so that `finish_only` does not call this method again.
         self._finished_before_append = {}
-        for offset, time_us in traced.items():
+        for offset, time_us in now_appended.items():
             self.finish_only(offset, time_us)
         self._finished_before_append = remaining
 
@@ -167,5 +183,5 @@ class ReadDelays:
         """Move the reader's furthest position, and remember when, so that `correct` can date its records."""
         self._read_end = offset
         self._past_read_ends.append(offset)
-        self._times_us.append(now_us)
+        self._advance_times_us.append(now_us)
         self._backlog.furthest_read_end = max(self._backlog.furthest_read_end, offset)

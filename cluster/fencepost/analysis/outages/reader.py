@@ -65,12 +65,16 @@ class Reader:
     """A group, or a consumer without one."""
 
     def __init__(self, name: str, stage: DeliveryStage, backlog: Backlog, now_us: int, *, is_group: bool) -> None:
+        """Begin to measure how long records wait for a group, or for a consumer without one.
+
+        A history is the recorded calls of a user's client, and a workload is a built-in client.
+        """
         self.name, self.stage = name, stage
-        """The stage of delivery that counts as its progress."""
+        """The `stage` of delivery counts as its progress: records were fetched, polled or processed."""
         self.kind: Literal["group", "consumer"] = "group" if is_group else "consumer"
         self.began_us = now_us
         self.members: dict[str, int] = {}
-        """When each was first seen."""
+        """By member: when it was first seen."""
         self.assigned_us: dict[str, int] = {}
         """When each member first got a partition."""
         self.wanted_us: dict[TopicPartition, int] = {}
@@ -93,7 +97,9 @@ class Reader:
         """When each working member exited at the end of the run."""
         self.positions: dict[TopicPartition, Position] = {}
         self.progress: defaultdict[str, Progress] = defaultdict(Progress)
+        """By member: when it finished records that had not been finished before."""
         self.stalls: list[Period] = []
+        """The past periods in which records of a partition waited, and it made no progress there."""
         self.delays = WaitTimes(backlog.origin_us)
         self._backlog = backlog
 
@@ -110,8 +116,12 @@ class Reader:
         return self.positions[key]
 
     def assign(self, key: TopicPartition, member: str, now_us: int) -> None:
-        """Record a partition's new owner."""
-        self.waiting_since_us(key, now_us)  # apply the former owner's work on other partitions first
+        """Record a partition's new owner, which has yet to fetch its records.
+
+        An owner's work on other partitions can excuse a wait in this one. The new owner's work does so only from now
+        on.
+        """
+        self.waiting_since_us(key, now_us)  # called only to account for the former owner's work so far
         self.assigned_us.setdefault(member, now_us)
         position = self.positions[key]
         position.owner, position.owners = member, tuple(dict.fromkeys((*position.owners, member)))
@@ -120,7 +130,8 @@ class Reader:
     def fetched(self, key: TopicPartition, last_offset: int, now_us: int) -> None:
         """Record when a broker first sent the record at the reader's position.
 
-        The records of other partitions that were ready by then may be ahead of it in the consumer's queue.
+        That is when the record entered the consumer's queue. Records of other partitions that were ready by then may be
+        ahead of it, so the time spent on those is not a stall. `fetched_us` is 0 until this happens.
         """
         position = self.positions.get(key)
         if position is not None and not position.fetched_us and last_offset >= position.offset:
@@ -134,29 +145,30 @@ class Reader:
     ) -> None:
         """Record that a member has finished some records. A share consumer may have released its record instead.
 
-        This ends their delays. Unless the last one was finished before, it is also progress, which moves the position
-        and ends a stall.
+        This ends the waits of those records. Unless the last one was finished before, it is also progress, which moves
+        the position and ends a stall (a period in which records waited without any progress).
         """
         self.undecided_starts.discard(key)
-        position, offset = self.positions.get(key) or self.expect(key, offsets[0], self.began_us), offsets[-1]
+        position, last_offset = self.positions.get(key) or self.expect(key, offsets[0], self.began_us), offsets[-1]
         if self.finishes_out_of_order or self.is_share_group:
             for finished in offsets:
                 position.delays.finish_only(finished, now_us, is_released=is_released)
         else:
             if not position.delays.is_start_known:
                 position.delays.start_at(offsets[0])
-            position.delays.finish_through(offset, now_us)
-        is_repeat = offset in position.finished if self.finishes_out_of_order else offset < position.offset
+            position.delays.finish_through(last_offset, now_us)
+        is_repeat = last_offset in position.finished if self.finishes_out_of_order else last_offset < position.offset
         if is_repeat:  # that is no progress
             return
         if self.finishes_out_of_order:
-            position.finished.add(offset)
+            position.finished.add(last_offset)
+        # The stall that ends here belongs to the earlier owner, so the member replaces that only after the move.
         position.owner = position.owner or member
-        self._move(key, max(offset + 1, position.offset), now_us)
+        self._move(key, max(last_offset + 1, position.offset), now_us)
         position.owner, position.owners = member, (member,)
         progress = self.progress[member]
         progress.times_us.append(now_us)
-        progress.ready_us.append(self.records(key).since_us(offset) or now_us)
+        progress.ready_us.append(self.records(key).since_us(last_offset) or now_us)
 
     def skip_to(self, key: TopicPartition, offset: int, now_us: int) -> None:
         """Record that the reader is not going to get the records below an offset."""
@@ -175,16 +187,20 @@ class Reader:
             self._move(key, end, now_us)
 
     def correct(self, send: Send) -> None:
-        """Count from its call a record that the reader finished before the producer reported its offset.
+        """Lengthen the wait of a record that was consumed before its producer reported its offset.
 
-        Its wait had counted only from the append. The longer wait may turn out to be a stall.
+        Without the offset, the record could not be matched with its send, so its wait had counted only from the append.
+        It now counts from the call of send, and may turn out to be long enough for a stall.
         """
         if times_us := self.positions[send.partition].delays.correct(send.offset, send.called_us):
             moved_us, finished_us = times_us
             self._add_stall(send.partition, max(send.called_us, moved_us), finished_us, ready_us=finished_us)
 
     def _move(self, key: TopicPartition, offset: int, now_us: int) -> None:
-        """Continue at another offset, which ends a stall."""
+        """Continue at another offset, and record the wait that this ends as a stall if it was long.
+
+        The move is added to the position's history, and the state that belongs to the old offset is reset.
+        """
         position = self.positions[key]
         if now_us - position.active_us >= OUTAGE_US and (since_us := self.waiting_since_us(key, now_us)) is not None:
             self._add_stall(key, since_us, now_us, ready_us=self.ready_us(key, now_us))
@@ -197,9 +213,11 @@ class Reader:
         position.other_work = None
 
     def waiting_since_us(self, key: TopicPartition, now_us: int) -> int | None:
-        """Return since when records of a partition have waited without progress, if any wait.
+        """Return since when records of a partition have waited without progress, or None if none waits.
 
-        This also records the stalls that have ended because the partition's owner worked on other partitions.
+        A record waits from its send, even before it is ready, which means that consumers can fetch it. The owner's work
+        on records of other partitions that were ahead in its queue counts as progress. As a side effect, the stalls
+        that such work has ended are recorded.
         """
         position = self.positions[key]
         ready_us = self.records(key).since_us(position.offset)
@@ -224,12 +242,14 @@ class Reader:
         if progress is None:
             return since_us
         # A record is ahead in the queue if it was ready by the time that this partition's record entered it.
+        # A margin of twice the consumer's configured delay (its work on a record and fetch.max.wait.ms) is added.
         queued_us = max(ready_us, position.moved_us, position.fetched_us) + 2 * self.read_delay_us
         first = bisect_right(progress.times_us, max(since_us, ready_us, position.examined_us))
         for work_us, other_ready_us in zip(progress.times_us[first:], progress.ready_us[first:], strict=True):
             is_ahead_in_queue = other_ready_us <= queued_us
             if not is_ahead_in_queue:
                 continue
+            # This is the first such work, or it follows a long pause. Either way, it ends a wait.
             if position.other_work is None or work_us - since_us >= self.shortest_outage_us:
                 position.other_work = _OtherWork(self._stall_start_us(position, since_us), work_us)
                 self._add_stall(key, position.other_work.since_us, work_us, ready_us=ready_us)
@@ -244,7 +264,8 @@ class Reader:
     def _stall_start_us(position: Position, idle_us: int) -> int:
         """Return when a partition's stall began, given that its owner has been idle since `idle_us`.
 
-        If the owner's work on other partitions lasted less than a second, the stall before that work continues.
+        `other_work` has the owner's latest start of work on other partitions, and since when this one had waited by
+        then. Work of less than a second is no recovery, so the earlier wait continues through it.
         """
         other_work = position.other_work
         return other_work.since_us if other_work is not None and idle_us - other_work.work_us < OUTAGE_US else idle_us

@@ -57,11 +57,16 @@ class EventIndex:
     """The related events of one trace. Each list is in the order of time."""
 
     def __init__(self, trace: Sequence[Traced], state: ClusterView, steps: Sequence[Step]) -> None:
+        """Index the events that an outage may list, so that they can be found by subject and time."""
         self._state, self._steps = state, steps
         self._processes: defaultdict[str, list[RelatedEvent]] = defaultdict(list)
+        """By node or client: its faults, restarts and disk failures."""
         self._errors: defaultdict[str, list[RelatedEvent]] = defaultdict(list)
+        """By client: the errors that it got, and the calls in which it was blocked."""
         self._groups: defaultdict[str, list[RelatedEvent]] = defaultdict(list)
+        """By group: its rebalances, and the killed members that it stopped waiting for."""
         self._healthy_us: defaultdict[str, list[int]] = defaultdict(list)
+        """By node or client: each time at which it started, resumed or, for a broker, became ready."""
         self._index_processes(trace)
         self._index_errors(trace)
         self._index_rebalances(trace)
@@ -101,6 +106,7 @@ class EventIndex:
                     kind = "recovery"
                     if event.state == "resumed" or name not in self._state.brokers:  # a broker must get ready first
                         self._healthy_us[name].append(traced.time_us)
+                # A node has a `reason` only if it exited by itself.
                 case events.NodeFaulted(reason="") | ClientFaulted():
                     kind = "fault"
             is_stopped = getattr(event, "state", "") == "stopped"
@@ -131,7 +137,10 @@ class EventIndex:
                 self._errors[name].append(error._replace(text=_with_subject(name, error.text), source=traced.event))
 
     def _client_error(self, traced: Traced) -> RelatedEvent | None:
-        """Return an error without its subject, or None if the event is routine."""
+        """Return a client's error as an event for its outages, or None if it is routine or no error.
+
+        The text lacks the client's name, which the caller puts in front.
+        """
         error = RelatedEvent(traced.time_us, "client", "", obstacle=obstacle_of(traced))
         match event := traced.event:
             case clients.RequestFailed(error="SASL_AUTHENTICATION_FAILED", injected=False):
@@ -215,7 +224,11 @@ def _between(related: Sequence[RelatedEvent], since_us: int, until_us: int) -> l
 
 
 def _merged(related: Iterable[RelatedEvent]) -> Iterator[RelatedEvent]:
-    """Join the events of processes that changed to the same state at about the same time into one event."""
+    """Join the events of processes that changed to the same state at about the same time into one event.
+
+    An event has a `process` if a step changed the state of one. Times count as the same within one interval of
+    HANDOVER_US. The result reads like `b1 and b2 are killed`.
+    """
     together: dict[tuple[int, str], dict[str, RelatedEvent]] = {}
     for event in related:
         if event.process is None:
@@ -230,7 +243,10 @@ def _merged(related: Iterable[RelatedEvent]) -> Iterator[RelatedEvent]:
 
 
 def collapsed(related: Iterable[RelatedEvent]) -> list[RelatedEvent]:
-    """Sort events, and replace repeats with a count on the first."""
+    """Sort events, and replace repeats with a count on the first.
+
+    Events repeat if they have the same text. At equal times, faults come first.
+    """
     by_text: dict[str, dict[tuple[int, int], RelatedEvent]] = {}
     for event in sorted(_merged(related), key=lambda event: (event.time_us, event.kind != "fault")):
         # One event may be listed under several names. Only a client can get two equal ones at the same time.

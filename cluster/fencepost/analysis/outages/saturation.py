@@ -39,10 +39,10 @@ def saturations(trace: Sequence[Traced], since_us: int, start_us: int) -> Iterat
 
 
 def load_at_healing(trace: Sequence[Traced], outages: Sequence[Outage], start_us: int, heal_us: int) -> str:
-    """Return a sign that the cluster had not caught up when the final healing began, or an empty string.
+    """Return a sign that the cluster was still overloaded at `heal_us`, or an empty string.
 
-    The signs are a saturated broker, a client in an outage, and a producer with a record that had been queued for over
-    a second.
+    That is when the run began to undo its faults and capacity limits. The signs are a saturated broker, a client in an
+    outage, and a built-in producer with a record that had been queued for over a second.
     """
     for sample in _saturated(trace):
         if sample.time_us > heal_us - OUTAGE_US:
@@ -54,7 +54,7 @@ def load_at_healing(trace: Sequence[Traced], outages: Sequence[Outage], start_us
     with_backlog: list[str] = []
 
     def on_ended(send: Send) -> None:
-        """Note a workload whose record had been queued for over a second when the healing began."""
+        """Note a producer whose record had been queued for over a second. Only built-in ones report a `record`."""
         if send.record is not None and send.queued_us < heal_us - OUTAGE_US and send.ended_us >= heal_us:
             with_backlog.append(send.producer.name)
 
@@ -67,7 +67,8 @@ def load_at_healing(trace: Sequence[Traced], outages: Sequence[Outage], start_us
 def _saturated(trace: Sequence[Traced]) -> Iterator[Traced[CapacityAwaited]]:
     """Yield the intervals in which a client waited for a resource that was fully used.
 
-    One request can fill a short interval, so those of less than half a second do not count.
+    One request can fill a short interval, so those of less than half a second do not count. Nor do overlong ones, in
+    which the broker was paused.
     """
     loads: dict[str, LoadMeasured] = {}
     for traced in select(trace, LoadMeasured, CapacityAwaited):

@@ -44,7 +44,11 @@ class SendTimes:
         return max(0, min(self.existing_end, end) - first) + len(times_us) - times_us.count(NO_RECORD)
 
     def put(self, offset: int, count: int, time_us: int) -> None:
-        """Set the time of consecutive records, unless they existed when measuring began."""
+        """Set the send time of `count` records from an offset on, unless they existed when measuring began.
+
+        `_times_us` has one entry for each offset from `_first` on. It grows at either end as needed, and the offsets in
+        between are marked as having no record.
+        """
         if offset < self.existing_end:
             return
         if not self._times_us:
@@ -57,7 +61,10 @@ class SendTimes:
         self._times_us[index : index + count] = array("q", [time_us]) * count
 
     def backdate(self, offset: int, called_us: int) -> bool:
-        """Give a known record the time of its call if that is earlier than its present time. Return whether it is."""
+        """Move the send time of a record back to its call of send, and return whether that has changed it.
+
+        Nothing changes if the time is already that early, or if the offset has no known record.
+        """
         index = offset - self._first
         known_us = self._times_us[index] if 0 <= index < len(self._times_us) else NO_RECORD
         if known_us != NO_RECORD and called_us < known_us:

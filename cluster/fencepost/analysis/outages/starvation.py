@@ -16,7 +16,7 @@ from fencepost.analysis.outages.reader import Reader
 
 
 def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: int, now_us: int) -> Iterator[Period]:
-    """Yield the periods until `end_us` in which a reader got nothing because its producers could not write.
+    """Yield the periods until `end_us` in which a group or consumer got nothing because producers could not write.
 
     A period runs from an unacknowledged send to the reader's next progress in that partition, and ends with the
     producer's outage at the latest. A send without a partition stands for its whole topic.

@@ -29,7 +29,11 @@ class Downtime(NamedTuple):
 
 
 def downtimes(explanation: Explanation, end_us: int) -> Iterator[tuple[str, Downtime, Downtime]]:
-    """Yield each topic with its downtime for writes and for reads. A producer's waits count as unwritable too."""
+    """Yield each topic with its downtime for writes and for reads, up to `end_us`.
+
+    A topic is down while any of its partitions is. The outages of its producers count as downtime for writes too. The
+    internal topics of coordinators are left out.
+    """
     tracker, now_us = explanation.tracker, explanation.now_us
     writes: defaultdict[str, list[_OfPartition]] = defaultdict(list)
     reads: defaultdict[str, list[_OfPartition]] = defaultdict(list)
@@ -45,9 +49,10 @@ def downtimes(explanation: Explanation, end_us: int) -> Iterator[tuple[str, Down
 
 
 def _downtime(explanation: Explanation, outages: Sequence[_OfPartition], end_us: int) -> Downtime:
-    """Return the time until `end_us` that some outages cover, and the part that came after their steps had ended.
+    """Return the time until `end_us` that some outages cover, and the part that came after their faults had ended.
 
-    An interruption as short as a planned leader change does not count.
+    An interruption as short as a planned leader change does not count. `until_healed` is true if any outage did not end
+    by itself: it lasted until `end_us`, or until a step of the scenario or the final healing.
     """
     periods, after_steps, until_healed = [], [], False
     for period, key in outages:

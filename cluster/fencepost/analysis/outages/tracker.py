@@ -29,13 +29,20 @@ class OutageTracker:
     """Subscribes itself to a model. `is_traced` is false for brokers that only the lab polls."""
 
     def __init__(self, model: TraceModel, *, is_traced: bool = True) -> None:
+        """Prepare to measure the outages in a trace. Measuring begins with the fault phase.
+
+        `is_traced` is false for brokers that write no trace, as on Apache Kafka. A workload is a built-in client, and a
+        step is an action of the scenario, such as a fault.
+        """
         self._model = model
         self.state, self.clients = model.state, model.ledger.clients
         self.backlog = Backlog(self.state, model.ledger, is_traced=is_traced)
+        """When each record was sent, and since when consumers could fetch it."""
         self.cluster = ClusterOutages(self.state)
         self.sends = ProducerOutages(self.state, self.clients)
         self.reads = ConsumerOutages(self.state, self.backlog, self.clients)
         self.phases: dict[str, int] = {}
+        """By name: when each phase of the run began."""
         self.first_fault_us: int | None = None
         self.faulted_clients: set[str] = set()
         """The targets of steps that stop, kill or pause a process."""
@@ -46,6 +53,7 @@ class OutageTracker:
         self._linger_us_by_topic: dict[str, int] = {}
         """By topic: how long workloads are configured to hold a record back."""
         self._last_exit_us = 0
+        """When a workload last exited."""
         model.subscribe({PhaseBegan.kind: self._on_phase, WorkloadStarted.kind: self._on_workload})
         model.subscribe({WorkloadEnded.kind: self._on_workload_ended})
 
@@ -61,12 +69,18 @@ class OutageTracker:
             for part in (self.cluster, self.backlog, self.sends, self.reads):
                 self._model.subscribe(part.handlers)
             self._model.subscribe({StepFired.kind: self._on_step})
+            # A step that is active already counts as the first fault.
             self.first_fault_us = traced.time_us if self.state.active_steps else None
         self.phases.setdefault(event.phase, traced.time_us)
+        # The phase `heal` undoes the faults at the end of the run.
         self.sends.is_run_ending = self.reads.is_run_ending = "heal" in self.phases
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
-        """Note the clients that a step creates or stops. The first fault also ends the baseline of latencies."""
+        """Note the clients that a scenario's step creates or stops, and the time of the first fault.
+
+        At that fault, each producer's peak latency is saved for comparison and starts again. A peak of -1 means that no
+        send was measured.
+        """
         if event.action == "produce":
             self.one_time_producers.add(base_step(event.step))
         elif event.action != "start" and kind_of(event.action).group == "process":
@@ -96,9 +110,10 @@ class OutageTracker:
         return period.is_open or period.began_us < self.phases.get("heal", period.ended_us)
 
     def all_waits(self, now_us: int) -> dict[tuple[str, str], list[Period]]:
-        """Return the periods of each broker and reader, by kind and name, including those that are no outage.
+        """Return all periods without service of each broker, group and consumer, by kind and name.
 
-        Those are a broker's downtime that a step accounts for, and a reader's wait for its start or for a transaction.
+        This includes those that are not reported as outages: a broker's downtime while a fault keeps it down, and a
+        consumer's wait for its own start or for a transaction to end.
         """
         found = {("broker", name): track.periods(now_us) for name, track in self.cluster.brokers.items()}
         for reader in self.reads.readers():
@@ -108,7 +123,8 @@ class OutageTracker:
     def blocked(self, key: TopicPartition, now_us: int) -> list[Period]:
         """Return when an open transaction held back committed records of a partition.
 
-        Only the periods count that are a second longer than the transactions that workloads are configured with.
+        Built-in producers may be configured to keep their transactions open for a while, and that delay is expected. So
+        a period counts only if it is at least a second longer than their transactions.
         """
         periods = self.backlog.partitions[key].blocked.periods(now_us) if key in self.backlog.partitions else []
         return [
@@ -122,6 +138,8 @@ class OutageTracker:
 
         An outage does not count if its records were rejected for their content or by an ACL. Nor does it if the
         partition served another producer with acks=all throughout, without any outage.
+
+        In both cases the partition was available. Producers with acks=0 are left out, because they cannot tell.
         """
         producers = [producer for producer in self.sends.producers.values() if not producer.may_use_acks_0]
         outages = {producer: list(producer.without_rejections(now_us)) for producer in producers}
@@ -136,11 +154,16 @@ class OutageTracker:
                     yield producer, outage
 
     def stalls(self, reader: Reader, now_us: int) -> list[Period]:
-        """Return a reader's outages in each partition: its stalls, without the parts that are expected."""
+        """Return the outages of a group or consumer in each partition.
+
+        A stall is a period in which records waited without progress. It is an outage if it is still long enough after
+        the expected parts are taken off: the start, the time after the owner's exit, and configured delays.
+        """
         outages = []
         for whole in self._all_stalls(reader, now_us):
             stall = whole
             # Records stop waiting when their owner exits at the end of the run.
+            # A stall's `clients` are the members that owned its partition.
             owner_exit_us = reader.member_exit_us.get(stall.clients[0], now_us) if stall.clients else now_us
             if owner_exit_us < stall.ended_us:
                 stall = replace(stall, ended_us=owner_exit_us, is_open=False)
@@ -152,7 +175,11 @@ class OutageTracker:
         return outages
 
     def _all_stalls(self, reader: Reader, now_us: int) -> list[Period]:
-        """Return a reader's past and current stalls, and its waits for failed sends, joined in each partition."""
+        """Return all periods in which a group or consumer made no progress on records that were sent for it.
+
+        These are its past and current stalls, and the periods in which it was starved because the sends to a partition
+        failed. Those that overlap in a partition are joined.
+        """
         current = self._current_stalls(reader, now_us)  # this may add to `reader.stalls`
         starved = starved_periods(reader, self.sends.producers.values(), self.observed_until_us(reader, now_us), now_us)
         by_partition: defaultdict[TopicPartition | None, list[Period]] = defaultdict(list)
@@ -161,10 +188,10 @@ class OutageTracker:
         return [stall for stalls in by_partition.values() for stall in union(stalls)]
 
     def _current_stalls(self, reader: Reader, now_us: int) -> list[Period]:
-        """Return a stall for each partition in which records still wait for a reader.
+        """Return a period for each partition in which records still wait for a group or consumer.
 
-        If the reader has exited normally at the end of the run, its stalls count as ended, except in a partition that
-        no built-in member owned.
+        Such a period is open, which means that service never resumed, unless the group or consumer has ended normally.
+        If no built-in member owned the partition, it is open even then, because none was reading it.
         """
         end_us, is_open = self.observed_until_us(reader, now_us), reader.ended_us is None or reader.exited_with_problem
         stalls = []
@@ -177,7 +204,7 @@ class OutageTracker:
         return stalls
 
     def _configured_delay_us(self, reader: Reader, stall: Period) -> int:
-        """Return how much of a stall the linger.ms and the transactions of workloads account for."""
+        """Return how much of a consumer's wait is due to the linger.ms and the transactions of built-in producers."""
         assert stall.partition is not None
         linger_us = self._linger_us_by_topic.get(stall.partition.topic, 0)
         transaction_us = self._transaction_us_by_topic.get(stall.partition.topic, 0) if reader.reads_committed else 0
@@ -190,9 +217,11 @@ class OutageTracker:
         return min(linger_us + transaction_us, unready_us + blocked_us)
 
     def is_starting(self, reader: Reader, period: Period) -> bool:
-        """Whether a wait is for a reader's first record, or for the first assignment of a member that began before it.
+        """Whether a wait is part of the normal start of a group or consumer.
 
-        A member that joins a working group interrupts it, which is an outage like any other.
+        That is a wait for its first record, or for the first assignment of one of its first members, which ends within
+        STARTUP_US of that member's start. A member that joins a working group interrupts it, which is an outage like
+        any other.
         """
         first_progress_us = min(
             (progress.times_us[0] for progress in reader.progress.values()), default=period.ended_us
@@ -212,7 +241,11 @@ class OutageTracker:
     # --- delays -------------------------------------------------------------------------------------
 
     def clients_until_us(self, now_us: int) -> int:
-        """Return when the last wait of a client ended, or the fault phase if that is later."""
+        """Return the end of the time that the clients' delays cover.
+
+        That is the latest of the end of the fault phase (the start of `heal`), the last exit of a built-in client, and
+        the ends of the records' waits.
+        """
         readers = list(self.reads.readers())
         ends_us = [self.phases.get("heal", now_us), self._last_exit_us]
         ends_us += [reader.delays.last_end_us for reader in readers]
@@ -221,7 +254,10 @@ class OutageTracker:
         return max(*ends_us, *(self.waiting_for(reader, now_us).until_us for reader in readers))
 
     def waiting_for(self, reader: Reader, now_us: int) -> Waiting:
-        """Return the records that a reader has not finished. At the end of a run they wait until their owner exits."""
+        """Return the number and longest wait of the records that a group or consumer has not finished.
+
+        If a partition's owner exits normally at the end of the run, its records wait only until then.
+        """
         waiting, expected_delay_us = Waiting(), self.expected_delay_us(reader)
         for key, position in reader.positions.items():
             if key not in self.state.partitions:
@@ -236,7 +272,11 @@ class OutageTracker:
         return waiting
 
     def expected_delay_us(self, reader: Reader) -> int:
-        """Return the delay that a reader's settings, and those of the workloads that write its topics, account for."""
+        """Return the delay from which a record of a group or consumer counts as overdue.
+
+        That is its shortest outage, plus the greatest delay that built-in producers are configured to add to one of its
+        topics: linger.ms and, for read_committed, the time for which a transaction stays open.
+        """
         transactions_us = self._transaction_us_by_topic if reader.reads_committed else {}
         configured_us = (
             self._linger_us_by_topic.get(topic, 0) + transactions_us.get(topic, 0) for topic in reader.topics
@@ -244,7 +284,11 @@ class OutageTracker:
         return reader.shortest_outage_us + max(configured_us, default=0)
 
     def startup_us(self, reader: Reader) -> int:
-        """Return how long a new group waited for its first assignments before the first fault, at most STARTUP_US."""
+        """Return how long a new group waited for its first assignments before the first fault, at most STARTUP_US.
+
+        That wait is normal. It lasts until all members that appeared in the group's first second have a partition or,
+        if no such assignment is known, until the group's first progress.
+        """
         if reader.kind != "group":
             return 0
         first_members = [name for name, seen_us in reader.members.items() if seen_us <= reader.began_us + OUTAGE_US]
@@ -258,17 +302,19 @@ class OutageTracker:
         return min(max(0, started_us - reader.began_us), STARTUP_US)
 
     def producers_without_offsets(self, reader: Reader) -> list[ProducerWaits]:
-        """Return the recorded producers of a reader's topics that learn no offsets, as with acks=0.
+        """Return the producers of a consumer's topics whose calls are recorded, but that learn no offsets (acks=0).
 
-        Their records count from the append, because nothing says which call sent them.
+        Without an offset, a record cannot be matched with the call that sent it, so its wait counts from its append.
         """
         recorded = (producer for producer in self.sends.producers.values() if producer.client.source == "history")
         return [producer for producer in recorded if producer.may_use_acks_0 and producer.topics & reader.topics]
 
     def has_unrecorded_instance(self, client_id: str) -> bool:
-        """Whether brokers acknowledged more records of a client ID than its histories have, apart from retries.
+        """Whether some producer with a client ID is not being recorded, although another with that ID is.
 
-        Another instance with that ID must then have no history. In the simulator, every history is complete.
+        A history is the recorded calls of one instance. If brokers acknowledged more records of the ID than the
+        histories have, apart from retries, then another instance sent the rest. In the simulator, every history is
+        complete.
         """
         producers = self.sends.named(client_id)
         if not any(producer.client.source == "history" and not producer.client.is_simulated for producer in producers):

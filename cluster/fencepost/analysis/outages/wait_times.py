@@ -27,7 +27,10 @@ class Waiting(Struct, frozen=True):
     """Whether one has waited longer than usual. On a busy cluster, some young record is always on its way."""
 
     def plus(self, count: int, since_us: int, until_us: int, expected_delay_us: int) -> Waiting:
-        """Return these records together with `count` more, whose oldest has waited from one time until another."""
+        """Return these records together with `count` more, whose oldest has waited from one time until another.
+
+        Only the longest wait is kept, with its end. The result is overdue if any wait has reached its expected delay.
+        """
         waited_us = until_us - since_us
         longest_us, longest_until_us = max((self.longest_us, self.until_us), (waited_us, until_us))
         return Waiting(
@@ -49,12 +52,20 @@ class WaitTimes:
     __slots__ = ("_cells", "_origin_us", "_step_us", "longest_end_us", "longest_us")
 
     def __init__(self, origin_us: int) -> None:
+        """Begin an empty summary of waits, for a chart of how long records waited over time.
+
+        The time from `origin_us` on is divided into cells of equal width, each of which summarizes the waits that ended
+        in it. The cells get wider as time passes, so that their number is bounded.
+        """
         self._origin_us = origin_us
         self._step_us = _FIRST_STEP_US
+        """The width of a cell."""
         self._cells: dict[int, _Cell] = {}
+        """By their number, counted from `origin_us`. A cell in which no wait ended is absent."""
         self.longest_us = -1
-        """-1 without any wait."""
+        """The length of the longest wait, or -1 without any."""
         self.longest_end_us = origin_us
+        """When that wait ended."""
 
     @property
     def last_end_us(self) -> int:
@@ -68,7 +79,11 @@ class WaitTimes:
             self.longest_us, self.longest_end_us = ended_us - began_us, ended_us
 
     def _add_to_cell(self, began_us: int, ended_us: int, length_us: int) -> None:
-        """Add a wait to the cell in which it ended. If that is beyond the last cell, widen all cells first."""
+        """Add a wait to the cell (the interval of time) in which it ended.
+
+        A cell keeps only the earliest start and the greatest length of its waits. The number of cells is bounded, so a
+        wait that ends beyond the last one makes all of them wider first.
+        """
         index = (ended_us - self._origin_us) // self._step_us
         cell = self._cells.get(index)
         if cell is not None:
@@ -93,7 +108,11 @@ class WaitTimes:
 
     @classmethod
     def merged(cls, origin_us: int, parts: Iterable[WaitTimes]) -> WaitTimes:
-        """Return the waits of several parts together. All must have the same origin."""
+        """Return one summary of the waits in several summaries, whose time must all count from `origin_us`.
+
+        Each divides time into cells that are `_step_us` wide. Cells can be joined but not split, so the widest are
+        used.
+        """
         whole = cls(origin_us)
         for part in parts:
             if part._step_us > whole._step_us:
@@ -104,7 +123,10 @@ class WaitTimes:
         return whole
 
     def ages_us(self, length_us: int) -> list[int | None]:
-        """Return the greatest age of a waiting record in each cell of `step_for(length_us)`. No wait may end later."""
+        """Return the greatest age of a waiting record in each cell of time, or None for a cell in which none waited.
+
+        The cells are equal intervals that cover `length_us`, and are first widened to fit that. No wait may end later.
+        """
         self._widen(step_for(length_us))
         ages_us: list[int | None] = []
         later_began_us: int | None = None  # the earliest start of the waits that end in later cells
