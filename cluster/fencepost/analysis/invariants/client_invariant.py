@@ -20,7 +20,10 @@ class ClientInvariant(Invariant):
         return True
 
     def at_end(self, evidence: Evidence) -> None:
-        """Report the findings of its anomalies in order of time, and the reasons why one could not be ruled out."""
+        """Report each finding of the anomalies that this invariant forbids, such as a lost record, in order of time.
+
+        The reasons why one of those anomalies could not be ruled out become the reasons for an inconclusive result.
+        """
         findings = evidence.findings
         kept = [finding for anomaly in self.anomalies for finding in findings.kept.get(anomaly, ())]
         for finding in sorted(filter(self.concerns, kept), key=lambda finding: finding.time_us):
@@ -29,10 +32,10 @@ class ClientInvariant(Invariant):
 
 
 def _violation(finding: Finding, mark_us: int) -> Violation:
-    """Convert a finding to a violation.
+    """Convert a finding, which is an anomaly in some consecutive records, to a violation.
 
-    `mark_us` is when the current test began. If the leader had appended all of the finding's records by then, they
-    belong to an earlier test.
+    `mark_us` is when the current test began on a cluster that tests share. If the leader that appended the finding's
+    records (its `appender`) had all of them by then, they belong to an earlier test.
     """
     end_offset = finding.offset + finding.count
     return Violation(

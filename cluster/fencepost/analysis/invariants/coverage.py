@@ -30,7 +30,10 @@ def consumption_in_scope(evidence: Evidence) -> list[Consumption]:
 
 
 def unacknowledged_producers(evidence: Evidence) -> Iterator[str]:
-    """Describe each user client that tried to write, and has no acknowledged record."""
+    """Describe each user client that tried to write, and has no acknowledged record.
+
+    A check that no acknowledged record was lost would prove nothing about such a client.
+    """
     transactions = evidence.ledger.transactions
     for batch in evidence.observed:
         names = evidence.ledger.connections.names(batch.connection)
@@ -51,9 +54,10 @@ def producers_without_records(evidence: Evidence) -> Iterator[str]:
 
 
 def idle_groups(evidence: Evidence) -> Iterator[str]:
-    """Describe each group that has done nothing that a check could be about.
+    """Describe each group about which a check has no evidence, so that it cannot pass for that group.
 
-    Such a group has finished no record, was assigned no partition, or had its requests rejected.
+    Such a group has finished no record although it should have, was assigned no partition, or had its requests
+    rejected. Each `part` is one group's outcomes in one partition.
     """
     done: Counter[str] = Counter()
     pending: Counter[str] = Counter()
@@ -85,7 +89,10 @@ def idle_groups(evidence: Evidence) -> Iterator[str]:
 
 
 def unreported(evidence: Evidence) -> str:
-    """Return a caveat that only delivery was checked, if a group in scope does not report processing."""
+    """Return a caveat that only delivery was checked, if a checked group does not report what it processes.
+
+    Brokers see only fetches. A built-in consumer always reports its processing, but a user's group may not.
+    """
     groups = (
         part.records.group
         for part in consumption_in_scope(evidence)
@@ -96,7 +103,7 @@ def unreported(evidence: Evidence) -> str:
 
 
 def without_order(evidence: Evidence) -> Iterator[str]:
-    """Describe what a check of order has no evidence about.
+    """Describe the clients about which a check of order has no evidence, so that it cannot pass for them.
 
     That is each producer without a stored record, and the group that the check names if it has reported no processing.
     """
@@ -108,16 +115,25 @@ def without_order(evidence: Evidence) -> Iterator[str]:
 
 
 def unreported_order(evidence: Evidence) -> str:
-    """Return a caveat that only the log's order was checked, if the order of a group in scope is not known."""
+    """Return a caveat for a check of order, or an empty string.
+
+    If a checked group does not report its processing, only the order in the log is known. Otherwise the caveat is about
+    a failed send that was not repeated, if there is one.
+    """
     for part in consumption_in_scope(evidence):
         group = part.records.group
+        # A built-in consumer always reports what it processes. A user's group does so only if it was set up to.
         if not (part.records.is_reported or part.is_built_in):
             return f"Only the order in the log was checked. To check processing, {how_to_report(group)}"
     return _failure_without_resend(evidence)
 
 
 def unordered_processing(evidence: Evidence) -> str:
-    """Return a caveat if a group processed a partition in another order than the log's."""
+    """Return a caveat for a check of the log's order, or an empty string.
+
+    That check can pass although a group processed a partition in another order, so the caveat says if one did.
+    Otherwise it is about a failed send that was not repeated, if there is one.
+    """
     for order in processing_orders(evidence):
         if evidence.scope.includes(order.key.topic) and not order.follows_log:
             fact = f"Group {shown(order.group)} processed {order.key} in another order"
@@ -142,8 +158,9 @@ def _failure_without_resend(evidence: Evidence) -> str:
 def _producers_without(evidence: Evidence, what: str, counts: Callable[[LedgerBatch], bool]) -> Iterator[str]:
     """Describe the producers that have no batch for which `counts` is true. `what` is the word for such a batch.
 
-    Instances may share a client ID, so a topic is covered only by a record in it or on the same connection. A
-    connection that was open beside all those with a record belongs to another instance.
+    Instances may share a client ID. So a client's attempts to write a topic are covered only by such a batch from the
+    same host in that topic, or by one on a connection that the attempts used. Even then, a connection without such a
+    batch is described if it must belong to another instance, because it was open beside all those that have one.
     """
     attempts = _write_attempts(evidence)
     batches = [batch for batch in evidence.observed if counts(batch)]
@@ -180,6 +197,7 @@ def _write_attempts(evidence: Evidence) -> dict[tuple[str, str, str], set[Observ
         attempts[batch.event.client, batch.connection.host, batch.event.topic].add(batch.connection)
     for rejection in writes.rejections:
         client, topic = rejection.event.client, rejection.event.topic
+        # A client is `observed` if only the brokers report its records, unlike a built-in one.
         if rejection.arrived_us >= evidence.since_us and writes.is_observed(client, topic):
             attempts[client, rejection.connection.host, topic].add(rejection.connection)
     return attempts

@@ -52,10 +52,14 @@ class Invariant:
     """The scopes to which a check can limit the invariant: topic, client or group."""
 
     def __init__(self) -> None:
+        """Begin without violations. `begin` replaces the empty setting and model with those of the run."""
         self.setting = Setting()
+        """The configs of the cluster, its topics and its clients."""
         self.model = ClusterState()
+        """The cluster's state, as the events so far show it."""
         self.violations: list[Violation] = []
         self.count = 0
+        """The sum of the counts of `violations`, each of which may stand for several records."""
         self.inconclusive: list[InconclusiveReason] = []
         """Why the evidence cannot rule out a violation."""
 
@@ -70,10 +74,10 @@ class Invariant:
         return {}
 
     def can_finish(self, evidence: Evidence) -> bool:
-        """Whether the final state is known well enough for `at_end`.
+        """Whether the final state is known well enough to run this invariant's checks in `at_end`.
 
-        An invariant that needs the final read of all topics cannot finish without it, unless the cluster is still
-        running.
+        The read-back is a read of all topics at the end of a run. An invariant that needs it cannot finish if it is
+        missing. A check of a cluster that is still in use never has one, and goes ahead without it.
         """
         return evidence.read_back or evidence.is_running or not self.needs_read_back
 

@@ -35,7 +35,11 @@ from fencepost.base.trace.selection import Trace
 def _account_for_topics(
     evidence: Evidence, versions: Mapping[str, KeyVersions], logs: LogAccounting
 ) -> list[TopicRecords]:
-    """Return each topic's records by outcome, and add the findings about lost, duplicated and reordered ones."""
+    """Return the number of records with each outcome in each topic, such as stored or lost.
+
+    Built-in clients' records are counted from their own reports, and those of users' clients from the logs. As a side
+    effect, the findings about lost, duplicated and reordered records are added to `evidence`.
+    """
     counts: Counts = defaultdict(Counter)
     count_workloads(evidence, versions, counts)
     logs.count(counts)
@@ -50,6 +54,7 @@ class InvariantSet:
     """Holds the invariants by name. `model` passes them each event after it has applied that event to `state`."""
 
     def __init__(self, invariants: Iterable[Invariant], setting: Setting, state: ClusterState | None = None) -> None:
+        """Subscribe the invariants to one model of the cluster, which applies each event before they get it."""
         self.setting = setting
         state = state or ClusterState(setting=setting)
         state.setting = setting
@@ -57,8 +62,11 @@ class InvariantSet:
         self.by_name: dict[str, Invariant] = {invariant.name: invariant for invariant in invariants}
         self.trace = Trace()
         self.ledger = self.model.ledger
+        """What clients wrote and read."""
         self.timeline = self.ledger.timeline
+        """The history of each partition's log and leaders."""
         self._operations = WorkloadOperations(self.ledger.clients)
+        """Collects the sends and polls of the built-in clients."""
         self.operations: list[HistoryOperation] = []
         self.evidence = Evidence(0)
         self.summaries: tuple[AnomalySummary, ...] = ()
@@ -94,11 +102,15 @@ class InvariantSet:
         self.model.apply(*events)
 
     def at_end(self, evidence: Evidence, start_us: int = 0) -> None:
-        """Account for every record, explain the anomalies, and finish every invariant. Times count from `start_us`."""
+        """Give every record its outcome, explain the anomalies, and run each invariant's final checks.
+
+        A workload is a built-in client, which reports each value that it sends or receives. `versions` has the order of
+        those values in each partition. Times in explanations count from `start_us`.
+        """
         evidence = self._with_trace(evidence)
         findings = evidence.findings
 
-        # Check the values that workloads sent and received. Where brokers are not traced, that is all the evidence.
+        # Check the workloads' values. Where brokers are not traced, as on Apache Kafka, that is all the evidence.
         read_us = evidence.time_us if evidence.read_back else None
         is_traced = self.timeline.configs.is_traced or bool(self.ledger.writes.batches)
         operations = self._operations.finish()
@@ -130,7 +142,11 @@ class InvariantSet:
                 invariant.at_end(self.evidence)
 
     def _with_trace(self, evidence: Evidence) -> Evidence:
-        """Return the final state together with the trace, the ledger, and what each client did."""
+        """Return the cluster's final state together with what the trace shows of the run.
+
+        That is the ledger of all writes and reads, the batches of users' clients (`observed`) with their records on
+        disk, and what those clients sent and consumed. The list of findings starts empty.
+        """
         evidence = replace(
             evidence,
             trace=self.trace,
@@ -142,9 +158,9 @@ class InvariantSet:
         return with_client_activity(replace(evidence, records=stored_records(evidence)))
 
     def _versions(self, read_us: int | None) -> dict[str, KeyVersions]:
-        """Return the order of the values that workloads sent and received, by partition name.
+        """Return, by partition name, the order in the log of the values that built-in clients sent and received.
 
-        `read_us` is the time of the final read, if there was one.
+        `read_us` is when all topics were read at the end of the run, if they were.
         """
         compacted_below = {
             str(key): max(log.compacted_below for log in logs) for key, logs in self.timeline.logs.items()

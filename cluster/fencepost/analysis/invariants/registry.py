@@ -161,13 +161,17 @@ def white_box_of(setting: Setting) -> tuple[str, ...]:
 
 
 def markdown() -> str:
-    """Return the lists of docs/reference/invariants.md. A description is the first line of its module."""
+    """Return the lists of invariants in docs/reference/invariants.md.
+
+    The table has those that a scenario requests by name to test an application, each described by the first line of its
+    module's docstring. Those that test the brokers are only named. Every run checks the `WHITE_BOX` ones.
+    """
     table = ["| Checked on request | Requires that | Evidence |", "| --- | --- | --- |"]
     for invariant in (*_NAMED, *_WHITE_BOX, *_OF_DYNAMIC_QUORUM):
-        name, _, claim = (sys.modules[invariant.__module__].__doc__ or "").splitlines()[0].partition(": ")
+        name, _, description = (sys.modules[invariant.__module__].__doc__ or "").splitlines()[0].partition(": ")
         assert invariant.name == name, f"{invariant.__module__} does not begin with {invariant.name}"
         if invariant in _NAMED and invariant not in (ClientsRecover, *_ABOUT_BROKERS):
-            table.append(f"| `{name}` | {claim.rstrip('.')} | {invariant.subject.noun}s |")
+            table.append(f"| `{name}` | {description.rstrip('.')} | {invariant.subject.noun}s |")
     always = ", ".join(f"`{name}`" for name in WHITE_BOX)
     on_request = ", ".join(f"`{invariant.name}`" for invariant in _ABOUT_BROKERS)
     of_quorum = ", ".join(f"`{invariant.name}`" for invariant in _OF_DYNAMIC_QUORUM)

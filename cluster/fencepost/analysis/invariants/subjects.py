@@ -56,7 +56,11 @@ class Subject(Struct, frozen=True):
 def each(
     noun: str, *kinds: type[TraceEvent], where: Callable[[Any], bool] | None = None, persists: bool = False
 ) -> Subject:
-    """Return the subject whose items are the events of some kinds."""
+    """Return an invariant's subject, which is what it counts as checked: here, each event of some kinds.
+
+    `noun` names one such event in a result, and `where` filters them. With `persists`, an event from before the checked
+    time window counts too, as for the election of a leader that is still in office.
+    """
 
     def observations(evidence: Evidence) -> Observations:
         return (
@@ -83,9 +87,9 @@ def _reports(evidence: Evidence, *kinds: type[TraceEvent]) -> Iterable[Traced]:
 
 
 def _acknowledged(evidence: Evidence, only_acks_all: bool = False) -> Iterator[tuple[int, int]]:
-    """Yield the acknowledged records of workloads and of observed clients, except those of aborted transactions.
+    """Yield the times and numbers of acknowledged records, except those of aborted transactions.
 
-    Each item is a time and a number of records.
+    Built-in clients report their own acknowledgements. Those of users' clients come from the batches that brokers saw.
     """
     for traced in _reports(evidence, RecordAcknowledged):
         is_counted = not only_acks_all or evidence.setting.client(traced.node).acks == "all"
@@ -98,19 +102,20 @@ def _acknowledged(evidence: Evidence, only_acks_all: bool = False) -> Iterator[t
 
 
 def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int, int]]:
-    """Yield the workloads' records that a consumer received, and the observed clients' records that can be read.
+    """Yield the times and numbers of the records that are known to be stored. `only_keyed` requires a key.
 
-    Each item is a time and a number of records. A workload's record counts once, at the time of its send.
+    A built-in producer's record counts once a consumer has received it, at the time of its send. A record of a user's
+    client counts if a read_committed consumer can get its batch, at the time of its append.
     """
-    sent_us = {
+    sent_us_by_value = {
         sent.event.value: sent.time_us
         for sent in _reports(evidence, RecordSent)
         if type(sent.event) is RecordSent and (sent.event.key or not only_keyed)
     }
-    if sent_us:
+    if sent_us_by_value:
         for traced in select(evidence.trace, RecordConsumed):
-            if type(traced.event) is RecordConsumed and traced.event.value in sent_us:
-                yield sent_us.pop(traced.event.value), 1
+            if type(traced.event) is RecordConsumed and traced.event.value in sent_us_by_value:
+                yield sent_us_by_value.pop(traced.event.value), 1
     for batch in _in_scope(evidence):
         if evidence.ledger.transactions.is_visible(batch):
             keyed = sum(record.key is not None for record in evidence.records.get(batch, ())) if only_keyed else 0
@@ -118,18 +123,22 @@ def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int,
 
 
 def _consumed(evidence: Evidence) -> Iterator[tuple[int, int]]:
-    """Yield the records that groups consumed. Each counts once, at the time of its first fetch.
+    """Yield the times and numbers of the records that groups consumed. Each counts once, at its first fetch.
 
-    The records that a share group archived count too. A check since a mark leaves out those of earlier tests.
+    The records that a share group archived count too. On a cluster that tests share, a mark is the start of the current
+    test, and a check since that mark leaves out the records that were written before it.
     """
-    for part in coverage.consumption_in_scope(evidence):
-        archived = part.records.archived if isinstance(part.records, ShareGroupRecords) else 0
-        of_earlier_tests = part.earlier if evidence.scope.is_since_mark else 0
-        yield from spread(part.done + archived - of_earlier_tests, part.times_us)
+    for consumption in coverage.consumption_in_scope(evidence):
+        archived = consumption.records.archived if isinstance(consumption.records, ShareGroupRecords) else 0
+        of_earlier_tests = consumption.earlier if evidence.scope.is_since_mark else 0
+        yield from spread(consumption.done + archived - of_earlier_tests, consumption.times_us)
 
 
 def spread(total: int, times_us: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
-    """Distribute some records over the times and sizes of fetches. The last fetch takes those that remain."""
+    """Yield times and numbers of records that add up to `total`, to tell how many fall into a time window.
+
+    `times_us` has the time and size of each fetch. Each takes up to its size, and the last takes all that remain.
+    """
     *earlier, (last_us, _) = times_us
     remaining = total
     for time_us, size in earlier:
@@ -140,9 +149,9 @@ def spread(total: int, times_us: Sequence[tuple[int, int]]) -> Iterator[tuple[in
 
 
 def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
-    """Return the fetched records, as the brokers report them or, without their trace, as the workloads do.
+    """Return the times and numbers of fetched records. With `only_committed`, only read_committed reads count.
 
-    Each item is a time and a number of records. With `only_committed`, only read_committed reads count.
+    The brokers' trace shows the fetches. Without any there, the reports of built-in consumers are used instead.
     """
     fetches = [
         (traced.time_us, traced.event)
@@ -151,7 +160,7 @@ def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
     ]
     if fetches:
         return ((time_us, fetch.count) for time_us, fetch in fetches if fetch.committed_only or not only_committed)
-    # The read-back, whose records are `final`, uses read_committed.
+    # A `final` record is from the read of all topics at the end of the run, which uses read_committed.
     subject = each("", RecordConsumed, where=lambda event: event.committed_only or event.final or not only_committed)
     return subject.observations(evidence)
 

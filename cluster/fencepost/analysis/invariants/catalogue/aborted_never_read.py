@@ -29,8 +29,8 @@ from fencepost.base.trace.transactions import TransactionResolved
 def _reported_reads(evidence: Evidence) -> Observations:
     """Yield the times and numbers of the records that consumers reported, which are this invariant's evidence.
 
-    A fetch is no evidence, because clients filter aborted records themselves. Workloads count only with read_committed
-    and in a run with transactions, and users' groups only if they report their processing.
+    A fetch is no evidence, because clients filter aborted records themselves. Built-in consumers count only with
+    read_committed and in a run with transactions, and users' groups only if they report their processing.
     """
     if any(select(evidence.trace, TransactionResolved)):
         seen: set[tuple[str, int, str]] = set()
@@ -40,6 +40,7 @@ def _reported_reads(evidence: Evidence) -> Observations:
             is_group_in_scope = evidence.scope.group in ("", client.group)
             is_in_scope = is_group_in_scope and evidence.scope.includes(event.topic, (traced.node,))
             record = event.topic, event.partition, event.value
+            # A `final` record is from the read of all topics at the end of the run.
             is_read_back_again = event.final and record in seen
             # A probe is a record that the runner writes. It counts only if no other record was read, because it then
             # shows that the reader has passed the aborted ones.
@@ -85,6 +86,7 @@ def _unfiltered_fetches(evidence: Evidence) -> Iterator[InconclusiveReason]:
     unreported = {
         (part.records.group, part.topic): part for part in _user_groups(evidence) if not _reports_processing(part)
     }
+    # A cursor is one group's progress in one partition, and each of its deliveries is a run of fetched offsets.
     for cursor in evidence.cursors:
         if (part := unreported.get((cursor.group, cursor.key.topic))) is None:
             continue

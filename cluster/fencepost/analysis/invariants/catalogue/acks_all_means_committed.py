@@ -40,10 +40,11 @@ class AcksAllMeansCommitted(Invariant):
         self._highest_watermarks[key] = max(self._highest_watermarks[key], event.high_watermark)
 
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
-        """Check a broker's response to a request with acks=all (-1).
+        """Check a broker's acknowledgement of a request with acks=all (-1) against the high watermark.
 
-        A workload that is configured with acks=all is checked by its own reports instead. Those do not say which `acks`
-        it had at the time, so any other workload is checked here.
+        A built-in producer that is configured with acks=all is skipped, because the acknowledgements that it reports
+        are checked instead. Those reports do not state the `acks` of each request, so they cannot be used for any
+        other.
         """
         is_checked_by_reports = (
             event.client in self.setting.clients and self.setting.clients[event.client].acks == "all"

@@ -63,7 +63,10 @@ class CommitsFencedByGeneration(Invariant):
             self._generations_at_arrival.pop(traced.node, None)
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted) -> None:
-        """Report an accepted commit, unless it had the group's current generation when one of its requests arrived."""
+        """Report an accepted commit, unless it had the group's current generation when one of its requests arrived.
+
+        The response waits for replication, and the group may rebalance meanwhile, so the time of arrival decides.
+        """
         commit_key = (event.group, event.topic, event.partition, event.offset)
         generations_at_arrival = self._generations_at_arrival.get(traced.node, {}).pop(commit_key, None)
         if generations_at_arrival is not None and event.generation not in generations_at_arrival:

@@ -71,7 +71,7 @@ def _may_have_owned(coordinator: _CoordinatorEpochs, commit: OffsetCommitAsked, 
         return False
     partition = f"{commit.topic}-{commit.partition}"
     assignments = coordinator.assignments.get((commit.group, commit.member), ())
-    # An epoch without an assignment is like the one that follows the last assignment.
+    # What it may own shrinks only in the epoch after an assignment, so no other later epoch needs a check.
     later_epochs = (sent.epoch + 1 for sent in assignments if commit.generation <= sent.epoch < current_epoch)
     for checked_epoch in (commit.generation, *later_epochs):
         last_before = [sent for sent in assignments if sent.epoch < checked_epoch][-1:]
@@ -127,10 +127,11 @@ class CommitsFencedByMemberEpoch(Invariant):
             del self._coordinators[traced.node]
 
     def _on_requested(self, traced: Traced, event: OffsetCommitAsked, coordinator: _CoordinatorEpochs) -> None:
-        """Classify a commit request as valid or fenced, by its member's epoch at this moment.
+        """Classify a commit request as valid, or as one that must be fenced, by its member's epoch at this moment.
 
         The request has its epoch in `generation`, which is negative for a commit from outside the group. A removed
-        member's current epoch is None. The commit of an unknown member counts as valid.
+        member's current epoch is None. The commit of an unknown member counts as valid. From Kafka 4.3 on, so does one
+        with an earlier epoch, for a partition that the member has owned ever since (KIP-1251).
         """
         current_epoch = coordinator.epochs.get(event.group, {}).get(event.member, event.generation)
         is_stale = event.generation >= 0 and event.generation != current_epoch
@@ -149,7 +150,11 @@ class CommitsFencedByMemberEpoch(Invariant):
         return is_at_least(configs.get(VERSION_CONFIG) or DEFAULT_VERSION, "4.3")
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted, coordinator: _CoordinatorEpochs) -> None:
-        """Match a successful commit with a valid request. Report it if only a fenced one can explain it."""
+        """Match a successful commit with a valid request. Report it if only a fenced one can explain it.
+
+        Requests were classified when they arrived: `valid` counts those with an acceptable member epoch, and `fenced`
+        has those that the coordinator should reject.
+        """
         commit = _commit_of(event)
         valid_requests = coordinator.valid.pop(commit, 0)
         if valid_requests > 1:

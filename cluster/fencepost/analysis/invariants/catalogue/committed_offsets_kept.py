@@ -101,9 +101,11 @@ class CommittedOffsetsKept(Invariant):
             self._on_fetched(traced, event, self._state_of(event))
 
     def _on_transaction(self, event: TxnOffsetResolved | TransactionEnded | TransactionStateChanged) -> None:
-        """Treat an offset in a transaction as requested at its commit, and as acknowledged once that is complete.
+        """Track an offset that is committed in a transaction, in three steps.
 
-        Its coordinator's epoch is that of the leader that wrote the marker in the offsets topic.
+        When the transaction commits, the offset counts as requested, so a fetch may return it. The marker in the
+        offsets topic gives the group coordinator's epoch, which is that partition's leader epoch. At CompleteCommit,
+        the offset counts as acknowledged in that epoch, so a fetch must no longer return an earlier commit.
         """
         producer = event.producer_id
         if isinstance(event, TxnOffsetResolved):
@@ -120,7 +122,11 @@ class CommittedOffsetsKept(Invariant):
                 self._state_of(resolved).confirm(resolved.offset, epoch)
 
     def at_end(self, evidence: Evidence) -> None:
-        """Be inconclusive if the offsets topic lost records: a lost offset shows only when a client fetches it."""
+        """Be inconclusive if an election dropped committed records of the offsets topic in the checked time.
+
+        A group's offset may be among them, but that shows only when a client fetches it. `logs[-1]` is a partition's
+        current log, and `appender` is the leader that had appended a dropped record.
+        """
         logs = (logs[-1] for key, logs in evidence.ledger.timeline.logs.items() if key.topic == _OFFSETS_TOPIC)
         for log in logs:
             if any(appender.appended_us(offset) >= evidence.since_us for appender, offset in log.dropped_commits()):

@@ -97,7 +97,11 @@ class CompactionKeepsTheLatest(Invariant):
                 del self._readings[(reader, is_read_back, partition)]
 
     def at_end(self, evidence: Evidence) -> None:
-        """Check the skipped records, now that all offsets are known, and the replicas' logs."""
+        """Report the records that consumers missed and compaction cannot account for, and compare the replicas' logs.
+
+        The read-back is a read of all topics at the end of the run. A consumer may skip a record only if a later one
+        with its key had superseded it, which can be decided only now that all offsets are known.
+        """
         for partition in self._records.partitions:
             readings = [
                 (reader, reading)
@@ -127,7 +131,7 @@ class CompactionKeepsTheLatest(Invariant):
         partition = TopicPartition(event.topic, event.partition)
         reading = self._readings.get((traced.node, event.final, partition))
         if reading is None:
-            # Only the read-back is known to start at the beginning of the log.
+            # Only the `final` read of all topics is known to start at the beginning of the log, after position -1.
             reading = self._readings[(traced.node, event.final, partition)] = _Reading(-1 if event.final else None)
         if reading.position is not None and event.offset <= reading.position:
             message = f"{traced.node} received {_at(partition, event.offset)} after @{reading.position}"
@@ -141,7 +145,8 @@ class CompactionKeepsTheLatest(Invariant):
     def _on_keyed(self, traced: Traced, event: RecordConsumed, reading: _Reading) -> None:
         """Check that a record was sent as it is received, and that an idempotent producer's values stay in order.
 
-        An unknown record is a violation only if a workload uses its key, because other clients may write to the topic.
+        A record is identified by its unique value. An unknown one is a violation only if a built-in producer uses its
+        key, because other clients may write to the topic. `number` is a record's place in the order of sending.
         """
         partition = TopicPartition(event.topic, event.partition)
         record = self._records.record(event.value)
@@ -154,9 +159,11 @@ class CompactionKeepsTheLatest(Invariant):
                 self._violated(traced.time_us, message, partition, event.offset, event.value)
             return
         reading.latest[record.key] = (event.offset, record.value)
-        previous_number, value = reading.last_sends.get((record.producer, record.key), (-1, ""))
+        previous_number, previous_value = reading.last_sends.get((record.producer, record.key), (-1, ""))
         if record.number < previous_number and self.setting.client(record.producer).idempotence:
-            message = f"{record.key} went back from {value} to {record.value} at {_at(partition, event.offset)}"
+            message = (
+                f"{record.key} went back from {previous_value} to {record.value} at {_at(partition, event.offset)}"
+            )
             self._violated(traced.time_us, message, partition, event.offset, event.value)
         else:
             reading.last_sends[(record.producer, record.key)] = (record.number, record.value)
@@ -175,7 +182,11 @@ class CompactionKeepsTheLatest(Invariant):
                 self._missing.append(_Missing(record, reader, time_us))
 
     def _check_deleted_keys(self, partition: TopicPartition, reading: _Reading, reader: str, time_us: int) -> None:
-        """Check that the read-back has no earlier value for a key whose tombstone has been removed."""
+        """Report a deleted key that reappears: the final read of a partition lacks its tombstone but has an old value.
+
+        `record` is a key's last known record, and `reading.latest` has the last offset and value that the read
+        found for each key. A key that it did not find at all is correctly deleted.
+        """
         for record in self._records.last_records(partition):
             offset, value = reading.latest.get(record.key, (record.last_offset, ""))
             if record.tombstone and offset < record.last_offset and self._records.is_last(record):

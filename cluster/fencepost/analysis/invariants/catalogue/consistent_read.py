@@ -47,7 +47,10 @@ class ConsistentRead(Invariant):
             self._consumed_ends[event.topic, event.partition] = event.last_offset + 1
 
     def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
-        """Report a new leader that lacks a consumed record, or has another at its offset. A stale one is exempt."""
+        """Report a new leader that lacks a consumed record, or has another at its offset.
+
+        A leader of a deleted topic is exempt, and so is one whose epoch is already stale.
+        """
         if event.role != "leader" or self.model.is_ignored(traced.node, event.topic):
             return
         key = (event.topic, event.partition)

@@ -78,12 +78,17 @@ class CopiedExactlyOnce(Invariant):
             self._copies.setdefault((name, event.topic), []).append((time_us, event))
 
     def at_end(self, evidence: Evidence) -> None:
-        """Count the copies of each original, including those that deletion or compaction removed later."""
+        """Check that each acknowledged record has one copy in every topic to which its own topic is copied.
+
+        Copies are counted in the read of all topics at the end of the run. One that deletion or compaction removed
+        before that read counts too.
+        """
         for time_us, event in self._acknowledged.values():
             if event.value not in self._times_read_back and evidence.ledger.writes.is_cleaned(event, time_us):
                 self._add_copy(time_us, event)
         outputs_by_topic: defaultdict[str, dict[str, None]] = defaultdict(dict)
-        for topic, output in evidence.copied_topics:  # a copier that skips every record leaves no attempt
+        # The configured topics come first, because a client that skips every record sends no copy to its output.
+        for topic, output in evidence.copied_topics:
             outputs_by_topic[topic][output] = None
         for name, output in self._copies:
             if name in self._acknowledged:

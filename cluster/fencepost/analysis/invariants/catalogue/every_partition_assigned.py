@@ -23,7 +23,7 @@ class EveryPartitionAssigned(Invariant):
         return {ConsumerGroupStable.kind: self._on_event}
 
     def _on_event(self, traced: Traced, event: ConsumerGroupStable) -> None:
-        """Compare the members' partitions with the subscribed ones."""
+        """Check that a stable group has assigned each subscribed partition to exactly one member, and no other."""
         owners, subscribed = Counter(event.assigned), set(event.subscribed)
         for name in dict.fromkeys((*event.subscribed, *event.assigned)):
             if name not in subscribed or owners[name] != 1:

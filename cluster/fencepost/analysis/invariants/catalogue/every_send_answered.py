@@ -22,10 +22,14 @@ class EverySendAnswered(Invariant):
     needs_insight = False
 
     def at_end(self, evidence: Evidence) -> None:
-        """Report each send that still has no outcome. A client that a fault has ended has none pending."""
+        """Report each send of a built-in producer that still has no outcome at the end of the run.
+
+        A client whose process a fault has ended has no pending sends. One without a `record` is a call that still
+        blocks.
+        """
         for name, workload in evidence.ledger.clients.workloads.clients.items():
             if name in evidence.stalled:
-                continue  # `clients-recover` reports it
+                continue  # it never recovered from the faults, which `clients-recover` reports
             for send in workload.pending.values():
                 if send.record is not None:
                     message = f"{send.record.value} was sent by {name} to {send.partition} and got no response"

@@ -47,7 +47,7 @@ class HighWatermarkMonotonic(Invariant):
         }
 
     def _on_moved(self, traced: Traced, event: HighWatermarkAdvanced) -> None:
-        """Compare a high watermark with the same replica's previous one."""
+        """Report a replica whose high watermark goes back within one leader epoch. Across epochs, that is allowed."""
         partition = partition_key(event.topic, event.partition)
         of_node = self._previous[traced.node]
         epoch, last = of_node.get(partition, (-1, -1))

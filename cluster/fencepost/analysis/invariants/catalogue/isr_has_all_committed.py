@@ -47,7 +47,10 @@ class IsrHasAllCommitted(Invariant):
             self._check(traced, partition)
 
     def _check(self, traced: Traced, partition: ObservedPartition) -> None:
-        """Report each running member that lacks a committed record, once for each first missing offset."""
+        """Report each running member of the ISR, or `with_elr` also of the ELR, that lacks a committed record.
+
+        A member is reported once for each first missing offset.
+        """
         key, newest = partition.key, partition.metadata
         if newest is None:
             return

@@ -41,6 +41,7 @@ class LogMatching(Invariant):
         if partition is None:
             return
         if event.role == "leader":
+            # `diverged_at` is the offset at which this event commits a different record than was committed before.
             if partition.diverged_at is not None:
                 self._report(traced, event, partition.diverged_at, "commits another record at")
             return
@@ -49,7 +50,8 @@ class LogMatching(Invariant):
         if event.high_watermark > committed.end:
             self._report(traced, event, committed.end, "has a high watermark past what any leader committed,")
         elif (follower_epoch := log.epoch_at(last)) != (epoch := committed.epoch_at(last)):
-            # A leader drops the epochs of records that it deleted. The follower deletes its own on this response.
+            # Once a replica has deleted the record, its epoch is no longer reliable, because a leader drops the
+            # epochs of deleted records. The follower deletes its own copy on this same response.
             is_deleted = any(replica.log_start_offset > last for replica in partition.replicas.values())
             if UNKNOWN_EPOCH not in (follower_epoch, epoch) and not is_deleted:
                 self._report(traced, event, last, "has a different committed record at")

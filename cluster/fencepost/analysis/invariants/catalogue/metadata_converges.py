@@ -25,6 +25,7 @@ class MetadataConverges(Invariant):
 
         While the cluster is still running, the node may yet catch up, so that is only inconclusive.
         """
+        # A node's `beliefs` are the latest metadata that it has applied for each partition.
         known_nodes = [node for node in self.model.nodes.values() if node.has_started or node.beliefs]
         running = [node for node in known_nodes if node.is_running and node.state != "paused"]
         for where, partition in self.model.partitions.items():

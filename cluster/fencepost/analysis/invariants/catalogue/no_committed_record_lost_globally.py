@@ -31,7 +31,7 @@ class CommittedKeptSomewhere(Invariant):
 
     def _on_event(self, traced: Traced, event: LogTruncated | PartitionRoleChanged) -> None:
         """Report a partition in which no replica's log has all committed records, after one may have shrunk."""
-        if self.model.is_ignored(traced.node, event.topic):
+        if self.model.is_ignored(traced.node, event.topic):  # the topic was deleted, and this node does not know it yet
             return
         key = (event.topic, event.partition)
         partition = self.model.partition(*key)

@@ -23,7 +23,7 @@ class OneActiveControllerPerEpoch(Invariant):
         return dict.fromkeys((ControllerActivated.kind, RaftRoleChanged.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: ControllerActivated | RaftRoleChanged) -> None:
-        """Compare a new leader with the term's first leader."""
+        """Report a second node that becomes Raft leader or active controller in one epoch, which is a Raft term."""
         if isinstance(event, ControllerActivated):
             epoch = event.epoch
         elif isinstance(event, RaftRoleChanged) and event.role == "leader":

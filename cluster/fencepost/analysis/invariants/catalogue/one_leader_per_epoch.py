@@ -41,7 +41,7 @@ class OneLeaderPerEpoch(Invariant):
 
         Epochs are compared within one incarnation (`life`) of a topic, because a recreated one starts at epoch 0.
         """
-        if self.model.is_ignored(traced.node, event.topic):
+        if self.model.is_ignored(traced.node, event.topic):  # the topic was deleted, and this node does not know it yet
             return
         epoch = (event.topic, event.partition, self.model.last_life(event.topic), event.leader_epoch)
         first = self._acting_leaders.setdefault(epoch, traced.node)
@@ -54,6 +54,7 @@ class OneLeaderPerEpoch(Invariant):
         """Report metadata that names another leader for an epoch than earlier metadata of the same topic did."""
         if event.leader == NO_NODE:
             return
+        # A topic that is deleted and created again starts at epoch 0, so each incarnation is compared by itself.
         incarnation = self.model.life(event.topic, event.metadata_offset)
         first = self._declared_leaders.setdefault(
             (event.topic, event.partition, incarnation, event.leader_epoch), event.leader

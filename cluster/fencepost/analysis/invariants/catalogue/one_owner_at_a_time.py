@@ -40,10 +40,13 @@ class OneOwnerAtATime(Invariant):
     subject = each("KIP-848 assignment", ConsumerAssigned, persists=True)
 
     def __init__(self) -> None:
+        """Begin without owners. This follows the members of KIP-848 groups, and the brokers that coordinate them."""
         super().__init__()
         self._owners: dict[str, dict[str, _Owner]] = {}
         """By group and partition."""
         self._coordinator_epochs: dict[str, int] = {}
+        """By group: the coordinator epoch of its last assignment. One with a lower epoch is from a former
+        coordinator."""
         self._last_assignments: dict[tuple[str, str], tuple[int, int, tuple[str, ...]]] = {}
         """By group and member: the coordinator epoch, member epoch and partitions of its last assignment."""
         self._released_by: dict[tuple[str, str], str] = {}
@@ -84,13 +87,16 @@ class OneOwnerAtATime(Invariant):
         elif isinstance(event, MemberEpochChanged):
             if first_valid_epochs.get((event.group, event.member)) == inf:
                 first_valid_epochs[event.group, event.member] = event.epoch
-        elif isinstance(event, CoordinatorUnloaded | NodeStarted):  # its log may lack the removals
+        elif isinstance(event, CoordinatorUnloaded | NodeStarted):  # the log that it reloads may lack the removals
             first_valid_epochs.clear()
         elif isinstance(event, GroupStateChanged) and event.state == _DELETED:
             self._owners.pop(event.group, None)
 
     def _on_assigned(self, traced: Traced, event: ConsumerAssigned, *, is_removed: bool) -> None:
-        """Report each assigned partition that another member owns. A member that `is_removed` becomes no owner."""
+        """Report each assigned partition that another member owns, and record the new owner.
+
+        A member that `is_removed` has already left the group, so its late assignment makes it no owner.
+        """
         self._coordinator_epochs[event.group] = event.coordinator_epoch
         self._last_assignments[event.group, event.member] = event.coordinator_epoch, event.epoch, event.partitions
         owners = self._owners.setdefault(event.group, {})
@@ -113,7 +119,11 @@ class OneOwnerAtATime(Invariant):
         return has_older_epoch or (is_repeated and self._released_by.get(key, node) != node)
 
     def _release(self, node: str, group: str, member: str, kept: tuple[str, ...]) -> None:
-        """End a member's ownership of all its partitions except the `kept` ones."""
+        """End a member's ownership of all its partitions except the `kept` ones.
+
+        `node` is the coordinator that saw this. It is remembered because a former coordinator, which has not seen it,
+        may still repeat the member's last assignment.
+        """
         self._released_by[group, member] = node
         owners = self._owners.get(group, {})
         self._owners[group] = {

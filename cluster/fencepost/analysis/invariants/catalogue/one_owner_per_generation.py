@@ -30,7 +30,7 @@ class OneOwnerPerGeneration(Invariant):
         return dict.fromkeys((GroupAssigned.kind, GroupStateChanged.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: GroupAssigned | GroupStateChanged) -> None:
-        """Check each assignment against the generation's existing owners."""
+        """Report a partition that is assigned to two members of a group in the same generation."""
         if isinstance(event, GroupAssigned):
             owners = self._owners.setdefault(event.group, {})
             for partition in event.partitions:

@@ -35,15 +35,23 @@ class PerKeyOrder(Invariant):
     needs_insight = False
 
     def __init__(self) -> None:
+        """Begin without records. Built-in producers give each record a unique value, which identifies it here.
+
+        A consumer is a group or a single client. In the read of all topics at the end of a run, each partition counts
+        as a consumer of its own.
+        """
         super().__init__()
         self._sent: dict[str, tuple[str, int]] = {}  # by value: its producer, and its position in the order of sending
         self._delivered: set[tuple[object, str]] = set()
         """The pairs of a consumer and a value that it has received."""
         self._reported_offsets: set[tuple[object, int]] = set()
+        """The records of users' clients that were reported as violations, by batch and offset."""
         self._reported_values: set[str] = set()
+        """The records of built-in producers that were reported as violations."""
         self._latest_sent: dict[tuple[object, ...], tuple[int, str]] = {}
         """By consumer, producer and key: the position and value of the latest-sent record that was received."""
         self._partitions_of_key: dict[tuple[str, str], set[int]] = {}
+        """By topic and key: the partitions in which it was seen."""
         self._consumed_from: dict[tuple[str, str], dict[object, set[int]]] = {}
         """By topic and key: the partitions from which each consumer has received it."""
 
@@ -59,9 +67,12 @@ class PerKeyOrder(Invariant):
             self._on_consumed(traced, event)
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
-        """Report a workload's record that a consumer first receives after a later one of the same producer and key."""
+        """Report a built-in producer's record that is first received after a later one of the same producer and key.
+
+        A record's unique value identifies it, and `position` is its place in the order of sending.
+        """
         key, partition = (event.topic, event.key), TopicPartition(event.topic, event.partition)
-        # The read-back takes partitions in any order, so it shows only the order within each.
+        # The final read of all topics takes partitions in any order, so each counts as a consumer of its own.
         consumer = partition if event.final else self.setting.client(traced.node).group or traced.node
         self._partitions_of_key.setdefault(key, set()).add(event.partition)
         self._consumed_from.setdefault(key, {}).setdefault(consumer, set()).add(event.partition)
@@ -87,7 +98,10 @@ class PerKeyOrder(Invariant):
         self._check_moved_keys(evidence)
 
     def _check_moved_keys(self, evidence: Evidence) -> None:
-        """Be inconclusive about each key that is in several partitions, unless one consumer has read all of them."""
+        """Be inconclusive about each key that is in several partitions, unless one consumer has read all of them.
+
+        Partitions have no common order, so only such a consumer shows in which order the key's records arrived.
+        """
         for batch in filter(evidence.ledger.transactions.is_visible, evidence.observed):
             for record in evidence.records.get(batch, ()):
                 if record.key is not None:
@@ -144,6 +158,7 @@ class PerKeyOrder(Invariant):
             if record.offset in late.overtaker_offsets
         }
         has_keyed_overtaker = bool(overtakers_by_key.keys() - {None})
+        # Other records of a failed batch may have been resent late too, and their place in the log is not known.
         if late.has_untraced_records and has_keyed_overtaker:
             place = f"{batch.log.key}@{late.offsets[0]}"
             reason = (

@@ -44,7 +44,11 @@ class RaftLeaderElectedByVoters(Invariant):
             self._candidates.add(traced.node)
 
     def _check(self, traced: Traced, term: int) -> None:
-        """Report a leader that is no voter, or has too few votes. Without a voter set, it needs every controller's."""
+        """Report a leader of a dynamic quorum that is no voter, or lacks the votes of a majority of its voters.
+
+        A voter is a name and a directory ID. The very first leader has an empty voter set, and needs the vote of every
+        configured controller.
+        """
         voters, votes = self.model.voter_keys(traced.node), self._votes.get((traced.node, term), set())
         if voters is None:  # the quorum is static
             return

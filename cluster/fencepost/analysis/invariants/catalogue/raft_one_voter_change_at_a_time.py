@@ -26,9 +26,10 @@ class RaftOneVoterChangeAtATime(Invariant):
         return dict.fromkeys((NodeConfigured.kind, RaftVotersChanged.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: NodeConfigured | RaftVotersChanged) -> None:
-        """Report a leader that changes other than one voter, or does so before its previous change is committed.
+        """Report a leader whose new voter set differs by other than one voter, or precedes the last one's commit.
 
-        After NodeConfigured, a node reports its existing voter set, which is not a change.
+        The majorities of two voter sets in use might then not overlap. NodeConfigured marks a node's start, after which
+        it reports its existing voter set. That is not a change.
         """
         before = self._previous.pop(traced.node, None)
         if not isinstance(event, RaftVotersChanged):

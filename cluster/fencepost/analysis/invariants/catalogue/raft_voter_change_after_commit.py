@@ -31,7 +31,9 @@ class RaftVoterChangeAfterCommit(Invariant):
     def _on_event(self, traced: Traced, event: TraceEvent) -> None:
         """Report a change of voters by a leader that has not committed in its term yet.
 
-        A leader stops being new when it commits, resigns or restarts. The first voter set, at index 1, is no change.
+        Until it has, an earlier leader's uncommitted change could still win with a majority that does not overlap its
+        own. `_new_leaders` has the term of each such leader, until it commits, resigns or restarts. The first voter
+        set, at index 1, is no change.
         """
         if isinstance(event, RaftRoleChanged) and event.role == "leader":
             self._new_leaders[traced.node] = event.term

@@ -51,8 +51,11 @@ class ReadCommittedBelowLso(Invariant):
             self.violated(Violation(traced.time_us, message, partition, event.last_offset))
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
-        """Report a workload's record whose transaction is undecided. Its value names that transaction after an `@`."""
-        if not (event.committed_only or event.final):  # the final read-back uses read_committed too
+        """Report a record that a built-in read_committed consumer received before its transaction was decided.
+
+        A built-in producer names the transaction in each value, after an `@`.
+        """
+        if not (event.committed_only or event.final):  # the final read of all topics uses read_committed too
             return
         _, separator, transaction = event.value.rpartition("@")
         if separator and event.value in self._sent and transaction not in self._decided:

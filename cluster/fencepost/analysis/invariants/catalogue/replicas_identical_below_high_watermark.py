@@ -48,7 +48,10 @@ class ReplicasIdentical(Invariant):
             self._compare(evidence.time_us, partition, high_watermark, by_node)
 
     def _check_log_starts(self, time_us: int, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]) -> None:
-        """Report each replica whose files begin after its log start offset."""
+        """Report each replica whose files begin after its log start offset.
+
+        `head_offset` is the first offset in its segment files. The records in between should exist, but are gone.
+        """
         for node, replica in sorted(by_node.items()):
             if replica.head_offset > replica.log_start_offset:
                 message = (

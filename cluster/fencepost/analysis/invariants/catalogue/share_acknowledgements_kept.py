@@ -50,6 +50,8 @@ class ShareAcknowledgementsKept(Invariant):
         """Report the delivery of a record that was accepted or rejected before.
 
         A leader of an earlier epoch than that acknowledgement is exempt, because it cannot know of it.
+
+        `_finished_epochs` has the leader epoch of each such acknowledgement, by share partition and offset.
         """
         if isinstance(event, ShareStateReset):
             self._finished_epochs.pop(key_of(event), None)

@@ -43,7 +43,11 @@ class ShareLocksExclusive(Invariant):
         return dict.fromkeys(kinds, self._on_event)
 
     def _on_event(self, traced: Traced, event: TraceEvent) -> None:
-        """Take, renew or end locks."""
+        """Track which member of a share group holds the lock on each record, and check each access to a record.
+
+        Locks exist only in the leader's memory, so loading a share partition clears them. Closing a session releases
+        those of its member.
+        """
         if isinstance(event, SharePartitionLoaded):
             self._locks[traced.node, key_of(event)] = {}
         elif isinstance(event, ShareSessionClosed):

@@ -50,7 +50,11 @@ class TransactionsAtomic(Invariant):
             self._read_back.add(event.value)
 
     def at_end(self, evidence: Evidence) -> None:
-        """Check how many of each transaction's records are readable."""
+        """Check that each transaction's records are readable either all or not at all.
+
+        Built-in clients (workloads) report their own transactions. Those of users' clients are put together from the
+        acknowledged batches that brokers observed.
+        """
         self._check_workloads(evidence)
         transactions: dict[tuple[int, int], list[LedgerBatch]] = {}
         for batch in evidence.observed:
@@ -61,7 +65,7 @@ class TransactionsAtomic(Invariant):
         self._check_early_commits(evidence, [batches[-1] for batches in transactions.values()])
 
     def _check_workloads(self, evidence: Evidence) -> None:
-        """Compare the outcome that each workload saw for a transaction with how many of its records were read back.
+        """Compare the outcome that a built-in producer saw for each transaction with what the final read found of it.
 
         A committed transaction must be whole, apart from deleted or compacted records. An aborted one must be absent,
         and one with an unknown outcome may be either.
@@ -78,9 +82,12 @@ class TransactionsAtomic(Invariant):
                 self.violated(Violation(time_us, message, value=event.values[0], clients=(client,)))
 
     def _deleted_or_compacted(self, evidence: Evidence) -> set[str]:
-        """Return the records that were not read back, and that deletion or compaction had reached."""
+        """Return the values of built-in producers' records that the final read lacks, and that cleanup may explain.
+
+        Deletion or compaction had reached their offsets, so their absence does not break a transaction's atomicity.
+        """
         writes, cleaned = evidence.ledger.writes, set()
-        unknown = {
+        with_unknown_outcome = {
             value for *_, resolved in self._resolved if resolved.outcome == "unknown" for value in resolved.values
         }
         records: Iterable[Traced[Any]] = select(evidence.trace, RecordSent, RecordAcknowledged)
@@ -90,7 +97,7 @@ class TransactionsAtomic(Invariant):
                 continue
             if isinstance(event, RecordAcknowledged) and writes.is_cleaned(event, traced.time_us):
                 cleaned.add(event.value)
-            elif isinstance(event, RecordSent) and event.value in unknown:
+            elif isinstance(event, RecordSent) and event.value in with_unknown_outcome:
                 # Its offset is not known, so use that of its producer's next batch in the partition.
                 later_batches = (batch for batch in writes.batches if batch.appended_us >= traced.time_us)
                 place = traced.node, (event.topic, event.partition)
@@ -100,9 +107,10 @@ class TransactionsAtomic(Invariant):
         return cleaned
 
     def _check_early_commits(self, evidence: Evidence, last_batches: list[LedgerBatch]) -> None:
-        """Be inconclusive if a producer got INVALID_TXN_STATE after a commit: a delayed EndTxn may have caused it.
+        """Be inconclusive if a producer got INVALID_TXN_STATE after a commit.
 
-        `last_batches` has the last batch of each transaction.
+        A delayed EndTxn request of an earlier transaction may then have committed the current one before all of its
+        records were sent. `last_batches` has the last batch of each transaction.
         """
         for traced in select(evidence.trace, RequestFailed):
             event = traced.event

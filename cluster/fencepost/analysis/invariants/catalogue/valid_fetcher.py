@@ -48,7 +48,10 @@ class OneWriterPerLog(Invariant):
         }
 
     def _on_appended(self, traced: Traced, event: BatchAppended) -> None:
-        """Check an append against the replica's (role, epoch, end offset), which is known from its first role on."""
+        """Check that a replica appends at its log's end, in its current role and, as leader, in its current epoch.
+
+        A replica is checked from its first role change on, because its state is not known before that.
+        """
         replicas, key = self._replicas[traced.node], (event.topic, event.partition)
         if key in replicas:
             role, epoch, end = replicas[key]

@@ -36,17 +36,20 @@ class ValidIsrAndElr(Invariant):
     subject = METADATA
 
     def __init__(self) -> None:
+        """Begin without metadata. Each node applies the metadata log at its own pace, so each has its own view."""
         super().__init__()
         self._checked_versions: dict[tuple[str, int, int], None] = {}
+        """The topic, partition and metadata offset of each change that was checked, so that it is checked only once."""
         self._fenced: dict[str, dict[int, int]] = {}
         """By node: the brokers that it knows as fenced, each with the metadata offset of its fencing."""
         self._views: dict[str, dict[Key, PartitionMetadataApplied]] = {}
         """By node: the latest metadata that it has applied for each partition."""
-        self._unchecked_fencings: dict[
-            str, int
-        ] = {}  # by node: the metadata offset of a fencing that has yet to be checked
-        self._has_elr: dict[str, bool] = {}  # for the nodes that have applied a change of the feature
-        self._offline_without_elr: dict[Key, int] = {}  # the leader epoch in which a partition went offline
+        self._unchecked_fencings: dict[str, int] = {}
+        """By node: the metadata offset of a fencing whose effect on the ISRs has yet to be checked."""
+        self._has_elr: dict[str, bool] = {}
+        """By node: whether eligible leader replicas are enabled, once it has applied a change of that feature."""
+        self._offline_without_elr: dict[Key, int] = {}
+        """By partition: the leader epoch in which it went offline without ELR. Its ISR may keep a fenced broker."""
 
     @property
     def handlers(self) -> Handlers:
@@ -102,7 +105,10 @@ class ValidIsrAndElr(Invariant):
             fenced.pop(event.broker, None)
 
     def _check_fenced(self, time_us: int, node: str) -> None:
-        """Check that no fenced broker is in an ISR, once the node has applied the whole batch of its last fencing."""
+        """Check that no fenced broker is in an ISR, once the node has applied the whole batch of its last fencing.
+
+        The exception is the last member of a partition that went offline without eligible leader replicas.
+        """
         del self._unchecked_fencings[node]
         fenced = self._fenced.get(node, {})
         if not fenced:

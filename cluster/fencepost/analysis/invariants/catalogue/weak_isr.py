@@ -57,6 +57,7 @@ class WeakIsr(Invariant):
             if member is None or member is leader or _holds(member.log, last, epoch):
                 continue
             had_fetched_it = self._has_fetched_up_to(traced.node, broker_id, event)
+            # `lost` has a copy of its log from before each restart in which a fault may have shortened it.
             if had_fetched_it and any(_holds(log, last, epoch) for log in member.lost):
                 continue  # it lost the record only after that fetch
             where = TopicPartition(event.topic, event.partition)
