@@ -95,26 +95,31 @@ class Assessment:
         return [entry for entry in self.comparison.checked() if self.tracker.lacks_output(entry)]
 
     def has_waiting_input(self, changed_us: int, now_us: int) -> bool:
-        """Whether the service has yet to process its latest input normally. The latest step was at `changed_us`."""
+        """Whether the service has yet to process its latest input normally.
+
+        That is so if it has kept dead-lettering since `changed_us`, the time of the fault schedule's latest step, or if
+        the last input that should have output has none. Where outputs are not counted per input, it is so until all
+        input is consumed.
+        """
         tracker = self.tracker
         is_still_dead_lettering = bool(self.unresumed(changed_us))
         if is_still_dead_lettering:
             return True
         if self.has_only_values:
             return not self.is_drained(now_us)
-        given = [entry for entry in tracker.inputs if entry.copies and tracker.expected(entry.number)]
-        return bool(given) and given[-1].output_us is None
+        needing_output = [entry for entry in tracker.inputs if entry.copies and tracker.expected(entry.number)]
+        return bool(needing_output) and needing_output[-1].output_us is None
 
     def is_consumed(self, entry: TrackedInput, *, needs_commit: bool = True) -> bool:
         """Whether the service has committed an input or, if it makes no commits, has fetched or acknowledged it.
 
-        Without `needs_commit`, a fetch is always enough. Where the brokers show nothing, it is enough that the input
-        was delivered to its topic or to the service.
+        Without `needs_commit`, a fetch is always enough. If the input has no offset, or there is no trace of the
+        brokers (`sees_inside`), it is enough that the input was delivered to its topic or to the service.
         """
         activity = self.activity
         if not entry.offsets or not self.sees_inside:
             return entry.copies > 0
-        # A service that has not committed in this run yet may be known from the baseline to commit.
+        # A service that has not committed in this run yet may have done so in the run without faults.
         if needs_commit and (activity.commits or self.verify.learned.commit_interval):
             return bool(activity.commit_past(entry.source, entry.offsets[-1]))
         return bool(activity.deliveries(entry.source, entry.offsets[-1]))
@@ -131,7 +136,7 @@ class Assessment:
         return any(self.activity.commit_past(entry.source, entry.offsets[0]) for entry in fresh)
 
     def fresh_outputs_us(self, since_us: int) -> list[int]:
-        """Return the times of the normal outputs for input that was sent after a time.
+        """Return the times of the outputs, other than dead letters, for input that was sent after a time.
 
         Output without an ID cannot be traced to its input. It counts from the first fetch of such an input or, for a
         service without input, once the service has written again.
@@ -140,6 +145,7 @@ class Assessment:
         if self.has_only_values:
             deliveries = (self.activity.deliveries(entry.source, entry.offsets[0]) for entry in fresh if entry.offsets)
             first_deliveries = next(filter(None, deliveries), None)
+            # Fetches are known only from the brokers' trace, and a feed submits its input without a topic.
             are_fetches_visible = self.sees_inside and not self.verify.feed
             if first_deliveries is None and are_fetches_visible:
                 return []
@@ -154,7 +160,10 @@ class Assessment:
         return [time_us for time_us in self.progress_us if time_us > since_us]
 
     def resumed_us(self, since_us: int) -> int | None:
-        """Return when the last of the required destinations got output for input that was sent after a time."""
+        """Return when the last of the required destinations got output for input that was sent after a time.
+
+        It is None if there is no normal output for such input at all.
+        """
         if not (times_us := self.fresh_outputs_us(since_us)):
             return None
         fresh = [entry for entry in self.tracker.inputs if entry.sent_us > since_us]
@@ -169,17 +178,18 @@ class Assessment:
     def unresumed(self, healed_us: int) -> list[TrackedInput]:
         """Return the inputs from after the faults that were dead-lettered, in partitions that have not recovered.
 
-        A partition has recovered once one of those inputs is processed normally. One that never had such an input may
-        hold only invalid ones, and is left out unless all partitions are like that.
+        A partition has recovered once an input from after the faults is processed normally. A partition whose inputs
+        were never processed normally, even before the faults, may hold only invalid ones. It is left out, unless no
+        partition has recovered.
         """
         tracker = self.tracker
         dead_lettered = [entry for entry in tracker.inputs if entry.sent_us > healed_us and tracker.dead_letters(entry)]
         normal = list(filter(self._is_normal, tracker.inputs)) if dead_lettered else []
-        resumed: set[TopicPartition] = {entry.source for entry in normal if entry.sent_us > healed_us}
-        if not resumed or not self.fresh_outputs_us(healed_us):
+        recovered_partitions: set[TopicPartition] = {entry.source for entry in normal if entry.sent_us > healed_us}
+        if not recovered_partitions or not self.fresh_outputs_us(healed_us):
             return dead_lettered
-        stuck = {entry.source for entry in normal} - resumed
-        return [entry for entry in dead_lettered if entry.source in stuck]
+        stuck_partitions = {entry.source for entry in normal} - recovered_partitions
+        return [entry for entry in dead_lettered if entry.source in stuck_partitions]
 
     def _is_normal(self, entry: TrackedInput) -> bool:
         """Whether an input was processed without being dead-lettered.
@@ -195,20 +205,21 @@ class Assessment:
     def dropped_for_good(self, healed_us: int) -> tuple[str, list[TrackedInput]]:
         """Return a destination that has got nothing from a partition since the faults, and the inputs that it lacks.
 
-        This matters only under at-most-once, which permits each single loss, but not a service that never resumes.
+        This matters only under at-most-once, which permits each single loss, but not a service that never resumes. It
+        can be checked only if outputs are counted per input, and it is already known how many each should have.
 
         The destination is ANYWHERE if the partition has no output at all. If nothing was dropped, the list is empty.
         """
         verify, tracker = self.verify, self.tracker
         if verify.guarantee != "at-most-once" or self.has_only_values or verify.proposes_contract:
             return ANYWHERE, []
-        later = [entry for entry in tracker.inputs if entry.sent_us > healed_us]
-        due = (entry for entry in later if entry.number < tracker.required and self.is_consumed(entry))
-        dropped = list(filter(tracker.lacks_output, due))
+        sent_after_faults = [entry for entry in tracker.inputs if entry.sent_us > healed_us]
+        awaited = (entry for entry in sent_after_faults if entry.number < tracker.required and self.is_consumed(entry))
+        dropped = list(filter(tracker.lacks_output, awaited))
         for topic in (ANYWHERE, *map(verify.topic_of, verify.effective_contract.expect)):
-            resumed = {entry.source for entry in later if tracker.outputs_of(entry, topic)}
+            resumed_partitions = {entry.source for entry in sent_after_faults if tracker.outputs_of(entry, topic)}
             lacking = (entry for entry in dropped if topic == ANYWHERE or topic in tracker.incomplete(entry))
-            if entries := [entry for entry in lacking if entry.source not in resumed]:
+            if entries := [entry for entry in lacking if entry.source not in resumed_partitions]:
                 return topic, entries
         return ANYWHERE, []
 
@@ -223,7 +234,11 @@ class Assessment:
         return [topic for topic in self._state_topics() if not self._has_changed(topic, since_us)]
 
     def has_lagging_state(self) -> bool:
-        """Whether a destination of `latest` or `totals` has got no output since the last input that sets a value."""
+        """Whether a destination of `latest` or `totals` has got no output since the last input that sets a value.
+
+        Those clauses of the contract check each key's final value, which may then still change. Tombstones, ignored
+        inputs and dead-lettered ones set no value.
+        """
         contract = self.verify.contract
         sent_us = (
             entry.sent_us
@@ -241,23 +256,28 @@ class Assessment:
         return [verify.topic_of(clause.in_) if clause.in_ else verify.main_output for clause in clauses]
 
     def _has_changed(self, topic: str, since_us: int) -> bool:
-        """Whether a destination may have got output after a time. Rows and requests have no time of their own.
+        """Whether a destination may have got output after a time.
 
-        For an output topic, the brokers' trace decides. Without the trace, a change cannot be ruled out.
+        For an output topic, the brokers' trace decides. Without the trace, a change cannot be ruled out. Rows of a data
+        store and HTTP requests are in no trace. They have changed if a later input has one, or if output that is not
+        checked by its ID was first seen later.
         """
         if topic in self.verify.output:
             batches = self.activity.batches
             return not self.sees_inside or any(
                 batch.event.topic == topic and batch.appended_us > since_us for batch in batches
             )
-        has_fresh_id = any(entry.sent_us > since_us and entry.outputs_to(topic) for entry in self.tracker.inputs)
-        times_us = self.output_times_us if self.has_only_values else self.unmatched_us
-        return has_fresh_id or any(time_us > since_us for time_us in times_us)
+        later_input_has_output = any(
+            entry.sent_us > since_us and entry.outputs_to(topic) for entry in self.tracker.inputs
+        )
+        seen_without_id_us = self.output_times_us if self.has_only_values else self.unmatched_us
+        return later_input_has_output or any(time_us > since_us for time_us in seen_without_id_us)
 
     def has_left_main_route(self, healed_us: int) -> bool:
-        """Whether a proposed `one-of` hides that the first destination has got nothing since the faults.
+        """Whether the main destination has got nothing since the faults, and only an inferred contract allows that.
 
-        The proposal accepts output in any alternative, although the one that is still used may be a dead-letter topic.
+        If the user stated no complete contract, one is proposed from the run without faults. Its `one-of` accepts
+        output in any of several destinations, although the one that is still used may be a dead-letter topic.
         """
         verify, main = self.verify, self.verify.destinations[0]
         is_main_optional = any(main in alternative for alternative in verify.effective_contract.one_of)
@@ -270,7 +290,11 @@ class Assessment:
     def missing(
         self, healed_us: int, ended_us: int, stalled_us: int | None = None, *, has_waited_fully: bool = True
     ) -> MissingOutput:
-        """Decide which inputs are lost, and which are late."""
+        """Decide which inputs without output are lost, and which are only late.
+
+        The faults ended at `healed_us`, and the wait for output at `ended_us`. If that wait timed out, `stalled_us` is
+        the time of the last progress. `has_waited_fully` says that every destination had its full time.
+        """
         checked = self.comparison.checked()
         return lost_or_late(
             self.tracker,
@@ -292,8 +316,9 @@ def assess(recording: Recording, verify: Verify) -> Assessment:
     records = RecordFormat.for_recording(verify, recording.first_id, recording.cycle)
     # Matching fills in each input's outputs, so it works on copies.
     inputs = [replace(entry, outputs=[]) for entry in recording.inputs]
-    # A baseline has yet to learn how many outputs an input yields, and assumes one until then.
+    # The baseline (the run without faults) has yet to learn how many outputs an input yields, and assumes one.
     yields = (1,) if verify.yields == "learn" else verify.yields
+    # A round has one generated input for each input topic, which a service may join. A user's own inputs have none.
     round_size = 1 if recording.given_ids else records.round_size
     tracker = InputTracker(recording.first_id, yields, inputs, required=recording.required, round_size=round_size)
     apply_contract(tracker, verify, verify.effective_contract)
@@ -306,6 +331,7 @@ def assess(recording: Recording, verify: Verify) -> Assessment:
         tracker,
         activity,
         sees_inside=recording.sees_inside,
+        # The fixed number of inputs matters only if the final values are compared with the baseline's.
         total=recording.total if verify.compare == "values" or verify.compares("final-values") else None,
         earlier_results=recording.earlier_results,
         progress_us=list(recording.progress_us),

@@ -32,6 +32,7 @@ def unstarted_retry_topics(tracker: InputTracker, activity: Activity) -> set[str
     """
     numbers_by_topic: dict[str, set[int]] = defaultdict(set)
     for batch in activity.sightings.batches:
+        # For each record of the batch, `numbers` has the positions in `tracker.inputs` of the inputs that it names.
         if batch.numbers:
             numbers_by_topic[batch.event.topic].update(*batch.numbers)
 

@@ -166,7 +166,11 @@ def explain_phantom(activity: Activity, topics: Collection[str]) -> Cause:
 
 
 def explain_wrong_value(verify: Verify, activity: Activity, surplus: float, topics: Collection[str]) -> Cause:
-    """Explain final values that include too much input if `surplus` is positive, and too little if it is negative."""
+    """Explain final values that include too much input if `surplus` is positive, and too little if it is negative.
+
+    Too much is explained by input that the test aborted or duplicated on purpose (`inject`), or by a second fetch. Too
+    little is explained by a write that the brokers lost, or by a restart. `topics` hold the values.
+    """
     if verify.inject == "aborted" and surplus > 0:
         return explain_phantom(activity, verify.input_topics)
     if verify.inject == "duplicate" and surplus > 0:
@@ -187,6 +191,7 @@ def explain_wrong_value(verify: Verify, activity: Activity, surplus: float, topi
         text = "the values lack some input. A new process continued from offsets that its state did not include."
         fix = "store the state durably with the offsets, and load it on each assignment."
         return because("state-lost", text, fix, *RunFacts(activity).exits[-1:])
+    # A feed submits input to the service directly, so there are no offsets.
     if surplus < 0 and verify.feed is not None and activity.select(ProgramExited):
         text = "the values lack some input. A new process continued without inputs that the last one had acknowledged."
         fix = "store the state durably before you acknowledge an input."
@@ -219,13 +224,14 @@ def explain_no_recovery(activity: Activity, doing: str = "dead-lettering") -> Ca
 
 
 def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broker_down: bool) -> Cause:
-    """Explain a period without progress.
+    """Explain a period without progress. `first_broker_down` says whether the first bootstrap server was down.
 
     A cause is named only for a single bootstrap server, a crash loop, or a known client bug. Otherwise it is unknown,
     and the text adds the closed connections or the last error.
     """
     launched_us, connected_us = activity.latest_us(ProgramStarted), activity.latest_us(ClientConnected)
     exits = [event for time_us, event in activity.exits() if start_us <= time_us <= end_us]
+    # The service has connected before, but neither since its latest start nor since the stall began.
     has_not_reconnected = 0 < connected_us < min(launched_us, start_us)
     if first_broker_down and has_not_reconnected:
         text = "the service connected to no other broker while the first bootstrap server was down."
@@ -268,6 +274,7 @@ def librdkafka_hang(activity: Activity) -> Cause | None:
         return None
     fix = "restart the service when it makes no progress, and see https://github.com/confluentinc/librdkafka/issues/"
     active_us = max(activity.latest_us(kind) for kind in (OffsetFetched, RecordsFetched, JoinRequested, ProgramStarted))
+    # In the first hang, an OffsetFetch fails, and the consumer neither retries it, fetches nor joins again.
     has_stopped_at_offset_fetch = any(
         failure.time_us > active_us and (failure.event.api, failure.event.error) == ("OffsetFetch", "NOT_COORDINATOR")
         for failure in activity.select(RequestFailed)
@@ -292,6 +299,8 @@ def librdkafka_hang(activity: Activity) -> Cause | None:
     if were_offsets_rejected:
         return None  # it did send them, and the error reached the application
     launched_us = activity.latest_us(ProgramStarted)
+    # The second hang follows the loss of a broker: an earlier transaction of this process had offsets, but not its
+    # last.
     has_lost_broker = any(
         change.time_us > launched_us and change.event.state == "fenced"
         for change in activity.select(BrokerStateChanged)

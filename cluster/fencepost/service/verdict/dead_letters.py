@@ -38,6 +38,7 @@ def not_recovered(assessment: Assessment, entries: Sequence[TrackedInput], stall
     topic = assessment.tracker.dead_letters(entries[-1])[0].topic
     first = assessment.tracker.id_text(entries[0])
     evidence = f"{counted(len(ids), 'input')} went to {topic} with no fault active, from ID {first} to the end."
+    # A topic that the user did not name was taken for dead letters because the run without faults left it empty.
     if topic not in assessment.verify.contract.dead_letter:
         evidence += " The baseline never used that topic. If it is a normal outcome, state it in `one-of`."
     finding = ServiceFinding(
@@ -82,7 +83,11 @@ def provoked_rejections(assessment: Assessment) -> list[WriteRejected]:
 
 
 def lost_dead_letter(assessment: Assessment) -> Iterator[ServiceFinding]:
-    """Report the malformed input if its dead letter was rejected, and the service moved on without another."""
+    """Report the malformed input if its dead letter was rejected, and the service moved on without another.
+
+    The test sends that input on purpose while writes to the dead-letter topic fail. It has no ID, so any stored dead
+    letter without one (`has_malformed_input`) shows that it was not lost.
+    """
     if (rejections := provoked_rejections(assessment)) and not has_malformed_input(assessment):
         cause = explain_lost_dead_letter(rejections[-1])
         evidence = f"the malformed input has no dead letter in {rejections[-1].partition.topic}, but later ones were"

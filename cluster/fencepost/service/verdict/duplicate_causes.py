@@ -17,7 +17,11 @@ from fencepost.service.verdict.write_facts import batch_key
 
 
 def explain_duplicate(timelines: Timelines, timeline: Timeline) -> Cause:
-    """Explain why an input has too many outputs in the destination of its timeline."""
+    """Explain why an input has too many outputs in the destination of its timeline.
+
+    Either the test sent the input twice on purpose, or a retry, reprocessing or a dependency's outage repeated its
+    output. If the destination is a sink, which is an HTTP API, the fix is always an idempotency key.
+    """
     if timeline.entry.injection == "duplicate":
         text = "the input held these records twice, as after a retry upstream, and the service processed both copies."
         return because("duplicate-input", text, "deduplicate by ID.", *timeline.select(facts.InputStored))
@@ -44,13 +48,15 @@ def _explain_by_retry_or_reprocessing(
     retry is considered first, for each pair of copies that neither reprocessing nor a second producer explains.
     """
     first_us, last_us = (copies[0].time_us, copies[-1].time_us) if copies else (timeline.entry.sent_us, NEVER_US)
-    fetches = [fetch for fetch in timeline.select(facts.Fetched, end_us=last_us) if fetch.is_again]
+    refetches = [fetch for fetch in timeline.select(facts.Fetched, end_us=last_us) if fetch.is_again]
     # Without a second fetch, only a process that keeps its own queue, such as an outbox, repeats after a restart.
     may_have_own_queue = bool(copies) or not timeline.entry.offsets
     exits = timeline.select(facts.ProcessEnded, first_us, last_us) if may_have_own_queue else []
-    repeats_us = [fact.time_us for fact in fetches or exits]  # when the service may have begun to process it again
+    repeats_us = [fact.time_us for fact in refetches or exits]  # when the service may have begun to process it again
     for original, copy in pairwise(copies):
         is_idempotent = original.write.event.producer_id >= 0
+        # An idempotent producer's retries leave no copy, so any reprocessing is the likelier cause. For another
+        # producer, it must have begun after the original was stored.
         is_reprocessed = bool(repeats_us) and (is_idempotent or repeats_us[-1] > original.time_us)
         if not is_reprocessed and not _is_of_other_producer(activity, original, copy):
             repeat = activity.repeat(original.write, original.offset, copy.write, copy.offset)
@@ -58,12 +64,14 @@ def _explain_by_retry_or_reprocessing(
                 return cause
     if not repeats_us:
         return None
-    cause = _explain_reprocessing(activity, writes_to_kafka=bool(copies)) if fetches else causes.RESENT_AFTER_RESTART
-    if fetches and _has_committed_own_offset(activity, fetches[-1], first_us):
-        text = f"{cause.text} After that output, it had committed offset {fetches[-1].offset}, the record's own offset."
+    cause = _explain_reprocessing(activity, writes_to_kafka=bool(copies)) if refetches else causes.RESENT_AFTER_RESTART
+    if refetches and _has_committed_own_offset(activity, refetches[-1], first_us):
+        text = (
+            f"{cause.text} After that output, it had committed offset {refetches[-1].offset}, the record's own offset."
+        )
         fix = f"commit the next offset to read, which is offset + 1. If it already does, {cause.fix}"
         cause = Cause(cause.code, text, fix)
-    return because(cause.code, cause.text, cause.fix, *copies[:1], (fetches or exits)[-1], *copies[-1:])
+    return because(cause.code, cause.text, cause.fix, *copies[:1], (refetches or exits)[-1], *copies[-1:])
 
 
 def _has_committed_own_offset(activity: Activity, refetch: facts.Fetched, stored_us: int) -> bool:
@@ -124,7 +132,7 @@ def _explain_reprocessing(activity: Activity, *, writes_to_kafka: bool) -> Cause
 
 
 def explain_second_outcome(timeline: Timeline) -> Cause:
-    """Explain an input that took two alternative routes."""
+    """Explain an input with output in two destinations that the contract allows only as alternatives."""
     if not (again := [fetch for fetch in timeline.select(facts.Fetched) if fetch.is_again]):
         return causes.UNKNOWN
     text = "the service fetched them again, and decided differently the second time."

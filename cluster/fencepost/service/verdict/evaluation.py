@@ -60,17 +60,20 @@ class _Evaluation:
     def __init__(self, recording: Recording, verify: Verify, answer: CheckAnswer) -> None:
         self._recording = recording
         self._verify = verify
-        self._answer = answer
+        self._check_command_answer = answer
         self._ending = recording.ending
         self._assessment = assess(recording, verify)
         self._activity = self._assessment.activity
         self._tracker = self._assessment.tracker
         self._counts_outputs_per_input = verify.has_input and not self._assessment.has_only_values
-        # The destinations in which equal outputs of one input are normal. Only a baseline can show that.
+        # The destinations in which equal outputs of one input are normal. Only the baseline, which is the run without
+        # faults, can show that.
         self._equal_outputs = proposal.equal_outputs(self._assessment) if verify.is_baseline else None
+        # The reason is empty unless the contract had to be inferred from this run, and none describes its output.
         self._contract, self._why_no_contract_fits = self._choose_contract()
         apply_contract(self._tracker, verify, self._contract)
-        if self._tracker.rule is not None:  # no more output arrives, and every checker asks for each input
+        # The rule returns the outputs that are due for an input. It can be cached, because no more output arrives.
+        if self._tracker.rule is not None:
             self._tracker.rule = cache(self._tracker.rule)
         if self._equal_outputs is not None:
             self._tracker.equal_outputs = frozenset(map(verify.topic_of, self._equal_outputs))
@@ -78,6 +81,8 @@ class _Evaluation:
         # A loss is not proven if a record that could not be matched may be that input's output.
         unclear, self._why_losses_are_unproven = unclear_losses(self._assessment, missing.lost)
         self._missing = replace(missing, lost=[entry for entry in missing.lost if entry not in unclear])
+        # The signs that the service did not recover: the inputs that it still dead-lettered after the faults, and those
+        # that it still dropped, with the destination that lacks them.
         self._still_dead_lettered = self._assessment.unresumed(self._ending.healed_us)
         self._dropped_in, self._dropped = self._assessment.dropped_for_good(self._ending.healed_us)
         self._stall = self._final_stall()
@@ -85,20 +90,25 @@ class _Evaluation:
     def _choose_contract(self) -> tuple[Contract, str]:
         """Return the contract to check, and why the run does not fit it if it is only the nearest proposal.
 
-        Only a baseline without a complete contract proposes one, and not while a retry topic may still hold output.
+        If the user has not stated what correct output is, the baseline (the run without faults) proposes a contract
+        from its own output. While a retry topic may still hold some of that, it proposes only the dead-letter topics.
         """
         verify, ending = self._verify, self._ending
         if verify.contract.is_complete or not verify.is_baseline or not verify.has_input:
             return verify.effective_contract, ""
-        keys, why_no_contract_fits = proposal.dead_letter_keys(self._assessment), ""
+        contract_document, why_no_contract_fits = proposal.dead_letter_keys(self._assessment), ""
         if verify.proposes_contract and self._counts_outputs_per_input:
             may_be_late = self._assessment.missing(ending.healed_us, ending.ended_us).retry_topic
             if not may_be_late:
-                keys, why_no_contract_fits = proposal.propose(self._assessment)
-        return Contract.model_validate(keys), why_no_contract_fits
+                contract_document, why_no_contract_fits = proposal.propose(self._assessment)
+        return Contract.model_validate(contract_document), why_no_contract_fits
 
     def _classify_missing(self) -> MissingOutput:
-        """Decide which inputs without output are lost and which are late, if outputs are counted per input."""
+        """Decide which inputs without output are lost and which are late, if outputs are counted per input.
+
+        If no contract fits the run, it is not known which inputs should have output. Only those that the service never
+        fetched then count as lost.
+        """
         ending = self._ending
         if not self._counts_outputs_per_input:
             return MissingOutput()
@@ -111,7 +121,11 @@ class _Evaluation:
         return missing
 
     def _final_stall(self) -> ServiceFinding | None:
-        """Return the finding for a final wait that timed out, unless something else than a stall explains that."""
+        """Return the finding for a final wait that timed out, unless something else than a stall explains that.
+
+        The wait also times out for a service that works, if it dead-letters its input, or if the awaited records are
+        lost or filtered. `_why_no_contract_fits` is set if it is not known which inputs should have output.
+        """
         assessment, stall, healed_us = self._assessment, self._ending.stall, self._ending.healed_us
         if stall is None:
             return None
@@ -123,6 +137,7 @@ class _Evaluation:
         may_be_working = not self._activity.commits or assessment.is_consuming(self._ending.progress_us)
         if self._why_no_contract_fits and may_be_working:  # without a contract, it may have nothing to output
             return None
+        # The service left these inputs waiting: it had not moved past them when the wait ended.
         if self._missing.stalled:
             stall = replace(stall, summary=f"stalled with {counted(len(self._missing.stalled), 'record')} waiting")
             return assessment.comparison.with_timelines(stall, self._missing.stalled)
@@ -158,7 +173,7 @@ class _Evaluation:
         findings = self._by_severity([*self._record_findings(), *state_findings, *self._process_findings()])
         profile = self._profile()
         if self._verify.is_baseline:
-            # Later runs must not blame their faults for a kind of finding that also occurs without any.
+            # This run has no faults. Later runs must not blame theirs for a kind of finding that occurs here too.
             unexplained_kinds = sorted({finding.kind for finding in findings if finding.cause.code == "unknown"})
             profile = replace(profile, unexplained=tuple(unexplained_kinds))
         why_pass_is_unproven = (
@@ -171,7 +186,7 @@ class _Evaluation:
         return ServiceResult(
             findings=findings,
             skipped=self._skip_reason(),
-            inconclusive=self._answer.error or why_run_proves_nothing or why_pass_is_unproven,
+            inconclusive=self._check_command_answer.error or why_run_proves_nothing or why_pass_is_unproven,
             inputs=sum(entry.copies for entry in checked) if self._verify.has_input else None,
             outputs=output_count,
             filtered=sum(map(self._is_filtered, checked)),
@@ -184,7 +199,7 @@ class _Evaluation:
             profile=profile,
             was_killed=self._activity.was_killed(),
             dead_lettered=sum(bool(tracker.dead_letters(entry)) for entry in tracker.inputs),
-            is_error=bool(self._answer.error),
+            is_error=bool(self._check_command_answer.error),
             destinations=assessment.comparison.outcomes() if self._counts_outputs_per_input else (),
             id_locations=id_findings.id_locations(assessment),
         )
@@ -218,6 +233,8 @@ class _Evaluation:
             found += assessment.comparison.uncounted_findings()
         if self._stall is None and not self._missing.late:
             found += dead_letters.lost_dead_letter(assessment)
+        # If every run gets the same number of inputs, its final values can be compared with those of the run without
+        # faults.
         has_fixed_input = assessment.total is not None
         compares_values = has_fixed_input and self._stall is None
         if compares_values and not like_baseline.why_values_are_incomparable(assessment):
@@ -225,23 +242,30 @@ class _Evaluation:
         return found
 
     def _check_final_state(self) -> tuple[list[ServiceFinding], str]:
-        """Return the findings of `latest`, `totals` and the check command, and why they could not decide.
+        """Return the findings about final values, and why the checks could not decide, or an empty string.
 
-        They need all output, so they do not run after a stall. Their findings are withheld if the service may not have
-        finished with its input.
+        The checks are the contract's `latest` and `totals`, and the user's check command. They need all output, so they
+        do not run after a stall. Their findings are withheld if the service may not have finished with its input.
         """
         if not self._verify.contract.checks_state or self._stall is not None:
             return [], ""
         findings, reason = check_state(self._assessment)
-        if failures := self._answer.failures:
+        if failures := self._check_command_answer.failures:
             summary = f"{counted(len(failures), 'failure')} in the check command"
             findings.append(ServiceFinding("check", "fail", len(failures), summary, causes.UNKNOWN, failures[0]))
-        # A commit shows that the service has finished with an input. A fetch or an acknowledgement does not.
-        has_commits = bool(self._activity.commits) and self._verify.feed is None and not self._verify.via
-        if findings and not self._ending.has_awaited_state and not has_commits:
+        # A commit shows that the service has finished with an input. It does not if the input is submitted directly
+        # (`feed`), or passes through further topics within the service (`via`).
+        commits_show_completion = bool(self._activity.commits) and self._verify.feed is None and not self._verify.via
+        if findings and not self._ending.has_awaited_state and not commits_show_completion:
             return [], f"the run did not wait for final values, and {findings[0].evidence.rstrip('.')}; run it again"
-        unchanged = self._why_values_may_be_frozen() if findings else ""
-        return findings, reason or self._answer.inconclusive or self._why_partition_may_be_stuck() or unchanged
+        why_values_may_be_frozen = self._why_values_may_be_frozen() if findings else ""
+        return (
+            findings,
+            reason
+            or self._check_command_answer.inconclusive
+            or self._why_partition_may_be_stuck()
+            or why_values_may_be_frozen,
+        )
 
     def _why_values_may_be_frozen(self) -> str:
         """Name a destination of final values that may never have resumed. At-most-once permits each single loss."""
@@ -250,18 +274,26 @@ class _Evaluation:
         return ""
 
     def _why_partition_may_be_stuck(self) -> str:
-        """Name a partition that may be stuck. The checkers accept any outcome for input that is not committed."""
-        contract, entries = self._verify.contract, self._assessment.untouched(self._ending.healed_us)
-        if not entries or not self._ending.has_awaited_state:
+        """Name a partition that the service may be stuck in since the faults, or return an empty string.
+
+        None of its later inputs is consumed or has output. The checks of final values accept any outcome for such
+        input, so they would pass. This applies only if the run gave the service time to finish all input.
+        """
+        contract, unconsumed = self._verify.contract, self._assessment.untouched(self._ending.healed_us)
+        if not unconsumed or not self._ending.has_awaited_state:
             return ""
-        if (contract.latest or contract.totals) and not check_state(self._assessment, applied=entries).findings:
+        if (contract.latest or contract.totals) and not check_state(self._assessment, applied=unconsumed).findings:
             return ""  # they took effect, and only their commit is missing
-        return f"the service committed no input of {entries[0].source} after the faults, and shows no output for it"
+        return f"the service committed no input of {unconsumed[0].source} after the faults, and shows no output for it"
 
     def _process_findings(self) -> list[ServiceFinding]:
-        """Return the findings about the service's processes: at most one stall, and all hangs and crashes."""
+        """Return the findings about the service's processes: at most one stall, and all hangs and crashes.
+
+        The stall is that of the final wait, or else an earlier one, which made the run end its faults early.
+        """
         ending = self._ending
-        # A stall with no fault active ends the run, so it is the final one.
+        # A stall with no fault active ends the run, so it is both the earlier and the final one. If it was dismissed as
+        # the final one, because no contract fits or the input went to dead letters, it must not return as the earlier.
         is_explained = (
             self._why_no_contract_fits or self._still_dead_lettered
         ) and ending.earlier_stall == ending.stall
@@ -293,6 +325,7 @@ class _Evaluation:
             return "the service has no output to check"
         if self._counts_outputs_per_input and not comparison.checked():
             return "no input had to be processed, so none was checked"
+        # `backlog` marks a run without faults. If no contract is stated, its main output may never have been tested.
         is_baseline_without_contract = verify.backlog and not verify.contract.is_complete
         if is_baseline_without_contract and (reason := comparison.why_main_output_is_untested()):
             return reason
@@ -302,12 +335,14 @@ class _Evaluation:
             or comparison.why_fields_are_unchecked()
         ):
             return reason
-        if unused_via := sorted(set(verify.via) - {batch.event.topic for batch in self._activity.batches}):
-            return f"the service wrote nothing to {unused_via[0]}; check --via"
+        # `via` lists the topics that one part of the service writes and another reads.
+        if unused_internal_topics := sorted(set(verify.via) - {batch.event.topic for batch in self._activity.batches}):
+            return f"the service wrote nothing to {unused_internal_topics[0]}; check --via"
         if not verify.has_input and not self._activity.batches:
             return "a producer-only service is checked by the brokers' trace, which shows none of its writes"
         if not verify.has_input and not all(assessment.records.id_text(out) for out in outputs):
             return "some output has nothing where its ID should be; check --id"
+        # A run has a `total` number of inputs if its final values are to be compared with the baseline's.
         if assessment.total is not None and (reason := like_baseline.why_values_are_incomparable(assessment)):
             return reason
         if verify.compare == "values" and not verify.is_baseline and verify.learned.final_values is None:
@@ -341,7 +376,10 @@ class _Evaluation:
     # --- measurements ------------------------------------------------------------------------------
 
     def _profile(self) -> Profile:
-        """Return what the run shows about the service's behavior. Later runs are compared with a baseline's profile."""
+        """Return what the run shows about the service's behavior, such as its number of outputs per input.
+
+        The profile of the baseline, which is the run without faults, is what later runs are compared with.
+        """
         verify, assessment, tracker, profile = self._verify, self._assessment, self._tracker, self._recording.profile
         # The recorded profile was measured while the service ran, and may say that it makes no commits.
         if self._activity.commits:  # its first commit may have been on shutdown
@@ -349,10 +387,10 @@ class _Evaluation:
             profile = replace(profile, capabilities=(*capabilities, "commits"))
         profile = like_baseline.with_values(profile, assessment, is_counted=self._counts_outputs_per_input)
         closed = causes.closed_connections(self._activity, 0, self._ending.ended_us)
-        expected = [tracker.expected(entry.number) for entry in tracker.inputs]
+        outputs_per_input = [tracker.expected(entry.number) for entry in tracker.inputs]
         return replace(
             profile,
-            yields=proposal.repeating_pattern(expected, assessment.records.cycle) or (1,),
+            yields=proposal.repeating_pattern(outputs_per_input, assessment.records.cycle) or (1,),
             unused_outputs=proposal.unused_topics(assessment),
             cycle=assessment.records.cycle,
             contract=self._contract_keys(profile) if verify.has_input else None,
@@ -361,7 +399,11 @@ class _Evaluation:
         )
 
     def _contract_keys(self, profile: Profile) -> dict[str, object]:
-        """Return the contract. A proposal also lists the comparisons with the baseline that the other runs make."""
+        """Return the contract as a document for the result.
+
+        If the user stated no complete one, it is proposed by the baseline, which is the run without faults. It then
+        also lists which of the baseline's values the other runs will be compared with.
+        """
         verify, contract = self._verify, self._contract
         if verify.is_baseline and not verify.contract.is_complete:
             possible = like_baseline.possible_comparisons(profile)

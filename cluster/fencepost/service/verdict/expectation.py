@@ -12,17 +12,21 @@ from fencepost.service.recording.tracker import ANYWHERE, InputTracker, TrackedI
 
 
 def apply_contract(tracker: InputTracker, verify: Verify, contract: Contract) -> None:
-    """Make a tracker count outputs as a contract says."""
+    """Configure a tracker with a contract: which outputs each input must have, and which records count as such."""
     tracker.dead_letter_topics = frozenset(contract.dead_letter)
+    # Sinks are HTTP APIs. Requests to them that differ only in their headers are copies of one output.
     tracker.sinks = frozenset(verify.sinks)
+    # The destinations among which `one-of` lets each input choose.
     tracker.routes = list(
         dict.fromkeys(verify.topic_of(name) for alternative in contract.one_of for name in alternative)
     )
+    # The rule returns the number of outputs that are due for an input, by destination.
     tracker.rule = Expectation(verify, contract, tracker.inputs).due if contract.counts_outputs else None
-    # Equal outputs of one input are normal where the baseline had some. Without that knowledge, they are normal only
-    # among the rows of the results command, whose topic is "": a query may print nothing but IDs.
-    repeating = verify.learned.equal_outputs
-    tracker.equal_outputs = frozenset([""] if repeating is None else map(verify.topic_of, repeating))
+    # Equal outputs of one input count as copies, except in the destinations where the run without faults had some too.
+    # If that is not known, the only exception is the rows of the data store, whose topic is "". The user's query may
+    # print nothing but IDs, so that different rows look equal.
+    with_equal_outputs = verify.learned.equal_outputs
+    tracker.equal_outputs = frozenset([""] if with_equal_outputs is None else map(verify.topic_of, with_equal_outputs))
 
 
 def is_ignored(contract: Contract, entry: TrackedInput) -> bool:
@@ -37,22 +41,27 @@ class Expectation:
         self._contract = contract
         self._inputs = inputs
         self._expect = {verify.topic_of(name): counts for name, counts in contract.expect.items()}
+        """By destination, how many outputs the first, second, ... input must have there. Each list repeats."""
+        # The alternatives of which each input must meet one. Each is a number of outputs by destination.
         self._one_of = [
             {verify.topic_of(name): count for name, count in alternative.items()} for alternative in contract.one_of
         ]
         self._routes: dict[tuple[str, ...], dict[str, int]] = {}
+        """A cache of the alternative that applies to an input, by the destinations of its outputs."""
         self._by_key: dict[object, list[TrackedInput]] = defaultdict(list)
+        """The inputs by their values of the `first-per` fields. Only the first with each key should have output."""
         self._peers: list[Sequence[TrackedInput]] = []
         """For each input, those that share its `first-per` key. It is empty for an input that is ignored."""
 
     def due(self, entry: TrackedInput) -> Mapping[str, int]:
         """Return how many outputs an input must have in each destination.
 
-        `expect` and the chosen alternative of `one-of` give a number per destination, and `pattern` multiplies it.
-        Lists of numbers repeat over the inputs.
+        The contract's `expect` gives a number per destination. Its `one-of` lists alternatives, of which the one that
+        fits the input's outputs applies. `pattern` multiplies both. Lists of numbers repeat over the inputs.
         """
         pattern, peers = self._contract.pattern or [1], self._peers_of(entry)
-        # An input that is ignored has no peers. It yields nothing, and neither does one that repeats a `first-per` key.
+        # Peers are the inputs with the same `first-per` key, of which only the first has output. An input that the
+        # contract ignores has no peers, and no output either.
         is_first_with_key = bool(peers) and _first_of(peers) is entry
         factor = pattern[entry.number % len(pattern)] if is_first_with_key else 0
         if not self._expect and not self._one_of:
@@ -98,16 +107,17 @@ class Expectation:
         return self._peers[entry.number]
 
 
-def _first_of(peers: Sequence[TrackedInput]) -> TrackedInput:
-    """Return the input that counts as the first with its key.
+def _first_of(with_same_key: Sequence[TrackedInput]) -> TrackedInput:
+    """Return which of the inputs with one key is the first, and so the only one that should have output.
 
-    Partitions have no common order, so the first of any partition will do. So will an input before it that the service
-    did not acknowledge, because it may have received that one.
+    Partitions have no common order, so the first of any partition will do if it has output. So will an input before it
+    that the service did not acknowledge, because it may have received that one. If none of these has output, it is the
+    first input that the service is known to have been given.
     """
     partitions_past_first = set()
-    for entry in peers:
+    for entry in with_same_key:
         if entry.source not in partitions_past_first and entry.outputs:
             return entry
         if entry.copies:
             partitions_past_first.add(entry.source)
-    return next((entry for entry in peers if entry.copies), peers[0])
+    return next((entry for entry in with_same_key if entry.copies), with_same_key[0])

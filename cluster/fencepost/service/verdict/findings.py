@@ -94,7 +94,8 @@ class Comparison:
     def why_main_output_is_untested(self) -> str:
         """Return why the main output was not tested, as when every input went to a dead-letter topic."""
         main, tracker = self._verify.main_output, self._tracker
-        # A data store may hold other runs' rows, so a row without an ID counts only if no output has one.
+        # `main` is empty if the main output is the rows of a data store. That may hold other runs' rows, so a row
+        # without an ID counts only if no output has one.
         matched = [output for entry in tracker.inputs for output in entry.outputs]
         if any(output.topic == main for output in (tracker.outputs if main else matched or tracker.outputs)):
             return ""
@@ -102,7 +103,10 @@ class Comparison:
         return f"{problem}. If the service rejects the input, describe it with --template or --sample"
 
     def findings(self, lost: Sequence[TrackedInput], *, expects_aggregates: bool = False) -> list[ServiceFinding]:
-        """Return all findings about records."""
+        """Return all findings about records. `lost` are the inputs whose missing output is known not to be merely late.
+
+        With `expects_aggregates`, output without any input's ID is normal, as a count or a sum is, and is not reported.
+        """
         unknown = () if expects_aggregates else self._unknown_outputs()
         return [
             *self._lost(lost),
@@ -166,12 +170,13 @@ class Comparison:
         for group in self._by_cause(places, explain_loss):
             timeline, cause = group[0]
             first = timeline.entry
+            # The last stage is the last topic from which the service was to read the input, such as a retry topic.
             commit = timeline.stages[-1].commit if timeline.stages else None
             proof = f"the service committed offset {commit.offset}" if commit else "later records were processed"
             if commit and commit.partition != first.source:
                 proof += f" of {commit.partition}, to which it had forwarded the record"
-            # The topic "" stands for the rows of the data store. An input without stages was submitted, and not
-            # fetched.
+            # The service may hold the record in an outbox and send it later, if the input has a row in the data store,
+            # whose topic is empty, or if it was submitted directly, so that it has no stages.
             has_row_only = bool(timeline.topic and first.outputs_to(""))
             if not timeline.stages or has_row_only:  # only a wait can show that an outbox will not retry
                 proof += (
@@ -193,7 +198,11 @@ class Comparison:
         )
 
     def _describe_missing_output(self, timeline: Timeline) -> str:
-        """Say what an input lacks in the destination of its timeline, as the predicate of a sentence."""
+        """Say what an input lacks in the destination of its timeline, as the predicate of a sentence.
+
+        `tracker.routes` are destinations of which an input needs only one. If it has reached none, all are named. The
+        empty topic stands for the rows of the data store.
+        """
         tracker, entry, topic = self._tracker, timeline.entry, timeline.topic
         if not entry.outputs or topic == ANYWHERE:
             return "lacks output"
@@ -202,7 +211,12 @@ class Comparison:
         return f"has {tracker.count(entry, topic)} of {tracker.due(entry)[topic]} outputs in {topic or RESULTS}"
 
     def _surplus(self, entry: TrackedInput) -> dict[str, int]:
-        """Return the number of duplicates in each destination that has any."""
+        """Return the number of duplicates in each destination that has any.
+
+        An input may have its due outputs once for each time that it was stored or submitted. For a join, the input with
+        the most copies among those joined decides. One output where none is due is reported as unexpected, and not
+        here.
+        """
         # Any output for an aborted input is reported as a phantom record.
         if entry.injection == "aborted" or len(entry.outputs) <= 1:
             return {}
@@ -281,40 +295,45 @@ class Comparison:
     def _unexpected(self) -> Iterator[ServiceFinding]:
         """Report output in a destination in which the contract allows none for its input.
 
-        That is a failure if the user stated the contract. Under a proposed one, it is a warning: the baseline may not
-        have shown all that the service does. The exception is an input that was due elsewhere, under a guarantee that
-        forbids processing it twice.
+        That is a failure if the user stated the contract. If it was inferred from the baseline (the run without
+        faults), it is a warning, because that run may not have shown all that the service does. It still fails if an
+        input was due elsewhere, under a guarantee that forbids processing it twice.
         """
         verify, tracker = self._verify, self._tracker
-        found = {
+        unexpected_topics = {
             entry: topic
             for entry in tracker.inputs[: tracker.required]
             if entry.copies and entry.outputs
             for topic, count in tracker.due(entry).items()
             if not count and tracker.outputs_of(entry, topic) and not self._stands_in_for_first_with_key(entry)
         }
-        if not found:
+        if not unexpected_topics:
             return
-        is_stated, topic = verify.contract.is_complete, next(iter(found.values()))
-        has_two_routes = verify.guarantee != "at-least-once" and any(tracker.expected(entry.number) for entry in found)
+        is_stated, topic = verify.contract.is_complete, next(iter(unexpected_topics.values()))
+        is_forbidden_second_outcome = verify.guarantee != "at-least-once" and any(
+            tracker.expected(entry.number) for entry in unexpected_topics
+        )
         place = "" if topic == ANYWHERE else f" in {topic or RESULTS}"
         evidence = f"has output{place}, but {'the contract allows' if is_stated else 'the baseline had'} none for it"
-        first = next(iter(found))
-        group = [_Explained(self.timelines.of(*place), causes.UNKNOWN) for place in found.items()]
-        routes = {verify.topic_of(name) for alternative in verify.effective_contract.one_of for name in alternative}
-        taken = [name for name in sorted(routes) if tracker.due(first).get(name) and first.outputs_to(name)]
-        if taken and topic in routes:
+        first = next(iter(unexpected_topics))
+        group = [_Explained(self.timelines.of(*place), causes.UNKNOWN) for place in unexpected_topics.items()]
+        alternatives = {
+            verify.topic_of(name) for alternative in verify.effective_contract.one_of for name in alternative
+        }
+        taken = [name for name in sorted(alternatives) if tracker.due(first).get(name) and first.outputs_to(name)]
+        # The contract lets an input go to one of several destinations, and the first input went to two of them.
+        if taken and topic in alternatives:
             evidence = f"has output in both {taken[0] or RESULTS} and {topic or RESULTS}, which are alternatives"
             group = [_Explained(timeline, explain_second_outcome(timeline)) for timeline, _ in group]
-        severity: Severity = "fail" if is_stated or has_two_routes else "warn"
-        summary = counted(len(found), "unexpected output")
+        severity: Severity = "fail" if is_stated or is_forbidden_second_outcome else "warn"
+        summary = counted(len(unexpected_topics), "unexpected output")
         yield self._finding("phantom", severity, summary, group, evidence=evidence)
 
     def _stands_in_for_first_with_key(self, entry: TrackedInput) -> bool:
         """Whether an input's output stands in for that of the first input with its `first-per` key.
 
-        A later input normally yields nothing. It may if it is the only one of its key with output, as when the first
-        was dead-lettered or lost.
+        That clause describes a service that deduplicates, so a later input with the same key normally has no output. It
+        may if it is the only one of its key with output, as when the first was dead-lettered or lost.
         """
         tracker, contract = self._tracker, self._verify.contract
         if not contract.first_per or tracker.expected(entry.number) or is_ignored(contract, entry):
@@ -325,7 +344,11 @@ class Comparison:
         return with_output == [entry]
 
     def _unknown_outputs(self) -> Iterator[ServiceFinding]:
-        """Report records in the counted topics that carry no input's ID, unless an input without one explains them."""
+        """Report the output records that carry no input's ID.
+
+        Under a complete contract, only the topics whose outputs it counts are checked, or else the main one. Tombstones
+        and malformed inputs that the test sends may have no ID either, so output that they can explain is left out.
+        """
         unknown = [output for output in self._tracker.unmatched if output.topic]  # a store may hold other runs' rows
         if (contract := self._verify.contract).is_complete:
             unknown = [output for output in unknown if output.topic in (contract.counted or [self._verify.main_output])]
@@ -357,8 +380,8 @@ class Comparison:
     ) -> ServiceFinding:
         """Build the finding for inputs that share a cause. `evidence` continues a sentence about the first of them.
 
-        If that input is in a partition, the finding also has a cell for it and for each of its neighbors there. `count`
-        defaults to the number of inputs.
+        If that input is in a partition, the finding also has a `Cell` for it and for each of its neighbors there, from
+        which a report draws their expected and actual outputs. `count` defaults to the number of inputs.
         """
         entries, cause = list(dict.fromkeys(explained.timeline.entry for explained in group)), group[0].cause
         timeline_count = 1 if severity == "allowed" else TIMELINES_MAX

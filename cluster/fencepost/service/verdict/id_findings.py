@@ -37,7 +37,11 @@ def id_locations(assessment: Assessment) -> dict[str, str]:
 
 
 def location_warnings(assessment: Assessment) -> Iterator[ServiceFinding]:
-    """Warn where the outputs meet the contract only by IDs that may be mere mentions."""
+    """Warn where an ID by which outputs were matched may only mention an input, and so hide its loss.
+
+    For example, `{"skipped": 1, "next": 2}` names input 1 without being its output. Each route, from an input topic to
+    a destination, is checked if it leads to dead letters or to outputs that the contract counts.
+    """
     tracker = assessment.tracker
     counted_topics = {topic for entry in tracker.inputs for topic in tracker.due(entry)}
     for route in assessment.matcher.locations:
@@ -59,13 +63,17 @@ class _RouteCheck:
     """The records of one destination that have IDs from one input topic."""
 
     def __init__(self, assessment: Assessment, route: Route) -> None:
+        """Prepare to check how the outputs in one destination were matched to the inputs of one topic."""
         self._assessment, self._route = assessment, route
         self._verify, self._tracker, self._matcher = assessment.verify, assessment.tracker, assessment.matcher
         self._location = self._matcher.locations[route]
+        """The field, or the part of one, from which an output's ID was read."""
         self._name = route.destination or RESULTS
-        self._output_id = self._verify.setting_name("output-id")
+        """How messages name the destination. The rows of the data store have an empty topic."""
+        self._output_id_option = self._verify.setting_name("output-id")
         in_destination = (record for record in self._tracker.outputs if record.topic == route.destination)
         self._records = [record for record in in_destination if self._fields(record)]
+        """The destination's records that have an ID from the input topic, in any field."""
 
     def location_name(self) -> str:
         """Return the location in words. The name of a JSON list already shows that all its items count."""
@@ -77,15 +85,16 @@ class _RouteCheck:
     # --- outputs -----------------------------------------------------------------------------------
 
     def output_warning(self) -> ServiceFinding | None:
-        """Return the warning for a destination whose outputs the contract counts, if it needs one.
+        """Return a warning if this destination's outputs may have been matched to the wrong inputs, or else None.
 
-        A rival is another location that fits as well, but by which some inputs lack output. It is reported even if the
-        user has set `output-id`, which silences the other warnings.
+        They were matched by the ID in one location, such as a field. A rival is another location that fits as well, but
+        by which some inputs lack output. It is reported even if the user has named the location with `output-id`, which
+        silences the other warnings.
         """
         if rival := self._matcher.rivals.get(self._route):
             evidence = f"Outputs in {self._name} were matched by {shown(self.location_name())}."
             evidence += f" By {shown(str(rival))}, some inputs have no output."
-            return _uncertain(evidence, f"set {self._output_id} to the location that identifies the input.")
+            return _uncertain(evidence, f"set {self._output_id_option} to the location that identifies the input.")
         if self._verify.output_id is not None:
             return None
         return (
@@ -96,30 +105,33 @@ class _RouteCheck:
         )
 
     def _warn_of_guessed_batches(self) -> ServiceFinding | None:
-        """Warn if an output counts for several inputs that are not in one list.
+        """Warn if an output counts for several inputs by a guess, because their IDs are not in one list.
 
-        The match is uncertain if counting them all leaves surplus outputs, as mere mentions would. Otherwise it is an
-        assumption, and needs no warning if the text enumerates its IDs.
+        The output may be a batch, or be for one input and merely mention the others. The match is uncertain if counting
+        them all leaves surplus outputs, as mentions would. Otherwise it is an assumption, and needs no warning if the
+        text enumerates its IDs, as in `1 and 2 and 3`.
         """
-        misfit = self._matcher.guesses.get(self._route)
+        mismatches_of_guess = self._matcher.guesses.get(self._route)  # None if there was no guess
         fields = (field for record in self._records for field in self._fields(record))
         is_list = any(field.name == self._location.field and field.text.is_enumeration for field in fields)
-        if misfit is None or (is_list and not misfit.surplus):
+        if mismatches_of_guess is None or (is_list and not mismatches_of_guess.surplus):
             return None
         batch = next((record for record in self._records if self._matched(record)[1:]), self._records[0])
         evidence = f"Outputs in {self._name} have several IDs that are not in one list, as in {quoted(batch)}"
-        if misfit.surplus:
+        if mismatches_of_guess.surplus:
             return _uncertain(f"{evidence}. Each was counted, but some are in several outputs.", self._any_field_fix())
         return _assumed(
             evidence, "an output is for every input that it names, since no ID repeats.", self._any_field_fix()
         )
 
     def _warn_of_other_kinds(self) -> ServiceFinding | None:
-        """Warn if some inputs have their output only in records without an ID in the location.
+        """Warn if some inputs have their output only in records that lack the usual ID field (`_location`).
 
-        Such a record may be an output of another kind, or a mere notice that mentions the input. The match is
-        uncertain if there is a sign of a notice: a record also counts for other inputs, has the ID only in fields
-        that elsewhere hold mentions, or names a later input. Otherwise it is reported as an assumption.
+        Such a record was matched by another field. It may be an output of another kind, as `{"rejected": 2}` is beside
+        `{"approved": 1}`, or a mere notice that mentions a dropped input, as `{"skipped": 2, "next": 3}` is.
+
+        The match is uncertain if there is a sign of a notice: a record also counts for other inputs, has the ID only in
+        fields that elsewhere hold mentions, or names a later input. Otherwise it is reported as an assumption.
         """
         outputs = {entry: entry.outputs_to(self._route.destination) for entry in self._checked()}
         matched_otherwise = {
@@ -152,6 +164,7 @@ class _RouteCheck:
             names = {field.name for field in self._fields(record) if entry.number in field.numbers}
             return self._matched(record) == [entry] and not names <= mention_fields
 
+        # The inputs whose shortage is not made up by records that are clearly their own.
         unproven = [
             entry
             for entry in relying_on_others
@@ -172,9 +185,11 @@ class _RouteCheck:
         )
 
     def _warn_of_notices(self) -> ServiceFinding | None:
-        """Warn if each text with several IDs also names a later input, which has a record with no other ID.
+        """Warn if outputs that were matched by one of the IDs in a text may be notices of skipped inputs.
 
-        Such a text may be a notice that the service skipped an input, and not that input's output.
+        For example, `skipped 1, continuing with 2` counts as the output of input 1. The sign is that it also names a
+        later input, which has a record with no other ID. There is a warning only if every text with several IDs is like
+        that, or names inputs whose order is unknown.
         """
         if not self._location.is_part_of_text:
             return None
@@ -196,7 +211,11 @@ class _RouteCheck:
         return _uncertain(f"{evidence} input that has its own, as in {quoted(notices[0])}", self._any_field_fix())
 
     def _warn_of_tombstones(self) -> ServiceFinding | None:
-        """Warn if some inputs with a value have only a tombstone, and no setting says that keys may be deleted."""
+        """Warn if some inputs with a value have only a tombstone, and no setting says that keys may be deleted.
+
+        The tombstone was counted as their output, but may mean that the output was deleted. That is expected if the
+        user has said where the ID is, if the contract has `latest`, or if the destination gets nothing but tombstones.
+        """
         verify = self._verify
         if verify.id != "auto" or verify.contract.latest or all(record.value is None for record in self._records):
             return None
@@ -210,38 +229,40 @@ class _RouteCheck:
             return None
         evidence = f"The only output in {self._name} for {counted(len(deleted), 'input')} is a tombstone,"
         evidence += f" as for ID {self._tracker.id_text(deleted[0])}."
-        fix = f"set {self._output_id} to `key` if a tombstone counts, or else to a field of the value."
+        fix = f"set {self._output_id_option} to `key` if a tombstone counts, or else to a field of the value."
         return _assumed(evidence, "a tombstone is an output, although its input has a value.", fix)
 
     def _any_field_fix(self) -> str:
-        return f"set {self._output_id} to the field that counts, or to `value` if all do."
+        return f"set {self._output_id_option} to the field that counts, or to `value` if all do."
 
     # --- dead letters ------------------------------------------------------------------------------
 
     def dead_letter_warning(self) -> ServiceFinding | None:
         """Warn if the dead letters also name inputs that have their output, because they may be about those.
 
-        There is no doubt if the user has stated the location, or it is the input's own key or copy. A dead letter that
-        names a later input makes the match uncertain. One that is known to name an earlier input is taken to be about
-        the last one, and needs no warning.
+        The input that a dead letter was matched to would then be lost. There is no doubt if the user has stated where
+        the ID is, or if it is in the input's own key or copy. A dead letter that names a later input makes the match
+        uncertain. One that is known to name an earlier input is taken to be about the last one, and needs no warning.
         """
         location = self._location
         if self._verify.effective_contract.dead_letter_id is not None or location.is_inputs_own:
             return None
+        # The ID was taken from the end or the middle of a text. Another input in that text then counts as settled even
+        # if it has only a dead letter. Otherwise it needs normal output.
         is_after_other_id = location.part in ("last", "labeled")
 
         def is_settled(entry: TrackedInput) -> bool:
             return bool(entry.outputs if is_after_other_id else self._tracker.outputs_of(entry, ANYWHERE))
 
         letters = filter(self._matched, self._records)
-        processed = {letter: list(filter(is_settled, self._quoted_inputs(letter))) for letter in letters}
+        settled_inputs_by_letter = {letter: list(filter(is_settled, self._quoted_inputs(letter))) for letter in letters}
         # A dead letter that names no such input shows where the ID is. In a text, its only ID is also the first one.
-        is_location_shown = not all(processed.values()) and not is_after_other_id
-        if is_location_shown or not any(processed.values()):
+        is_location_shown = not all(settled_inputs_by_letter.values()) and not is_after_other_id
+        if is_location_shown or not any(settled_inputs_by_letter.values()):
             return None
         evidence = f"Dead letters were matched by {shown(str(location))}, but they also name"
         fix = f"set {self._verify.setting_name('dead-letter-id')} to the location of the input that failed."
-        pairs = [(letter, other) for letter, others in processed.items() for other in others]
+        pairs = [(letter, other) for letter, others in settled_inputs_by_letter.items() for other in others]
         if notices := [letter for letter, other in pairs if self._came_after_inputs_of(other, letter)]:
             return _uncertain(f"{evidence} later inputs that are done, as in {quoted(notices[0])}", fix)
         if any(self._is_later(entry, other) for letter, other in pairs for entry in self._matched(letter)):
@@ -289,6 +310,8 @@ class _RouteCheck:
         """Whether the recording shows that the service handled an input after another.
 
         Partitions have no common order, so between them only a commit before the later input was sent shows that.
+
+        If the service may have got `other` more than once, it may also have handled it last.
         """
         if self._assessment.was_repeated(other):
             return False

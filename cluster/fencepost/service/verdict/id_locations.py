@@ -56,7 +56,11 @@ class Location(NamedTuple):
         return self.part in ("first", "last", "labeled")
 
     def numbers(self, fields: Iterable[IdField]) -> tuple[int, ...]:
-        """Return the inputs whose IDs a record has here."""
+        """Return the numbers of the inputs whose IDs a record has in this location, given the record's `fields`.
+
+        `part` selects among several IDs in the field. A `label` selects by position in a text, such as `in column 2`,
+        and the part `copy` selects the inputs whose whole value the field contains.
+        """
         numbers: list[int] = []
         for name, ids, text, copied in fields:
             is_this_field = self.field in (name, SEVERAL_FIELDS.field)  # that location takes every field
@@ -115,20 +119,23 @@ class OutputMatcher:
     def __init__(
         self, verify: Verify, tracker: InputTracker, finder: FieldFinder, was_repeated: Callable[[TrackedInput], bool]
     ) -> None:
+        """Begin without any location chosen. A location is where an output has its input's ID, such as a field."""
         self.locations: dict[Route, Location] = {}
+        """The chosen location for each route, which is a pair of an input topic and a destination."""
         self.rivals: dict[Route, Location] = {}
         """A location that fits the outputs as well as the chosen one, but by which some inputs lack output."""
 
         self.guesses: dict[Route, Misfit] = {}
-        """How well the outputs fit, where several IDs of each were counted although they are not in one list."""
+        """The routes whose outputs were guessed to be batches of several inputs, with the mismatches that remain."""
 
         self._verify = verify
         self._tracker = tracker
         self._finder = finder
         self._was_repeated = was_repeated
         self._fields: dict[ServiceRecord, dict[str, list[IdField]]] = {}
+        """A cache of each record's fields with IDs, by input topic."""
         self._mentions: dict[Route, set[str]] = {}
-        """The fields that have had another ID than the chosen location of the same record."""
+        """The fields that have named other inputs than a record's own, as `previous` would. They never count."""
 
     def _may_wrap_input(self, topic: str) -> bool:
         """Whether a topic has dead letters or retries, which may contain their input in any way."""
@@ -137,7 +144,11 @@ class OutputMatcher:
         return topic in self._tracker.dead_letter_topics or not is_destination
 
     def fields(self, record: ServiceRecord) -> Mapping[str, Sequence[IdField]]:
-        """Return the fields with IDs, by the topic of their inputs."""
+        """Return a record's fields that have IDs of inputs, by the topic of those inputs.
+
+        There are none if the user compares only final values. A dead letter or a retry may wrap its input in any way,
+        so all of it is searched.
+        """
         if self._verify.compare == "values":
             return {}
         if record not in self._fields:
@@ -154,7 +165,11 @@ class OutputMatcher:
         return self.located(record) or self._matched_otherwise(record)
 
     def located(self, record: ServiceRecord) -> tuple[int, ...]:
-        """Return the inputs whose IDs a record has in the chosen locations."""
+        """Return the numbers of the inputs whose IDs a record has in the field that was chosen for its destination.
+
+        Until one is chosen, the IDs in all fields count, apart from those in the error text of a dead letter or a
+        retry.
+        """
         numbers: list[int] = []
         for input_topic, fields in self.fields(record).items():
             if location := self.locations.get(Route(input_topic, record.topic)):
@@ -205,7 +220,7 @@ class OutputMatcher:
     # --- choosing ----------------------------------------------------------------------------------
 
     def choose(self, now_us: int) -> None:
-        """Choose the locations that fit the tracker's outputs best, and match those outputs again.
+        """Decide in which field, or part of one, the outputs have their inputs' IDs, and match all outputs again.
 
         Each route, from an input topic to a destination, starts with its likeliest location. Those with several
         candidates then try them all. If there are several such routes, each tries twice, because its best choice can
@@ -250,17 +265,19 @@ class OutputMatcher:
         """Try each candidate for the location of a route's IDs, and use the one under which the contract fits best.
 
         `records` has the ID fields of each output. Normally the best of `locations` is the one that leaves the fewest
-        required inputs without output. The candidate with the fewest mismatches of all takes its place if it is a part
-        of the same text, or one of the `guesses`, which take several IDs for a batch. A choice that rests on a guess,
-        or that has an equally good rival, is noted for a warning.
+        awaited inputs without output (`overdue`). The candidate with the fewest mismatches of all takes its place if it
+        is a part of the same text, or one of the `guesses`, which take several IDs for a batch. A choice that rests on
+        a guess, or that has an equally good rival, is noted for a warning.
         """
-        # A rare location in the output must not win by the records that are matched otherwise.
+        # In this comparison, only a dead letter may fall back on another field. Otherwise, a location that few outputs
+        # have would get the credit for all those that other fields match.
         is_dead_letter = route.destination in self._tracker.dead_letter_topics
         misfits = {
             location: self._try(route, location, records, matches_otherwise=is_dead_letter)
             for location in (*locations, *guesses)
         }
-        # Mentions always leave fewer inputs without output. Unlike the items of a batch, they also repeat IDs.
+        # Counting IDs that are merely mentioned leaves fewer inputs without output, but gives others too many. So a
+        # guess must win by the total, which includes that surplus.
         closest = min(misfits, key=lambda location: misfits[location].total)
         best = min(locations, key=lambda location: (misfits[location].overdue, misfits[location].total))
         is_part_of_best = closest.field == best.field and closest.part not in _ITEMS  # the text is no list after all
@@ -268,6 +285,7 @@ class OutputMatcher:
             best = closest
         self.rivals.pop(route, None)
         self.guesses.pop(route, None)
+        # If mismatches remain, the destination may hold several kinds of records, each with its own ID field.
         if misfits[best].total and (of_one_kind := self._location_in_one_kind(route, best, locations, records)):
             self._use(route, of_one_kind, records)
             return
@@ -280,19 +298,21 @@ class OutputMatcher:
     def _location_in_one_kind(
         self, route: Route, best: Location, locations: Sequence[Location], records: Sequence[Sequence[IdField]]
     ) -> Location | None:
-        """Return a location that only some records have, if it fits better once the others are matched otherwise.
+        """Return an ID field that only one kind of record has, if it fits the contract better than `best`.
 
-        Among `{"approved": 2, "previous": 1}` and `{"rejected": 3, "previous": 2}`, only the mention is in all records.
+        Among `{"approved": 2, "previous": 1}` and `{"rejected": 3, "previous": 2}`, only `previous` is in all records,
+        but it merely mentions another input. `approved` fits better, once the records that lack it are matched by
+        another field. It must leave no surplus output, and no more of the awaited inputs without output.
         """
         whole_fields = (location for location in locations if location.part == "all")
         id_counts = {location: {len(location.numbers(fields)) for fields in records} for location in whole_fields}
-        partial = [location for location, counts in id_counts.items() if counts == {0, 1}]
-        if route.destination in self._tracker.dead_letter_topics or not set(partial) - {best}:
+        in_some_records = [location for location, counts in id_counts.items() if counts == {0, 1}]
+        if route.destination in self._tracker.dead_letter_topics or not set(in_some_records) - {best}:
             return None
-        current = self._try(route, best, records, matches_otherwise=True)
-        for location in partial:
+        misfit_of_best = self._try(route, best, records, matches_otherwise=True)
+        for location in in_some_records:
             misfit = self._try(route, location, records, matches_otherwise=True)
-            if not misfit.surplus and misfit.overdue <= current.overdue and misfit.total < current.total:
+            if not misfit.surplus and misfit.overdue <= misfit_of_best.overdue and misfit.total < misfit_of_best.total:
                 return location
         return None
 
@@ -311,7 +331,11 @@ class OutputMatcher:
         return self._measure_misfit(route, records_without_id=len(unmatched))
 
     def _use(self, route: Route, location: Location, records: Iterable[Sequence[IdField]]) -> None:
-        """Set a route's location, and note as mentions the fields in which a record has IDs other than its own."""
+        """Set a route's location, and note as mentions the fields in which a record has IDs other than its own.
+
+        For example, by `order`, the field `previous` in `{"order": 2, "previous": 1}` is a mention. It is then never
+        used to match a record that lacks `order`.
+        """
         self.locations[route] = location
         self._mentions[route] = {
             field.name
@@ -322,9 +346,11 @@ class OutputMatcher:
         }
 
     def _candidates(self, route: Route, records: Sequence[Sequence[IdField]]) -> tuple[list[Location], list[Location]]:
-        """Return the locations that match differently, the likeliest first, and then the guesses.
+        """Return the places in which a route's outputs may have their inputs' IDs, as two lists.
 
-        A guess takes IDs for the items of a batch, although they are not in one list.
+        `records` has the ID fields of each output. The first list has the ordinary locations, the likeliest first: a
+        field, one position in a text, or the items of a list. The second has guesses, which take an output for a batch
+        of all the inputs that it names, although their IDs are not in one list.
         """
         is_dead_letter = route.destination in self._tracker.dead_letter_topics
         by_name: dict[str, list[IdField]] = defaultdict(list)
@@ -334,30 +360,38 @@ class OutputMatcher:
             location for fields in records for field in fields for location in _locations_in(field)
         )
         locations |= dict.fromkeys(location for fields in by_name.values() for location in _labeled_locations(fields))
-        if not is_dead_letter and self._verify.output_id is None:  # a list may be a row with one ID and a mention
+        # The items of a JSON list have a name that ends in `*`. The list may really be a row with its own ID and a
+        # mention of another, so its first and its last item are candidates too.
+        if not is_dead_letter and self._verify.output_id is None:
             lists = [location for location in locations if location.field.endswith("*")]
             locations |= {Location(location.field, part): None for location in lists for part in _ITEMS}
-        with_several = {name for name, fields in by_name.items() if any(len(field.numbers) > 1 for field in fields)}
-        not_lists = {name for name in with_several if not _is_list(by_name[name])}
+        fields_with_several_ids = {
+            name for name, fields in by_name.items() if any(len(field.numbers) > 1 for field in fields)
+        }
+        not_lists = {name for name in fields_with_several_ids if not _is_list(by_name[name])}
         # For each location, the inputs that it finds in each record.
         matches = {location: tuple(map(location.numbers, records)) for location in (*locations, SEVERAL_FIELDS)}
 
         def likelihood(location: Location) -> tuple[int, bool, bool]:
             """Prefer a location that more records have, then a copy of the input, then a field with a single ID."""
-            return sum(map(bool, matches[location])), location.part == "copy", location.field not in with_several
+            return (
+                sum(map(bool, matches[location])),
+                location.part == "copy",
+                location.field not in fields_with_several_ids,
+            )
 
         ranked = sorted(locations, key=likelihood, reverse=True)
         # All the IDs of a field count together only if it is a list. Otherwise that is a guess.
-        proven = [location for location in ranked if location.part != "all" or location.field not in not_lists]
+        ordinary = [location for location in ranked if location.part != "all" or location.field not in not_lists]
         most_have_several_ids = 2 * sum(len(numbers) > 1 for numbers in matches[SEVERAL_FIELDS]) > len(records)
         may_guess = (most_have_several_ids or self._verify.output_id is not None) and not is_dead_letter
         guesses = [*map(Location, sorted(not_lists)), SEVERAL_FIELDS] if may_guess else []
         # Of the candidates that match all records alike, keep the likeliest.
         distinct: dict[tuple[tuple[int, ...], ...], Location] = {}
-        for location in (*proven, *guesses):
+        for location in (*ordinary, *guesses):
             distinct.setdefault(matches[location], location)
         kept = list(distinct.values())
-        return [location for location in kept if location in proven], [guess for guess in guesses if guess in kept]
+        return [location for location in kept if location in ordinary], [guess for guess in guesses if guess in kept]
 
     def _measure_misfit(self, route: Route, records_without_id: int) -> Misfit:
         """Count how far a route's outputs, as they are now matched, are from the contract.
@@ -404,7 +438,11 @@ def _is_list(fields: Sequence[IdField]) -> bool:
 
 
 def _locations_in(field: IdField) -> Iterator[Location]:
-    """Yield the locations in a field, the likeliest first. A text names its own input before those that it quotes."""
+    """Yield the parts of a field that may identify a record's input, the likeliest first.
+
+    These are a copy of the input's whole value, all IDs in the field, and its first or its last ID. The first is
+    likelier, because a text usually names its own input before those that it quotes.
+    """
     if field.copied:
         yield Location(field.name, "copy")
     if field.numbers:
@@ -415,7 +453,11 @@ def _locations_in(field: IdField) -> Iterator[Location]:
 
 
 def _labeled_locations(fields: Sequence[IdField]) -> list[Location]:
-    """Return the positions at which each text of a field has one ID, if some have an ID between two others."""
+    """Return locations for an ID in the middle of a text, which neither `first` nor `last` can select.
+
+    `fields` are one field in several records. A label names a position, such as `after "invoice"` or `in column 2`. It
+    qualifies if every text has exactly one ID there. None is needed unless some text has three IDs or more.
+    """
     texts = [field.text for field in fields if field.numbers]
     if not any(len(text.matches) > 2 for text in texts):
         return []

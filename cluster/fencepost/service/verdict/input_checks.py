@@ -24,6 +24,7 @@ def check_input(verify: Verify, records: RecordFormat) -> None:
     contract = verify.contract
     if verify.has_tombstones and all(records.make(number).is_bare_tombstone for number in range(records.cycle)):
         raise LabError("Every input is a tombstone without an ID.", "Add a `template` with a value.", USAGE)
+    # A contract that neither says what correct output is nor requires fields asks nothing of the input.
     if not contract.is_complete and not contract.require:
         return
     # The generated input repeats in cycles. Two of them show whether a field keeps getting new values.
@@ -41,6 +42,7 @@ def check_input(verify: Verify, records: RecordFormat) -> None:
     kept = [record for number, record in enumerate(inputs) if not is_ignored(contract, TrackedInput(number, record, 0))]
     if not kept:
         raise LabError("The contract ignores every input.", "Add a `template` that it does not ignore.", USAGE)
+    # `first-per` says that only the first input with each key has output. That needs both repeated and new keys.
     if contract.first_per:
         keys = [field_texts(record, contract.first_per) for record in kept]
         if len(set(keys)) == len(keys):
@@ -54,7 +56,11 @@ def check_input(verify: Verify, records: RecordFormat) -> None:
 
 
 def _check_latest(latest: Latest, inputs: Sequence[ServiceRecord]) -> None:
-    """Raise LabError if a lost update or a lost delete would not show in the final values of these inputs."""
+    """Raise LabError if a lost update or a lost delete would not show in the final values of these inputs.
+
+    The contract's `latest` says that each key ends with the fields of its last input. `inputs` are two cycles of the
+    generated input, so if the second has nothing new, neither has any later one.
+    """
     states = [field_texts(record, [*latest.key, *latest.fields]) for record in inputs]
     if _second_half_has_nothing_new(states):
         cause = "The key and the fields of `latest` repeat in the input, so an old row would hide a lost update."
@@ -67,6 +73,7 @@ def _check_latest(latest: Latest, inputs: Sequence[ServiceRecord]) -> None:
         cause = "A tombstone or a delete lacks the key of `latest`."
         raise LabError(cause, "A tombstone has only the record's key, so write `key: {key: OUTPUT-FIELD}`.", USAGE)
     has_deletes = bool(latest.delete) or any(map(any, deletes.values()))
+    # A lost delete shows only in a key that had a value, and whose last input is a delete.
     if has_deletes and not any(found[-1] and not all(found) for found in deletes.values()):
         cause = "No key of the input ends with a delete after a value, so a lost delete would not show."
         raise LabError(cause, _DELETE_HINT, USAGE)
@@ -81,6 +88,7 @@ def _check_total(verify: Verify, total: Total, inputs: Sequence[ServiceRecord]) 
         raise LabError(cause, "Put {n} into that field of the `template`.", USAGE)
     if isinstance(total.subtract, dict) and not any(has_any_value(record, total.subtract) for record in inputs):
         raise LabError("No input has a value that `subtract` lists.", "Add a `template` that has one.", USAGE)
+    # If no amount changes without `subtract`, the inputs never exercise it.
     only_added = total.model_copy(update={"subtract": None})
     if (
         total.add

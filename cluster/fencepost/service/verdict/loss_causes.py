@@ -35,7 +35,10 @@ _RETRY_OR_EXIT = "retry until the write succeeds, or exit without committing."
 
 
 def destination_to_explain(timelines: Timelines, entry: TrackedInput) -> str:
-    """Choose among the destinations that lack an input: one to which a write of it failed, or one with a cause."""
+    """Choose among the destinations that lack an input: one to which a write of it failed, or one with a cause.
+
+    A finding has one cause for each input, so it uses the destination with the best evidence.
+    """
 
     def evidence(topic: str) -> tuple[bool, bool]:
         loss = _Loss(timelines, timelines.of(entry, topic))
@@ -67,11 +70,14 @@ def explain_loss(timelines: Timelines, timeline: Timeline) -> Cause:
 
 
 def explain_lost_update(timelines: Timelines, entry: TrackedInput, topic: str) -> tuple[Timeline, Cause]:
-    """Explain an input that left its key's value unchanged.
+    """Explain an input that left its key's value unchanged, and return its timeline with the cause.
 
-    Later output may lack IDs, so the input is pending until the commit after its own.
+    A cause is sought among the faults from the input's sending until the service moved past it. Normally a later
+    input's output marks that end, but final values may carry no IDs. So the end is the commit that follows the one past
+    the input, or that one itself if it was the last.
     """
     timeline = timelines.of(entry, topic)
+    # The last stage is the last topic from which the service was to read the input.
     if not timeline.stages or (commit := timeline.stages[-1].commit) is None:
         return timeline, causes.UNKNOWN
     following = timelines.activity.commit_past(commit.partition, commit.offset)
@@ -80,9 +86,11 @@ def explain_lost_update(timelines: Timelines, entry: TrackedInput, topic: str) -
 
 
 def _cause_for_any_group(timelines: Timelines, timeline: Timeline, kind: Kind) -> Cause:
-    """Return the cause, unless the fastest and the slowest group's commits lead to different ones.
+    """Return the cause of a loss, unless the fastest and the slowest group's commits lead to different ones.
 
-    Brokers cannot see which of several groups writes a destination.
+    Brokers cannot see which of several groups writes a destination. For each topic from which the input was read (a
+    stage), `commit` is the fastest group's commit past it, and `last_commit` the slowest one's. If only one of them
+    leads to a known cause, that is the result.
     """
     by_fastest = _Loss(timelines, timeline).cause(kind)
     if all(stage.commit == stage.last_commit for stage in timeline.stages):
@@ -119,27 +127,41 @@ class _Loss:
     """
 
     def __init__(self, timelines: Timelines, timeline: Timeline) -> None:
+        """Collect the facts about the service's last attempt to process an input whose output is missing."""
         self._timelines = timelines
         self._activity = timelines.activity
         self._timeline = timeline
         self._entry = entry = timeline.entry
         self._topics_on_way = self._find_topics_on_way()
+        """The topics that the output had yet to reach: its destination, and any on the way, such as a retry topic."""
         self._failed_writes = self._find_failed_writes()
+        """The writes with the input's ID to those topics that did not take effect."""
+        # A stage is the service's fetches and commits of the input in one topic: the input topic, or one to which the
+        # service forwarded it. This is the one in which it was lost, or None, as for input submitted without a topic.
         self._stage = stage = self._responsible_stage()
         self._commit = stage.commit if stage else None
+        """The first commit past the input in that topic, if there was one."""
         self._moved_on_us = self._commit.time_us if self._commit else timeline.passed_us
+        """When the service left the input behind: at that commit, or else when a later input's output arrived."""
         self._fetches = [fetch for fetch in stage.fetches if fetch.time_us <= self._moved_on_us] if stage else []
+        # Without any fetch, the attempt began when the input was sent.
         self._first_fetch_us = self._fetches[0].time_us if self._fetches else entry.sent_us
         self._last_fetch_us = self._fetches[-1].time_us if self._fetches else entry.sent_us
         self._failures_without_ids = [] if self._failed_writes else self._find_failures_without_ids()
+        """If the input has no failed write of its own, those whose IDs are not known, and that may have been its."""
         self._rejected_writes = [write for write in self._failed_writes if isinstance(write, facts.WriteRejected)]
         self.failed_attempts: list[facts.InputFact] = [*self._failed_writes, *self._failed_requests()]
         """The failed writes and requests with the input's ID."""
 
     def cause(self, kind: Kind) -> Cause:
-        """Return the first cause that the timeline proves."""
+        """Return the cause of an input's missing output: that of the first rule below whose facts the timeline has.
+
+        `kind` is the kind of the finding. The faults are not blamed if none of the input's writes or requests failed,
+        and the baseline (the run without faults) has an unexplained finding of that kind too.
+        """
         if cause := self._acknowledged_early() or self._started_at_latest():
             return cause
+        # The input is in a topic, but the service never got it. All further rules are about an attempt to process it.
         was_never_fetched = self._stage is not None and not self._fetches
         if was_never_fetched:
             return causes.UNKNOWN
@@ -162,7 +184,11 @@ class _Loss:
         return next((cause for rule in rules if (cause := rule())), causes.UNKNOWN)
 
     def _find_topics_on_way(self) -> set[str]:
-        """Return the topics that the missing output had yet to reach. Another destination is not on its way."""
+        """Return the topics that the missing output had yet to reach. Another destination is not on its way.
+
+        They are its destination with any alternatives, and those of the service's internal, consumed and dead-letter
+        topics that do not have the input's ID yet.
+        """
         timelines, stored = self._timelines, self._timeline.select(facts.WriteStored)
         reached = {output.topic for output in self._entry.outputs}
         reached |= {write.partition.topic for write in stored if write.outcome == "kept"}
@@ -192,7 +218,12 @@ class _Loss:
         ]
 
     def _responsible_stage(self) -> Stage | None:
-        """Return the stage that made the first failed write, or else the last one that the input reached."""
+        """Return the stage in which the input was lost, or None if there is no such stage.
+
+        A stage is the service's fetches and commits of the input in one topic: first the input topic, and then any to
+        which it forwarded the input, such as a retry topic. The result is the last stage that had fetched it by the
+        time of its first failed write or, without such a write, the last that it reached.
+        """
         stages = self._timeline.stages
         if self._failed_writes:
             stages = [
@@ -205,7 +236,11 @@ class _Loss:
     # --- the rules, in order -----------------------------------------------------------------------
 
     def _acknowledged_early(self) -> Cause | None:
-        """The service acknowledged a submitted input while a dependency was unreachable, so it had not stored it."""
+        """The service acknowledged a submitted input while a dependency was unreachable, so it had not stored it.
+
+        This applies only to an input that the test sent to the service's URL (`feed`), and not through a topic
+        (`_stage`). If the service tried to write the input's output, that write's failure is the better explanation.
+        """
         entry, feed = self._entry, self._timelines.verify.feed
         if self._stage is not None or self._failed_writes or not (feed and feed.url):
             return None
@@ -219,7 +254,8 @@ class _Loss:
         return None
 
     def _started_at_latest(self) -> Cause | None:
-        """The consumer started at the end of the partition, past the input."""
+        """Return the cause if the consumer started at the end of the partition, past the input, or else None."""
+        # `_stage` has the reads of the topic in which the input was lost. It is None if the input came without a topic.
         if self._stage is None or (reset := self._stage.reset) is None:
             return None
         text = f"the service looked up the latest offset of {reset.partition.topic} and started there,"
@@ -240,9 +276,10 @@ class _Loss:
         return None
 
     def _dropped_without_ids(self) -> Cause | None:
-        """Return dropped writes without IDs as the cause if they held exactly as many records as are missing.
+        """Return the cause if an election dropped writes whose IDs are not known, and they match the loss in size.
 
-        If the numbers differ, the writes are named, but the cause is unknown.
+        They must have held exactly as many records as all inputs together lack in this destination. If the numbers
+        differ, the writes are named, but the cause is unknown. Without such writes, the result is None.
         """
         dropped = next(
             (failure for failure in self._failures_without_ids if isinstance(failure, facts.WriteDropped)), None
@@ -255,11 +292,13 @@ class _Loss:
             self._timelines.writes.failed_without_ids,
         )
         batches = (failure.lost.write.event for failure in failures if isinstance(failure, facts.WriteDropped))
-        records = sum(batch.count for batch in batches if batch.topic in self._topics_on_way)
+        dropped_record_count = sum(batch.count for batch in batches if batch.topic in self._topics_on_way)
         lacking = (
             entry for entry in tracker.inputs[: tracker.required] if entry.copies and tracker.lacks_output(entry)
         )
-        if records == sum(max(0, tracker.due(entry).get(topic, 0) - tracker.count(entry, topic)) for entry in lacking):
+        if dropped_record_count == sum(
+            max(0, tracker.due(entry).get(topic, 0) - tracker.count(entry, topic)) for entry in lacking
+        ):
             return causes.explain_lost_batch(self._activity, dropped.lost, dropped)
         return causes.unproven(dropped)
 
@@ -423,9 +462,10 @@ class _Loss:
     # --- conditions --------------------------------------------------------------------------------
 
     def _exit_while_pending(self) -> facts.ProcessEnded | None:
-        """Return the end of a process after the input's commit and its last write, before the destination moved on.
+        """Return the end of a process that may have taken the input's unwritten output with it, or None.
 
-        Of several, the first that the run requested is preferred to a crash.
+        It must follow the input's commit (or else its last fetch) and its rejected writes, and precede the arrival of a
+        later input's output (`passed_us`). Of several, the first that the run requested is preferred to a crash.
         """
         accepted_us = self._commit.time_us if self._commit else self._last_fetch_us
         start_us = max([accepted_us, *(rejection.time_us for rejection in self._rejected_writes)])
@@ -501,9 +541,8 @@ class _Loss:
         before, after = self._neighbors_with_output
         others = self._timelines.tracker.inputs[before.number + 1 if before else 0 : after.number if after else None]
         rejected = () if self._failed_writes else self._timelines.writes.rejected_and_never_stored(others)
-        retried_us = (
-            self._last_fetch_us if self._is_redelivered() else 0
-        )  # what blocked an earlier attempt does not count
+        # After a redelivery, what blocked an earlier attempt does not count.
+        retried_us = self._last_fetch_us if self._is_redelivered() else 0
         return [
             write for write in rejected if write.partition.topic in self._topics_on_way and write.last_us >= retried_us
         ]

@@ -56,7 +56,7 @@ def lost_or_late(
     has_open_transaction = activity.has_open_transaction(healed_us, ended_us)
 
     def passed_us(entry: TrackedInput) -> int | None:
-        """Return when the service had moved past an input and the rest of its round, or None if that is not certain."""
+        """Return when the service had moved past an input and those it may be joined with, or None if not certain."""
         times_us = [_passed_us(tracker, activity, peer, ended_us) for peer in tracker.round_of(entry) if peer.copies]
         known_us = [time_us for time_us in times_us if time_us is not None and time_us <= ended_us]
         return max(known_us) if not has_open_transaction and len(known_us) == len(times_us) else None
@@ -65,7 +65,8 @@ def lost_or_late(
     passed = {entry: time_us for entry, time_us in missing.items() if time_us is not None}
     retry_topic = ""
     if passed:
-        # Until the wait is over, a topic without a commit may still turn out to be a backlog.
+        # A topic that the service writes and is assigned, but has never committed in, may be a changelog or a retry
+        # topic. Until the wait is over, all of them count. After that, only those that look like retry topics do.
         uncommitted = unstarted_retry_topics(tracker, activity) if has_waited_fully else uncommitted_topics(activity)
         retry_topic = activity.unconsumed_topic(max(passed.values()), ended_us, uncommitted)
     lost: list[TrackedInput] = []
@@ -79,6 +80,7 @@ def lost_or_late(
         (lost if was_passed_over or has_disappeared else late).append(entry)
     if stalled_us is None:
         return MissingOutput(lost=lost, late=late, retry_topic=retry_topic)
+    # The service stalled. Find the inputs that it left waiting, even if their output came later, as on shutdown.
     output_after_stall = [entry for entry in inputs if entry not in missing and (entry.output_us or 0) > stalled_us]
     waiting_at_stall = (entry for entry in (*late, *output_after_stall) if tracker.expected(entry.number))
     stalled = [entry for entry in waiting_at_stall if passed_us(entry) is None]

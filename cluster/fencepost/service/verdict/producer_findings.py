@@ -66,9 +66,8 @@ def _never_stored(
     first_us, first = next(iter(dropped.values()))
     next_write_us = next((batch.appended_us for batch in activity.batches if batch.appended_us > first_us), until_us)
     has_ended = any(first_us < ended.time_us < next_write_us for ended in activity.select(ProgramExited))
-    was_pending_at_exit = (
-        has_ended and first.acks != 0
-    )  # with acks=0, the producer never saw the error and had nothing pending
+    # With acks=0, the producer never saw the error and had nothing pending.
+    was_pending_at_exit = has_ended and first.acks != 0
     first_batch_key = first.topic, first.first_record
     times_us = [
         time_us
@@ -83,6 +82,7 @@ def _never_stored(
         else causes.explain_rejection(activity, rejected)
     )
     evidence = ""
+    # If the next process numbers its records from the beginning again, their IDs cannot show a gap.
     if was_pending_at_exit and starts_again(stored):
         cause = causes.RENUMBERED
     elif was_pending_at_exit:
@@ -115,7 +115,11 @@ def _gap_at_restart(stored: Sequence[StoredOutput]) -> range | None:
 def _duplicates(
     verify: Verify, stored: Sequence[StoredOutput], activity: Activity, *, has_id: bool
 ) -> Iterator[ServiceFinding]:
-    """Find duplicates. Equal content counts only after a missing acknowledgement, unless the user named an ID."""
+    """Report the records that a service without input stored twice, with one finding for each cause.
+
+    With `has_id`, the user has said which field identifies a record, so every copy counts. Without it, equal records
+    may be intended. They all count only if each has a known cause. Otherwise only the producer's retries do.
+    """
     # For each copy: its cause, its description, and whether the producer itself retried it.
     repeats: list[tuple[Cause, str, bool]] = []
     for copy in activity.copies(identities_by_batch(stored)):

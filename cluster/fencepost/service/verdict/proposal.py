@@ -50,7 +50,11 @@ def one_line(keys: Mapping[str, Any]) -> str:
 
 
 def equal_outputs(assessment: Assessment) -> tuple[str, ...]:
-    """Return the destinations in which an input that was fetched once has equal outputs."""
+    """Return the destinations in which an input that was fetched once has equal outputs.
+
+    No redelivery explains these, so in a run without faults they show that equal outputs are normal there, and are not
+    duplicates. The rows of the data store have an empty topic, and are named RESULTS.
+    """
     topics = {
         output.topic
         for entry in assessment.tracker.inputs
@@ -80,12 +84,13 @@ def dead_letter_keys(assessment: Assessment) -> dict[str, Any]:
 
 
 def propose(assessment: Assessment) -> Proposal:
-    """Return the contract that a baseline with IDs in its output suggests.
+    """Infer a contract from the baseline (the run without faults), whose outputs must have their inputs' IDs.
 
     It requires the number of outputs that the typical inputs had in each destination. If no contract can say that, the
-    result has the nearest one, and its `misfit` describes the difference.
+    result has the nearest one, and a text that describes the difference.
     """
-    verify, tracker, keys = assessment.verify, assessment.tracker, dead_letter_keys(assessment)
+    # `stated_keys` is what the user did state, with the unused output topics added as dead-letter topics.
+    verify, tracker, stated_keys = assessment.verify, assessment.tracker, dead_letter_keys(assessment)
     entries = tracker.inputs[: tracker.required]
     # An input in a dead-letter topic or with repeats shows nothing about the normal number of outputs.
     typical = {entry for entry in entries if _was_processed(assessment, entry) and not tracker.dead_letters(entry)}
@@ -93,24 +98,30 @@ def propose(assessment: Assessment) -> Proposal:
     counts: dict[str, _Counts] = {}
     for name in verify.destinations:
         topic = verify.topic_of(name)
-        if name not in keys.get("dead-letter", ()) and any(entry.outputs_to(topic) for entry in tracker.inputs):
+        if name not in stated_keys.get("dead-letter", ()) and any(entry.outputs_to(topic) for entry in tracker.inputs):
             counts[name] = [_count(entry, topic) if entry in typical else None for entry in entries]
     if not counts or not typical:
-        return Proposal(keys)
+        return Proposal(stated_keys)
     if (fitted := _fit(counts, assessment.records.cycle)) is None:
-        return _nearest(assessment, counts, [entry for entry in entries if entry in typical], keys)
+        return _nearest(assessment, counts, [entry for entry in entries if entry in typical], stated_keys)
     if reason := _unexplained_extra_output(assessment, fitted, [entry for entry in entries if entry in typical]):
-        return Proposal(fitted | keys, f"{reason}\nNearest contract: {one_line(fitted | keys)}\n{_EXTRA_ADVICE}")
+        return Proposal(
+            fitted | stated_keys, f"{reason}\nNearest contract: {one_line(fitted | stated_keys)}\n{_EXTRA_ADVICE}"
+        )
     # A list of counts depends on the order of the inputs, so the contract also fixes their cycle.
     if Contract.model_validate(fitted).has_lists and assessment.records.is_cycle_shortened:
         fitted["cycle"] = assessment.records.cycle
-    return Proposal(fitted | keys)
+    return Proposal(fitted | stated_keys)
 
 
 def _unexplained_extra_output(
     assessment: Assessment, fitted: Mapping[str, Any], entries: Sequence[TrackedInput]
 ) -> str:
-    """Describe further outputs that differ from each other, and that only the proposal would fail as duplicates."""
+    """Describe the inputs with more distinct outputs than an inferred contract expects, or return an empty string.
+
+    `fitted` is that contract. The extra outputs differ from the others, so they may be intended. Failing them as
+    duplicates would rest on the inference alone, so the user must decide. At-least-once allows duplicates anyway.
+    """
     if assessment.verify.guarantee == "at-least-once":
         return ""
     for name, usual in fitted.get("expect", {}).items():
@@ -182,8 +193,8 @@ def _fit(counts: Mapping[str, _Counts], cycle: int) -> dict[str, Any] | None:
     for name, per_input in varying.items():
         # A few inputs with more outputs than usual have duplicates. One with fewer may have lost some.
         usual = _usual(per_input)
-        fewest = 0 if any(count is not None and count < usual for count in per_input) else usual
-        if not (pattern := repeating_pattern(per_input, cycle) or fewest):
+        usual_if_none_has_fewer = 0 if any(count is not None and count < usual for count in per_input) else usual
+        if not (pattern := repeating_pattern(per_input, cycle) or usual_if_none_has_fewer):
             return None
         expect[name] = pattern if isinstance(pattern, int) else list(pattern)
     return {"expect": expect}
@@ -242,7 +253,10 @@ def _nearest(
 
 
 def _distinguishing_field(assessment: Assessment) -> str:
-    """Return an input field that has exactly one input with output for each of its values, or an empty string."""
+    """Return an input field that has exactly one input with output for each of its values, or an empty string.
+
+    Such a field suggests that the service keeps one result for each of its values, as when it deduplicates by it.
+    """
     processed = [entry for entry in assessment.tracker.inputs if _was_processed(assessment, entry)]
     for name in field_names(processed[0].record):
         with_output: dict[str | None, int] = defaultdict(int)
@@ -254,7 +268,11 @@ def _distinguishing_field(assessment: Assessment) -> str:
 
 
 def unchecked(verify: Verify, contract: Contract) -> list[str]:
-    """Return what a service can get wrong without breaking a contract."""
+    """Return phrases for what a service can get wrong without breaking a contract, for a report to list.
+
+    A contract can count each input's outputs (`counts_outputs`), check final values (`checks_state`: `latest`, `totals`
+    or a `check` command), `require` fields, and compare values with the run without faults (`like_baseline`).
+    """
     gaps = []
     compared = [] if verify.compare == "ids" else contract.like_baseline
     if "final-values" in compared and not contract.counts_outputs and not contract.checks_state:
@@ -280,6 +298,7 @@ def unchecked(verify: Verify, contract: Contract) -> list[str]:
         gaps.append("windows that are still open")
     if contract.one_of:
         gaps.append("which alternative an input takes")
+    # A contract that names its destinations checks no others, unless a command or final values cover them all.
     if contract.counted or (contract.checks_state and not contract.counts_outputs):
         # A clause that names no destination applies to the main one, which is the first.
         is_main_used = any(clause.in_ is None for clause in contract.latest) or any(

@@ -50,16 +50,18 @@ def why_fields_are_unchecked(verify: Verify, tracker: InputTracker) -> str:
 def explain_wrong_field(timelines: Timelines, timeline: Timeline) -> Cause:
     """Explain a wrong output by a dependency that was failing, if no output before that failure was wrong."""
     entry, verify, tracker = timeline.entry, timelines.verify, timelines.tracker
+    # The run without faults had wrong values too, for no known cause.
     if "value" in verify.learned.unexplained:
         return ALSO_WITHOUT_FAULTS
     for outage in timeline.select(DependencyFailed, end_us=entry.arrival_us(timeline.topic) or 0):
-        earlier = [
+        earlier_problems = [
             problem
             for clause in verify.contract.require
             for other, output, problem in _problems(verify, tracker, clause)
             if (other.arrival_us(output.topic) or 0) < outage.time_us
         ]
-        if earlier and not any(earlier):
+        # A correct output has an empty string as its problem.
+        if earlier_problems and not any(earlier_problems):
             text = f"these inputs were processed while {outage.clause}. Earlier outputs have their fields."
             return because("dependency-error", text, "retry the lookup, or exit without committing.", outage)
     return UNKNOWN
@@ -83,18 +85,23 @@ def _outputs(verify: Verify, tracker: InputTracker, clause: Required) -> Iterato
 def _problems(
     verify: Verify, tracker: InputTracker, clause: Required
 ) -> Iterator[tuple[TrackedInput, ServiceRecord, str]]:
-    """Compare each output with the inputs whose IDs it has, and with those that the service joins to them.
+    """Yield each input and output that a `require` clause applies to, with the output's problem or an empty string.
 
-    An input topic whose records have outputs of their own may be merged instead. Its record is then known to be joined
-    only if it has the same key, or its key or value has the other's ID. An output may have its fields, but need not.
+    An output's fields are compared with those of the inputs whose IDs it has, and of those that the service joins to
+    them. Inputs are sent in rounds of one for each input topic, and a join combines those of a round.
+
+    A topic whose records have outputs of their own may be merged, and not joined. Its record is then only `related`, if
+    it has the same key, or one has the other's ID. An output may have its fields, but need not.
     """
     pairs = list(_outputs(verify, tracker, clause))
-    merged = {entry.record.topic for entry, output in pairs if output not in tracker.shared_outputs}
+    topics_with_own_outputs = {entry.record.topic for entry, output in pairs if output not in tracker.shared_outputs}
     for entry, output in pairs:
-        joined = [peer for peer in tracker.round_of(entry) if peer.record.topic not in merged]
-        named = [peer for peer in tracker.inputs if output in peer.outputs] if output in tracker.shared_outputs else []
+        joined = [peer for peer in tracker.round_of(entry) if peer.record.topic not in topics_with_own_outputs]
+        sharing_output = (
+            [peer for peer in tracker.inputs if output in peer.outputs] if output in tracker.shared_outputs else []
+        )
         related = [peer for peer in tracker.round_of(entry) if _are_related(tracker, entry, peer)]
-        yield entry, output, _problem(clause, output, [entry, *joined, *named], related)
+        yield entry, output, _problem(clause, output, [entry, *joined, *sharing_output], related)
 
 
 def _are_related(tracker: InputTracker, entry: TrackedInput, peer: TrackedInput) -> bool:

@@ -78,10 +78,10 @@ class RunFacts:
 
     @cached_property
     def outages(self) -> list[DependencyFailed]:
-        """The periods in which a dependency or a sink was failing.
+        """The periods in which a dependency, or an HTTP API that the service writes to (a sink), was failing.
 
-        A fault on a sink's responses has the sink's name with a suffix: ERRORS for status 503, and RESPONSES for lost
-        responses. Each period lasts until the next change of the same name.
+        A fault's target is the dependency's name, or that name with a suffix: RESPONSES if its responses are lost, and
+        ERRORS if a sink responds with status 503. Each period lasts until the next change of the same target.
         """
         dependencies, found = self._activity.dependencies, []
         changes = [change for change in self._activity.select(ClientFaulted) if change.event.client in dependencies]
@@ -89,6 +89,8 @@ class RunFacts:
             name, state = change.event.client, change.event.state
             if state in ("started", "resumed"):
                 continue
+            # Every real dependency has a RESPONSES target, which tells it apart if its own name happens to end in
+            # ERRORS.
             if name.endswith(ERRORS) and name + RESPONSES not in dependencies:
                 clause = f"{name.removesuffix(ERRORS)} was responding with status 503"
             elif name.endswith(RESPONSES):

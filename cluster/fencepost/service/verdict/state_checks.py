@@ -54,7 +54,11 @@ class StateVerdict(NamedTuple):
 
 
 def check_state(assessment: Assessment, applied: Collection[TrackedInput] = ()) -> StateVerdict:
-    """Check every `latest` and `totals` of the contract. The `applied` inputs count as consumed."""
+    """Check every `latest` and `totals` of the contract. The `applied` inputs count as consumed.
+
+    `latest` says that each key ends with the fields of its last input, and `totals` that it ends with their sum. The
+    result has the findings, and the first reason why a clause could not be decided.
+    """
     contract = assessment.verify.contract
     findings: list[ServiceFinding] = []
     reasons: list[str] = []
@@ -81,16 +85,24 @@ class _Checker:
         output_fields: Sequence[str],
         applied: Collection[TrackedInput],
     ) -> None:
+        """Group the inputs and one destination's outputs by the key of a `latest` or `totals` clause.
+
+        `output_fields` are those that hold the values to check. The `applied` inputs count as consumed even without a
+        commit. If the clause has time windows, the window is the last part of each key.
+        """
         verify = assessment.verify
         self.undecided: list[str] = []
+        """The reasons why some values could be judged neither right nor wrong."""
         self._assessment = assessment
         self._assumed_consumed = applied
         self._topic = verify.topic_of(clause.in_) if clause.in_ else verify.main_output
         self._key = clause.key
+        """Maps the input's key fields to those of the output."""
         self._window = clause.window if isinstance(clause, Total) else None
         self._output_fields = output_fields
         self._comparison = assessment.comparison
         self._checked = set(self._comparison.checked())
+        """The inputs that the service was given, and that the run waited for."""
         self.inputs: dict[_Key, list[TrackedInput]] = defaultdict(list)
         for entry in assessment.tracker.inputs:
             if None not in (key := field_texts(entry.record, clause.key)):  # another input topic may lack the key
@@ -101,7 +113,11 @@ class _Checker:
         self.earlier = self._by_key(assessment.earlier_results)
 
     def _by_key(self, outputs: Iterable[ServiceRecord]) -> Mapping[_Key, list[ServiceRecord]]:
-        """Group outputs, oldest first. Timestamps order them only between partitions, because a client can set them."""
+        """Group the destination's outputs by the clause's key and window, each group oldest first.
+
+        Within a partition, offsets give the order, because a client can set any timestamp. If a key has outputs in
+        several partitions, the partition whose last output is the newest comes last.
+        """
         partitions: dict[_Key, dict[int, list[ServiceRecord]]] = defaultdict(lambda: defaultdict(list))
         by_record_key: dict[bytes | None, _Key] = {}
         for output in sorted(outputs, key=lambda output: output.offset):
@@ -208,11 +224,13 @@ class _LatestChecker(_Checker):
     def _problem(self, key: _Key, entries: Sequence[TrackedInput], output: ServiceRecord | None) -> _WrongValue | None:
         """Return what is wrong with a key's final output, or None if a correct service may have left it.
 
-        The output may come from the last certain input of any partition, or from an uncertain one after it. For
-        example, if A and B were consumed and C may have been, then B and C are right, and A is a lost update.
+        An input is certain if the service must have applied it. The output may come from the last certain input of any
+        partition, or from an uncertain one after it. For example, if A and B were consumed and C may have been, then B
+        and C are right, and A is a lost update.
         """
         assessment, allowed = self._assessment, list(filter(self.can_count, entries))
-        allowed = [entry for entry in allowed if entry.offsets or not entry.record.topic]  # others were never written
+        # An input for a topic that has no offset was never written. One without a topic was submitted directly.
+        allowed = [entry for entry in allowed if entry.offsets or not entry.record.topic]
         allowed.sort(key=lambda entry: entry.offsets[-1:])
         # Partitions have no common order, so the last input of any of them may have been applied last.
         last_certain = {entry.source: entry for entry in allowed if self.is_certain(entry)}
@@ -223,6 +241,7 @@ class _LatestChecker(_Checker):
         ]
         if any(self._matches(entry, output) for entry in candidates):
             return None
+        # The key has no output, or still has the row that it had before the service started.
         is_untouched = output is None or any(output.value == row.value for row in self.earlier.get(key, ()))
         if not last_certain and is_untouched:
             return None
@@ -294,53 +313,61 @@ class _TotalChecker(_Checker):
                 continue
             ends = "no number" if actual is None else f"{actual:f}"
             evidence = f"{self.subject(key)} ends with {ends}, but its inputs add up to {expected:f}"
-            surplus = 0 if actual is None else self._direction_of_error(actual - expected, entries, uncertain_amounts)
+            direction = 0 if actual is None else self._direction_of_error(actual - expected, entries, uncertain_amounts)
             if actual is None and field_text(outputs[-1], self._clause.output):
                 self.undecided.append(f"the field {self._clause.output} is not a number in {self.quoted(outputs[-1])}")
-            elif actual is not None and not surplus and self._assessment.verify.guarantee == "at-most-once":
+            elif actual is not None and not direction and self._assessment.verify.guarantee == "at-most-once":
                 self.undecided.append(f"{evidence}, which could be from lost or from repeated input")
             else:
-                wrong[surplus].append((f"{evidence}.", key))
+                wrong[direction].append((f"{evidence}.", key))
         if reason := self._why_dead_letters_are_unclear(right):
             self.undecided.append(reason)
         else:
             yield from self._dead_letter_warning(right)
-        for surplus, found in wrong.items():
+        for direction, found in wrong.items():
             verify, (evidence, key) = self._assessment.verify, found[0]
             finding = wrong_values(
-                verify, self._assessment.activity, len(found), surplus, evidence, topics=[self._topic]
+                verify, self._assessment.activity, len(found), direction, evidence, topics=[self._topic]
             )
-            # If no total was written after its last input came again, the update may be lost and the state intact.
+            # The cause `state-lost` says that a restart lost the service's state. But if no total was written after its
+            # last input was fetched again, the state may be intact, and only its last write lost.
             if finding.cause.code == "state-lost" and all(
                 self._was_not_written_again(wrong_key) for _, wrong_key in found
             ):
                 timeline, cause = explain_lost_update(self._comparison.timelines, self.inputs[key][-1], self._topic)
                 finding = replace(finding, cause=cause, histories=(self._comparison.timelines.shown(timeline, cause),))
-            yield self._with_checked_cause(finding, self.inputs.get(key, ()), surplus)
+            yield self._with_checked_cause(finding, self.inputs.get(key, ()), direction)
 
     def _why_dead_letters_are_unclear(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> str:
-        """Describe a total that fits only some of the dead letters. Repeated or lost input would look the same.
+        """Describe a total that is right only if some dead-lettered inputs counted and others not, or return "".
 
-        A dependency that fails can leave any of its inputs applied, so those only lead to a warning.
+        Repeated or lost input would look the same, so the check is inconclusive. Inputs that were pending during a
+        dependency's outage are exempt, because that can leave any of them applied. They only lead to a warning.
         """
         tracker, outages = self._assessment.tracker, RunFacts(self._assessment.activity).outages
-        dead = {
+        dead_lettered = {
             entry
             for entry in filter(tracker.dead_letters, tracker.inputs)
             if not any(
                 entry.sent_us <= outage.end_us and outage.time_us <= (entry.output_us or 0) for outage in outages
             )
         }
-        needing_dead = [key for key in totals if dead and not self._fits(key, totals[key], without=dead)]
-        if not needing_dead or all(self._fits(key, totals[key], applied=dead) for key in totals):
+        wrong_without_them = [
+            key for key in totals if dead_lettered and not self._fits(key, totals[key], without=dead_lettered)
+        ]
+        if not wrong_without_them or all(self._fits(key, totals[key], applied=dead_lettered) for key in totals):
             return ""
         return (
-            f"the total of {self.subject(needing_dead[0])} is right only if some dead-lettered inputs counted, "
+            f"the total of {self.subject(wrong_without_them[0])} is right only if some dead-lettered inputs counted, "
             "and others did not; list the invalid inputs in `ignore`"
         )
 
     def _dead_letter_warning(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> Iterator[ServiceFinding]:
-        """Warn about totals that are right only if dead-lettered inputs counted."""
+        """Warn about totals that are right only if dead-lettered inputs counted.
+
+        A replay of the dead letters would then count them twice. Or they did not count, and hide that others counted
+        twice.
+        """
         tracker = self._assessment.tracker
         dead = set(filter(tracker.dead_letters, tracker.inputs))
         if keys := [key for key in totals if dead and not self._fits(key, totals[key], without=dead)]:
@@ -364,7 +391,11 @@ class _TotalChecker(_Checker):
         return _is_reachable((self._value(self.outputs.get(key, ())) or 0) - expected, uncertain_amounts, abs(expected))
 
     def _was_not_written_again(self, key: _Key) -> bool:
-        """Whether no output followed the redelivery of a key's last input. Its state may still be right."""
+        """Whether a key's last input was fetched again after the key's last output had been written.
+
+        The service may then have the right total in its state, and only have failed to write it. The time of a write is
+        known only for an output topic.
+        """
         if self._topic not in self._assessment.verify.output or key not in self.inputs:
             return False
         fetches = self._comparison.timelines.of(self.inputs[key][-1], self._topic).select(Fetched)
@@ -378,27 +409,35 @@ class _TotalChecker(_Checker):
     def _with_checked_cause(
         self, finding: ServiceFinding, entries: Sequence[TrackedInput], surplus: int
     ) -> ServiceFinding:
-        """Check a cause against the inputs of the first wrong total, and show those that may have counted twice.
+        """Return a finding about wrong totals, with its cause checked against `entries`, the first total's inputs.
 
-        Reprocessing remains the cause only if one of these inputs was fetched again, or if the service also reads other
-        topics. A failure that the baseline has too is not blamed on the faults.
+        `surplus` is negative if the total lacks input. Otherwise, if one of these inputs was fetched again, its
+        timeline is added. If none was, reprocessing cannot be the cause, unless the service also reads other topics. A
+        failure that the run without faults has too is not blamed on the faults.
         """
         if "value" in self._assessment.verify.learned.unexplained:
             return replace(finding, cause=causes.ALSO_WITHOUT_FAULTS)
         if surplus < 0 or finding.cause.code not in ("reprocessed", "unknown"):
             return finding
         timelines = self._comparison.timelines
-        found = [timelines.of(entry, self._topic) for entry in entries if amount_of(self._clause, entry.record)]
-        for timeline in found:
-            if again := [fetch.line for fetch in timeline.select(Fetched) if fetch.is_again]:
-                cause = replace(finding.cause, proof=(again[0],)) if finding.cause.proof else finding.cause
+        input_timelines = [
+            timelines.of(entry, self._topic) for entry in entries if amount_of(self._clause, entry.record)
+        ]
+        for timeline in input_timelines:
+            if refetches := [fetch.line for fetch in timeline.select(Fetched) if fetch.is_again]:
+                cause = replace(finding.cause, proof=(refetches[0],)) if finding.cause.proof else finding.cause
                 return replace(finding, cause=cause, histories=(timelines.shown(timeline, cause),))
         # A topic between the input and the total, as for a repartition, may have repeated records without an ID.
         reads_only_input = timelines.fetched_topics <= set(self._assessment.verify.input_topics)
         return replace(finding, cause=causes.UNKNOWN) if reads_only_input else finding
 
     def _totals_to_check(self) -> Mapping[_Key, Sequence[TrackedInput]]:
-        """Return the totals to check. A window may still be open, and one without any input must stay empty."""
+        """Return the inputs of each total that must be final by now, by its key.
+
+        With time windows, the window is the last part of a key. One that event time has not closed yet is left out. If
+        a known key has output for a window without any input, that is included with no inputs, so that it must be zero.
+        If no window closed after the faults, this also adds a reason to `undecided`.
+        """
         if (window := self._window) is None:
             return self.inputs
         latest_ms: dict[TopicPartition, int] = {}
@@ -406,12 +445,12 @@ class _TotalChecker(_Checker):
             if self.can_count(entry):
                 latest_ms[entry.source] = max(entry.record.timestamp, latest_ms.get(entry.source, 0))
         now_ms = min(latest_ms.values(), default=0)  # event time has advanced as far as in the slowest partition
-        due = {key: found for key, found in self.inputs.items() if closes_at_ms(window, found[0].record) < now_ms}
-        if not any(entry.sent_us > self._last_fault_us() for found in due.values() for entry in found):
+        closed = {key: found for key, found in self.inputs.items() if closes_at_ms(window, found[0].record) < now_ms}
+        if not any(entry.sent_us > self._last_fault_us() for found in closed.values() for entry in found):
             self.undecided.append("no window closed after the faults; raise `event-time`, or shorten the window")
-        keys = {key[:-1] for key in self.inputs}
-        windows = (key for key in self.outputs if key[-1] is not None)  # other output may be a heartbeat
-        return due | {key: [] for key in windows if key not in self.inputs and key[:-1] in keys}
+        keys_without_window = {key[:-1] for key in self.inputs}
+        output_keys = (key for key in self.outputs if key[-1] is not None)  # other output may be a heartbeat
+        return closed | {key: [] for key in output_keys if key not in self.inputs and key[:-1] in keys_without_window}
 
     def _last_fault_us(self) -> int:
         return max((fault.end_us or fault.start_us for fault in self._assessment.activity.faults), default=-1)
@@ -419,13 +458,18 @@ class _TotalChecker(_Checker):
     def _direction_of_error(
         self, difference: Decimal, entries: Sequence[TrackedInput], uncertain_amounts: Sequence[Decimal]
     ) -> int:
-        """Return 1 if a wrong total includes too much input, -1 if too little, and 0 if either could explain it."""
+        """Return 1 if a wrong total includes too much input, -1 if too little, and 0 if either could explain it.
+
+        `difference` is the actual total less the sum of the inputs that must have counted. `uncertain_amounts` are
+        those of the inputs that may have counted too.
+        """
         lowest, highest = _bounds(uncertain_amounts)
         if lowest < difference < highest:  # an uncertain input that took effect may outweigh a lost one
             return 0
         amounts = filter(None, (amount_of(self._clause, entry.record) for entry in entries))
         # An amount with the sign of the difference may have been repeated, and one with the other sign may be lost.
         directions = {1 if amount * difference > 0 else -1 for amount in amounts}
+        # Both directions together give 0. If no input has an amount, none can be missing, so the total has too much.
         return sum(directions) if directions else 1
 
     def _sum(
@@ -433,8 +477,9 @@ class _TotalChecker(_Checker):
     ) -> tuple[Decimal, list[Decimal]]:
         """Return the value that the certain inputs lead to, and the amounts that may have been added to it.
 
-        The sum starts from the key's value before the run, and the `applied` inputs count as certain. Of an input that
-        the service got several times, one copy is certain and the others may have counted.
+        An input is certain if the service must have applied it, or if it is among the `applied` ones. The sum starts
+        from the key's value before the run. Of an input that the service got several times, one copy is certain and
+        the others may have counted, unless the test duplicated it on purpose to check deduplication.
         """
         total, uncertain_amounts = self._value(self.earlier.get(key, ())) or Decimal(0), []
         for entry in filter(self.can_count, entries):

@@ -70,6 +70,7 @@ class Timelines:
         self.tracker = tracker
         self.activity = activity
         self.run = RunFacts(activity)
+        """The facts that concern no single input: the service's processes, and the outages of its dependencies."""
         self.writes = WriteFacts(activity, self.run)
         self._fetches: defaultdict[tuple[str, int], list[Traced[RecordsFetched]]] = defaultdict(list)
         for fetch in activity.select(RecordsFetched):
@@ -80,16 +81,20 @@ class Timelines:
             *activity.events(TxnOffsetCommitted),
         ]
         self._subscriptions = {(commit.group, commit.topic) for commit in commits}
+        """The pairs of a group and a topic in which it has committed."""
         self._backlog_topics = {*verify.via, *activity.committed_topics(), *unstarted_retry_topics(tracker, activity)}
+        """The topics whose records the service processes, such as retry topics, as opposed to its changelogs."""
         self._faults = list(self._process_faults())
         self._interruptions = list(self._consumer_interruptions())
+        """The rejoins, failed commits and aborts, after which a consumer may drop the records that it has fetched."""
 
     def of(self, entry: TrackedInput, topic: str, passed_us: int | None = None) -> Timeline:
-        """Return an input's timeline. `passed_us` is for a destination whose output does not show its progress.
+        """Return what happened to an input on its way to the destination `topic`.
 
-        It has a stage for the input itself, and one for each record with its ID that the service wrote in order to read
-        it again. Its facts are the input's own, and the faults from its sending until the destination had moved past
-        it.
+        The timeline has a stage, with fetches and commits, for the input itself and for each record with its ID that
+        the service wrote in order to read it again. Its facts are the input's own, and the faults from its sending
+        until the destination had moved past it. That is when a later input's output arrived there, unless the caller
+        gives the time as `passed_us`.
         """
         writes = sorted(self.writes.of(entry), key=attrgetter("time_us"))
         requests = (request for request in self.activity.sightings.requests if entry.number in request.numbers)
@@ -118,7 +123,11 @@ class Timelines:
         return Timeline(entry, topic, stages, sorted([*own, *faults], key=attrgetter("time_us")), passed_us)
 
     def shown(self, timeline: Timeline, cause: Cause) -> InputTimeline:
-        """Return a timeline for a report. Only here do the service's log lines join it, so no cause can read them."""
+        """Return an input's timeline as a report shows it, with the positions of the lines that prove its cause.
+
+        The service's log lines with the input's ID are added only here, so that no cause can depend on them. The last
+        line says how many outputs the input ended with, unless the contract checks only final values.
+        """
         entry = timeline.entry
         logged = (line for line in self.activity.sightings.log_lines if line.number == entry.number)
         found = [*timeline.facts, *(facts.Logged(self.run.at(line.time_us), line) for line in logged)]
@@ -130,7 +139,11 @@ class Timelines:
         return InputTimeline(self.tracker.id_text(entry), tuple(lines), proof_positions)
 
     def alternatives(self, topic: str) -> list[str]:
-        """Return a destination together with those that may take its place."""
+        """Return the destinations in any of which an input's output for `topic` may be.
+
+        For ANYWHERE, these are all but the dead-letter topics. For a destination of the contract's `one-of`, they are
+        all of its destinations (`routes`). Any other destination has no alternative.
+        """
         verify = self.verify
         if topic == ANYWHERE:
             return [
@@ -154,7 +167,8 @@ class Timelines:
             )
             commit = self._committed(partition, first)
             last_commit = self._committed(partition, max([first, *firsts], key=attrgetter("time_us")))
-        # An earlier process may have fetched the record without committing it.
+        # A reset skipped the record only if no fetch of it followed, and if it was not already fetched and committed.
+        # An earlier process may have fetched it without committing it.
         start_us = fetches[-1].time_us if fetches else 0
         end_us = commit.time_us if commit and fetches else NEVER_US
         resets = (
@@ -168,8 +182,8 @@ class Timelines:
     def _fetches_of(self, partition: TopicPartition, offset: int) -> Iterator[facts.Fetched]:
         """Yield the fetches of a record, and mark the redeliveries.
 
-        Each group's first fetch is none, but a Fetch names no group. So a fetch is a redelivery if there are more
-        fetches than groups, a process has ended since the first, or its connection had fetched the record before.
+        A group's first fetch is not a redelivery, but a Fetch request names no group. So a fetch counts as one if there
+        are more fetches than groups, a process has ended since the first, or its connection had fetched the record.
         """
         run, readers = self.run, max(1, len(self.activity.cursors(partition)))
         found = [
@@ -200,15 +214,17 @@ class Timelines:
         return facts.InputStored(self.run.at(entry.stored_us or entry.sent_us), entry.source, tuple(entry.offsets))
 
     def _reads(self, stage: Stage) -> Iterator[facts.InputFact]:
-        """Yield a stage's fetches, commits and reset, and what interrupted the service between a fetch and its commit.
+        """Yield the fetches, commits and offset reset of one record, and what interrupted the service's work on it.
 
-        Of the interruptions after a fetch, only the first of each kind is listed.
+        An interruption is a rejoin, a failed commit or an abort, between a fetch and the slowest group's commit past
+        the record. Only the first of each kind after a fetch is listed.
         """
         yield from stage.fetches
         yield from (fact for fact in dict.fromkeys([stage.commit, stage.last_commit, stage.reset]) if fact is not None)
         if (commit := stage.last_commit) is None:
             return
-        # A consumer commits when its partitions are revoked, and joins again before it does anything else there.
+        # A consumer commits when its partitions are revoked, and only then rejoins. So a rejoin may be the reason for
+        # this commit if it precedes `continued_us`: the next fetch or commit in the partition.
         following = self.activity.commit_past(stage.partition, commit.offset)
         fetches_us = (fetch.time_us for fetch in self._fetches[stage.partition] if fetch.time_us > commit.time_us)
         continued_us = min(next(fetches_us, NEVER_US), following.time_us if following else NEVER_US)
@@ -258,12 +274,16 @@ class Timelines:
     def _final_read(self, timeline: Timeline, last_us: int) -> facts.FinalRead:
         """Return a timeline's last line: how many outputs the input ends with, and how many later inputs have any."""
         entry, topics, ended_us = timeline.entry, self.alternatives(timeline.topic), self.activity.ended_us
-        own = sum(output.topic in topics for output in entry.outputs)
-        later = [
+        own_output_count = sum(output.topic in topics for output in entry.outputs)
+        later_with_output = [
             other.number for other in self.tracker.inputs[entry.number + 1 :] if any(map(other.outputs_to, topics))
         ]
-        checked = sum(number < self.tracker.required for number in later)  # the report's totals have only these
+        # Prefer to count the inputs that the run waited for, because the report's totals have only these.
+        awaited_count = sum(number < self.tracker.required for number in later_with_output)
         when = self.run.at(last_us if ended_us == NEVER_US else max(last_us, ended_us))
         return facts.FinalRead(
-            when, " or ".join(topic or RESULTS for topic in topics), count=own, later=checked or len(later)
+            when,
+            " or ".join(topic or RESULTS for topic in topics),
+            count=own_output_count,
+            later=awaited_count or len(later_with_output),
         )

@@ -19,6 +19,7 @@ def unclear_losses(assessment: Assessment, lost: Sequence[TrackedInput]) -> tupl
 
     A dead letter without an ID may be for any input. A record with several IDs may be for more than one of them.
     """
+    # At-most-once permits a loss, so it does not matter whether one is proven.
     if not lost or assessment.verify.guarantee == "at-most-once":
         return [], ""
     tracker, matcher = assessment.tracker, assessment.matcher
@@ -43,10 +44,11 @@ def unclear_losses(assessment: Assessment, lost: Sequence[TrackedInput]) -> tupl
 
 
 def _unclear_quotations(assessment: Assessment) -> dict[int, ServiceRecord]:
-    """Return, by input, a record that is matched to another input, but may be for both.
+    """Return, by input number, a record that has the input's ID and may be for it, but was not matched to it.
 
-    That is so for a dead letter, and for an output's text. It is not if the other IDs in that destination include one
-    of an input with its own record there, because they are then known to be mentions.
+    Such a record has several IDs, of which at most some counted. The rest are in doubt in a dead letter whose ID field
+    was guessed or not found, and in a text that was matched by one position. They are known to be mere mentions if,
+    anywhere in that destination, one of them belongs to an input that has its own record there.
     """
     tracker, matcher = assessment.tracker, assessment.matcher
     quotations: dict[tuple[str, int], ServiceRecord] = {}

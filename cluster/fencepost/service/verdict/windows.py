@@ -38,7 +38,11 @@ def closes_at_ms(window: Window, record: ServiceRecord) -> int:
 
 
 def inputs_to_close_windows(verify: Verify) -> int:
-    """Return how many more inputs move event time past the windows that are open now."""
+    """Return how many more inputs move event time past the windows that are open now.
+
+    A window closes once event time is `closes_after` past its end. Event time advances by `verify.event_time` from one
+    round to the next, and a round has an input for each input topic.
+    """
     windows = (clause.window for clause in verify.contract.totals if clause.window)
     spans_us = [window.size + window.closes_after for window in windows if window.closes_after is not None]
     if not spans_us or verify.event_time is None:

@@ -30,23 +30,25 @@ class WriteFacts:
     """Reads an activity, which must not change meanwhile."""
 
     def __init__(self, activity: Activity, run: RunFacts) -> None:
+        """Index the service's stored, rejected and unanswered batches by the inputs whose IDs they carry."""
         self._activity = activity
         self._run = run
         self._lost = {(lost.write.event, lost.write.appended_us): lost for lost in activity.lost_batches()}
         self._rejections = activity.rejections()
-        # For each batch, the numbers of the inputs whose IDs each of its records has. The next three are by such a
-        # number.
-        self._contents = {batch_key(batch.event): batch.numbers for batch in activity.sightings.batches}
-        self._stored: defaultdict[int, list[tuple[Write, int]]] = defaultdict(list)
-        self._rejected: defaultdict[int, list[_Rejection]] = defaultdict(list)
-        self._unanswered: defaultdict[int, list[WriteUnanswered]] = defaultdict(list)
+        # For each record of each batch, the numbers of the inputs whose IDs it has.
+        self._input_numbers_by_batch = {batch_key(batch.event): batch.numbers for batch in activity.sightings.batches}
+        self._stored_by_input: defaultdict[int, list[tuple[Write, int]]] = defaultdict(list)
+        self._rejected_by_input: defaultdict[int, list[_Rejection]] = defaultdict(list)
+        self._unanswered_by_input: defaultdict[int, list[WriteUnanswered]] = defaultdict(list)
         for write in activity.batches:
-            for offset, numbers in zip(write.offsets, self._contents.get(batch_key(write.event), ()), strict=False):
+            for offset, numbers in zip(
+                write.offsets, self._input_numbers_by_batch.get(batch_key(write.event), ()), strict=False
+            ):
                 for number in numbers:
-                    self._stored[number].append((write, offset))
+                    self._stored_by_input[number].append((write, offset))
         for rejection in self._rejections:
             for number in self._inputs_in(rejection[1]):
-                self._rejected[number].append(rejection)
+                self._rejected_by_input[number].append(rejection)
         # A batch that reached a broker is unanswered if it was seen neither appended nor completed.
         answered = {batch_key(write.event) for write in activity.batches}
         answered |= set(map(batch_key, activity.events(ProduceCompleted)))
@@ -57,7 +59,7 @@ class WriteFacts:
                     TopicPartition(event.topic, event.partition),
                 )
                 for number in self._inputs_in(event):
-                    self._unanswered[number].append(WriteUnanswered(when, partition, has_id=True, event=event))
+                    self._unanswered_by_input[number].append(WriteUnanswered(when, partition, has_id=True, event=event))
 
     def of(self, entry: TrackedInput) -> list[WriteFact]:
         """Return what happened to the writes with an input's ID."""
@@ -68,11 +70,11 @@ class WriteFacts:
             for record in read
             if (write := self._activity.batch_at(record.source, record.offset))
         ]
-        places = dict.fromkeys([*self._stored[entry.number], *held])
+        places = dict.fromkeys([*self._stored_by_input[entry.number], *held])
         return [
             *(fact for write, offset in places for fact in self._outcome(write, offset, has_id=True)),
-            *self._merged(self._rejected[entry.number], has_id=True),
-            *self._unanswered[entry.number],
+            *self._merged(self._rejected_by_input[entry.number], has_id=True),
+            *self._unanswered_by_input[entry.number],
         ]
 
     @cached_property
@@ -98,18 +100,25 @@ class WriteFacts:
         }
 
     def rejected_and_never_stored(self, entries: Iterable[TrackedInput]) -> list[WriteRejected]:
-        """Return the rejected writes of some other inputs, to topics in which those were never stored."""
+        """Return the rejected writes of `entries`, to topics in which those inputs were never stored.
+
+        The caller is explaining a neighboring input, whose ID these writes are not known to have. So `has_id` is false.
+        """
         rejections = {
             rejection: None
             for entry in entries
-            for rejection in self._rejected[entry.number]
-            if all(write.event.topic != rejection[1].topic for write, _ in self._stored[entry.number])
+            for rejection in self._rejected_by_input[entry.number]
+            if all(write.event.topic != rejection[1].topic for write, _ in self._stored_by_input[entry.number])
         }
         return self._merged(sorted(rejections, key=itemgetter(0)), has_id=False)
 
     def _inputs_in(self, event: BatchReceived | ProduceAppended | ProduceCompleted) -> list[int]:
         """Return the inputs whose IDs a batch has. There are none if it could not be read."""
-        return list(dict.fromkeys(number for record in self._contents.get(batch_key(event), ()) for number in record))
+        return list(
+            dict.fromkeys(
+                number for record in self._input_numbers_by_batch.get(batch_key(event), ()) for number in record
+            )
+        )
 
     def _outcome(self, write: Write, offset: int, *, has_id: bool) -> Iterator[WriteFact]:
         """Yield the fact that a batch was stored, with its outcome, and another if an election then dropped it."""
@@ -125,14 +134,18 @@ class WriteFacts:
             yield WriteDropped(when, write.key, has_id, lost)
 
     def _merged(self, rejections: Iterable[_Rejection], *, has_id: bool) -> list[WriteRejected]:
-        """Return one fact for all the rejections that share a partition, an error, and a process of the service."""
+        """Return one fact for all the rejections that share a partition, an error, and a process of the service.
+
+        `has_id` says whether the batches are known to carry the ID of the input that is being explained.
+        """
         groups: defaultdict[tuple[TopicPartition, str, int], list[_Rejection]] = defaultdict(list)
         for time_us, event in rejections:
             partition = TopicPartition(event.topic, event.partition)
+            # The number of starts so far identifies the process.
             groups[partition, event.error, self._run.starts_by(time_us)].append((time_us, event))
         merged = []
-        for (partition, _, _), found in groups.items():
-            (first_us, first), (last_us, last) = found[0], found[-1]
+        for (partition, _, _), similar in groups.items():
+            (first_us, first), (last_us, last) = similar[0], similar[-1]
             when = self._run.at(first_us + first.latency_us, ProduceCompleted)
-            merged.append(WriteRejected(when, partition, has_id, event=last, attempts=len(found), last_us=last_us))
+            merged.append(WriteRejected(when, partition, has_id, event=last, attempts=len(similar), last_us=last_us))
         return merged

@@ -23,8 +23,8 @@ _NOTHING_TO_COMPARE: dict[BaselineCheck, str] = {
 def with_values(profile: Profile, assessment: Assessment, *, is_counted: bool) -> Profile:
     """Add to a run's profile the values that later runs are compared with.
 
-    A run with a fixed number of inputs has final values. A baseline also has running totals and the contents of its
-    outputs, if `is_counted` says that those are matched to inputs by ID.
+    A run with a fixed number of inputs (`total`) has final values. The baseline, which is the run without faults, also
+    has running totals and the contents of its outputs, if `is_counted` says that those are matched to inputs by ID.
     """
     verify, tracker = assessment.verify, assessment.tracker
     if assessment.total is not None:
@@ -64,7 +64,11 @@ def cannot_compare(name: BaselineCheck, reason: str) -> str:
 
 
 def why_baseline_is_incomparable(verify: Verify, profile: Profile) -> str:
-    """Name a stated comparison for which the baseline has nothing, so that no schedule could make it."""
+    """Return why later runs cannot be compared with this one as the contract demands, or an empty string.
+
+    This applies only to the baseline, which is the run without faults. The contract's `like-baseline` may list a
+    comparison, such as of running totals, for which this run's `profile` has no values.
+    """
     if not verify.is_baseline or verify.compare != "auto":
         return ""
     possible = possible_comparisons(profile)
@@ -73,7 +77,7 @@ def why_baseline_is_incomparable(verify: Verify, profile: Profile) -> str:
 
 
 def why_values_are_incomparable(assessment: Assessment) -> str:
-    """Return why the final values cannot be compared with the baseline's, or an empty string."""
+    """Return why the final values cannot be compared with those of the run without faults, or an empty string."""
     learned, inputs = assessment.verify.learned, assessment.tracker.inputs
     # Each input must have been stored exactly once, apart from those that the run duplicates or omits on purpose.
     is_repeated = any(len(entry.offsets) > 1 and entry.injection is None for entry in inputs)
@@ -85,6 +89,7 @@ def why_values_are_incomparable(assessment: Assessment) -> str:
     is_guessed = assessment.verify.compare == "auto" and assessment.verify.main_output and assessment.has_only_values
     if is_guessed and not has_updates(assessment.tracker.unmatched):  # a duplicate would go unnoticed
         return f"the output carries no input's ID, and no key was updated. {ID_HINT}"
+    # If the data store had the right values before the service started, they prove nothing about this run.
     if final_values(assessment.earlier_results, assessment.records) == learned.final_values:
         return "the results had the baseline's values before the service started; keep its data in {dir}"
     return ""

@@ -26,7 +26,12 @@ IDS_HINT = "If the output may vary, as with a time window, use --compare ids."
 
 
 def final_values(outputs: Sequence[ServiceRecord], records: RecordFormat) -> dict[str, str]:
-    """Return the last value of each key. In a line of the results, the last field is the value of the others."""
+    """Return the last value of each key, under a name for messages, such as `key a in totals`.
+
+    Records without a key have one value for each partition. An output without a topic is a row of the data store, as
+    the user's query printed it. Its last column is the value, and the other columns are its key. Several values under
+    one name are sorted and joined.
+    """
     latest = {(output.topic, output.key, output.partition): output for output in outputs if output.topic}
     values: defaultdict[str, list[str]] = defaultdict(list)
     for (topic, key, partition), output in latest.items():

@@ -34,7 +34,11 @@ _COUNT_HINT = "If that number is a count, state `totals`. If it is a row version
 
 
 def learn_contents(verify: Verify, tracker: InputTracker, records: RecordFormat) -> tuple[str, ...]:
-    """Return the repeating pattern of a fault-free run's outputs, or nothing if they vary or have nothing to check."""
+    """Return the repeating pattern of a fault-free run's outputs, or nothing if they vary or have nothing to check.
+
+    The generated input repeats in a cycle, so the outputs at each position of it should be equal once their IDs are
+    masked. Later runs are compared with this pattern.
+    """
     texts_by_position: dict[int, set[str]] = defaultdict(set)
     for entry, text in _final_outputs(verify, tracker, records):
         texts_by_position[entry.number % records.cycle].add(text)
@@ -54,17 +58,17 @@ def learn_contents(verify: Verify, tracker: InputTracker, records: RecordFormat)
 def content_findings(
     verify: Verify, tracker: InputTracker, records: RecordFormat, activity: Activity, healed_us: int
 ) -> list[ServiceFinding]:
-    """Compare each input's last output with the baseline's.
+    """Compare each input's last output with the one that it had in the baseline, which is the run without faults.
 
     Output may vary for harmless reasons. So a difference is reported only for a join, or for numbers that show a
-    repeated input. It is a warning if it lasts beyond the faults or affects the first input, and also if the number may
-    be a row version, which at-least-once delivery lets grow.
+    repeated input. It is only a warning if it affects the first input or lasts beyond the faults, because the faults
+    may then not be its cause. So it is if the number may be a row version, which at-least-once delivery lets grow.
     """
-    pattern = verify.learned.contents
-    if not pattern or not verify.compares("outputs"):
+    baseline_outputs = verify.learned.contents
+    if not baseline_outputs or not verify.compares("outputs"):
         return []
     actual = dict(_final_outputs(verify, tracker, records))
-    expected = {entry: text for entry in actual if (text := pattern[entry.number % len(pattern)])}
+    expected = {entry: text for entry in actual if (text := baseline_outputs[entry.number % len(baseline_outputs)])}
     different = [entry for entry in expected if actual[entry] != expected[entry]]
     first_input = next(iter(expected), None)
     after_faults = [entry for entry in expected if entry.sent_us > healed_us]
@@ -80,7 +84,7 @@ def content_findings(
     )
     (finding,) = compare_values(verify, baseline_values, run_values, activity)
     may_write_twice = verify.guarantee == "at-least-once" and not is_join
-    if may_write_twice and all(_may_be_version(pattern, expected[entry], actual[entry]) for entry in wrong):
+    if may_write_twice and all(_may_be_version(baseline_outputs, expected[entry], actual[entry]) for entry in wrong):
         summary = counted(len(wrong), "changed value")
         cause = replace(finding.cause, code=COUNT_OR_VERSION) if is_temporary else finding.cause
         evidence = f"{finding.evidence} {_COUNT_HINT}"
@@ -90,7 +94,11 @@ def content_findings(
 
 
 def _final_outputs(verify: Verify, tracker: InputTracker, records: RecordFormat) -> Iterator[tuple[TrackedInput, str]]:
-    """Yield the last output of each input that was given once and should yield one."""
+    """Yield each input that should have exactly one output, with the text of its last one and the IDs masked.
+
+    The text can then be compared between runs. An input is left out if the run did not wait for it, if it was
+    dead-lettered, or if it or one that it may be joined with was not given to the service exactly once.
+    """
     for entry in tracker.inputs[: tracker.required]:
         outputs = entry.outputs_in(verify.main_output)
         is_single = all(peer.copies == 1 for peer in tracker.round_of(entry)) and tracker.expected(entry.number) == 1
@@ -116,7 +124,12 @@ def _was_counted_again(activity: Activity, entry: TrackedInput, expected: str, a
 
 
 def _may_be_version(pattern: Sequence[str], expected: str, actual: str) -> bool:
-    """Whether an output has data besides one number, and those that changed are always 1 in the baseline."""
+    """Whether the numbers that differ between `expected` and `actual` may be a row's version, and not a count.
+
+    `pattern` has the outputs of the run without faults, with their IDs masked. A version is 1 in all of them, and grows
+    when a row is written again. It also needs data to be the version of, so the output must have another field besides
+    it and the ID.
+    """
     some_id = str(10**8)  # the mask is not valid JSON
     fields_without_id = sum(some_id not in value for value in field_values(expected.replace(MASK, some_id)))
     if fields_without_id <= 1:

@@ -12,9 +12,10 @@ from fencepost.service.verdict.like_baseline.final_values import ID_HINT
 
 
 def unreliable_aggregates_reason(first: Aggregates, again: ServiceResult, control: ServiceResult | None = None) -> str:
-    """Return the reason why final values are unreliable for this service, or an empty string.
+    """Return why this service's final values cannot show whether a run is correct, or an empty string.
 
-    `again` is a repeat of the baseline, and `control` is a run that omitted some early input.
+    `first` has those of the run without faults. `again` is a repeat of that run, which must end with the same values.
+    `control` omitted some early input on purpose, and must end with different ones.
     """
     for result in filter(None, (again, control)):
         if result.inconclusive or result.profile.aggregates is None or any(f.kind == "stall" for f in result.findings):
@@ -30,9 +31,10 @@ def unreliable_aggregates_reason(first: Aggregates, again: ServiceResult, contro
 def with_confirmed_aggregates(
     baseline: ServiceResult, repeats: Sequence[ServiceResult], stated: Contract
 ) -> tuple[ServiceResult, str]:
-    """Return the baseline without final values that its repeats show to be unreliable, and a note if it had some.
+    """Return the result of the run without faults, keeping its final values only if its `repeats` confirm them.
 
-    The baseline becomes inconclusive instead if those values are all of its output, or the user asked to compare them.
+    If they are unreliable, they are removed from its profile and contract, and a note says so. The result becomes
+    inconclusive instead if those values are all of its output, or the user's `stated` contract asks to compare them.
     """
     profile = baseline.profile
     if profile.aggregates is None or not (reason := unreliable_aggregates_reason(profile.aggregates, *repeats)):

@@ -59,7 +59,10 @@ class _WrongTotal(NamedTuple):
 def total_findings(
     verify: Verify, tracker: InputTracker, records: RecordFormat, activity: Activity, healed_us: int
 ) -> list[ServiceFinding]:
-    """Return the finding for the total that is most clearly wrong, if any is."""
+    """Return at most one finding for the running totals, such as balances, that the run without faults revealed.
+
+    A failure is preferred to a warning.
+    """
     totals = verify.learned.totals if verify.compares("running-totals") else ()
     found = [
         finding
@@ -73,11 +76,16 @@ class _TotalCheck:
     """Checks one of the baseline's totals in every group."""
 
     def __init__(self, verify: Verify, tracker: InputTracker, records: RecordFormat, total: LearnedTotal) -> None:
+        """Prepare to check `total`: a number in the output that behaved as a running total in the run without faults.
+
+        `total.inputs` has a pair for each input of the repeating cycle: which sum it adds to, such as an account's, and
+        the amount that it adds.
+        """
         self._verify = verify
         self._tracker = tracker
         self._records = records
         self._total = total
-        # A smaller difference is rounding, because a fault affects whole inputs.
+        # A lost or repeated input changes a total by a whole amount. Up to half of the smallest one is rounding.
         self._tolerance = min((amount for _, amount in total.inputs if amount), default=0) / 2
 
     def findings(self, activity: Activity, healed_us: int) -> Iterator[ServiceFinding]:
@@ -103,8 +111,13 @@ class _TotalCheck:
         yield replace(finding, severity="warn") if may_be_no_total else finding
 
     def _wrong_totals(self, groups: list[_Group]) -> list[_WrongTotal]:
-        """Return the highest value of each group in which the inputs cannot add up to that value."""
-        # A data store that outlives a schedule continues every total from its earlier value.
+        """Return the highest value of each group's total, if the group's inputs cannot add up to it.
+
+        A group is the inputs that add to one total. Their sum is between `sum_min` and `sum_max`, and `starts` are the
+        values that the total had before each of them.
+        """
+        # A data store that outlives a run continues every total from its earlier value. If any total is seen to start
+        # at zero, the store was empty, and all of them must.
         starts_at_zero = any(group.sum_min and min(group.starts) <= self._tolerance for group in groups)
         wrong = []
         for group in groups:
@@ -116,10 +129,11 @@ class _TotalCheck:
         return wrong
 
     def _groups(self, healed_us: int) -> list[_Group]:
-        """Assign each input to the group that it had in the baseline. Return the groups whose total was seen.
+        """Return the groups of inputs that add to one total each, with the bounds of their sum and the values seen.
 
-        An input must be in its group's sum if its output has a value, or if it was sent after the faults and has any
-        output. It may be in the sum as often as a correct service may have counted it.
+        Each input has the group and the amount that it had in the run without faults. It must be in the sum if its
+        output has a value, or if it was sent after the faults and has any output. It may be in the sum as often as a
+        correct service may have counted it. A group whose total was never seen is left out.
         """
         groups: dict[int, _Group] = defaultdict(_Group)
         for entry, (group_number, amount) in zip(self._tracker.inputs, itertools.cycle(self._total.inputs)):
@@ -129,7 +143,8 @@ class _TotalCheck:
             group.sum_min += amount if values or has_output_after_faults else 0
             group.sum_max += amount * self._most_counts(entry)
             group.values |= values
-            # A row may have been rewritten since it was first seen.
+            # `starts` are what the total was before each input. A row may have been rewritten since it was first seen,
+            # so its first value gives one too.
             first = self._value(entry.first_output) if values and entry.first_output else None
             group.starts += [value - amount for value in (*values, first) if value is not None]
             if has_output_after_faults and amount:
@@ -148,7 +163,8 @@ class _TotalCheck:
 
         In a total, each input adds its amount to zero or to a value that another output shows. The number deviates if
         that is true of fewer than half of the inputs after the faults. The first one of each group is left out,
-        because it may continue from a value that a fault has changed.
+        because it may continue from a value that a fault has changed. A start is an output's value less the amount
+        of its input, and a group is the inputs that add to one total.
         """
         input_count = continued_count = 0
         for group in groups:

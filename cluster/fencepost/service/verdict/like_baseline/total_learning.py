@@ -36,6 +36,10 @@ class TotalLearner:
     """The numbers in the last output of each input of a fault-free run."""
 
     def __init__(self, verify: Verify, tracker: InputTracker, records: RecordFormat) -> None:
+        """Collect the numbers in each input's last output that may be running totals, such as a balance.
+
+        The run has no faults, and sends the same cycle of inputs twice, with new IDs.
+        """
         self._tracker = tracker
         self._cycle = records.cycle
         last = ((entry, found[-1]) for entry in tracker.inputs if (found := entry.outputs_in(verify.main_output)))
@@ -56,7 +60,11 @@ class TotalLearner:
                 self._fields[name] = values
 
     def learn(self) -> tuple[tuple[RunningTotal, ...], bool]:
-        """Return the totals, and whether another number grows as a total would. A timestamp grows too little."""
+        """Return the running totals among the output's numbers, and whether another may be one that is not checked.
+
+        That is a number which no grouping of the inputs explains, but which grows by a factor of `_GROWTH_MIN` between
+        the two cycles of the input, or within a row. A timestamp grows too little for that.
+        """
         totals = {name: total for name, values in self._fields.items() if (total := self._as_total(name, values))}
         others = (values for name, values in self._fields.items() if name not in totals)
         has_other = any(
@@ -68,7 +76,8 @@ class TotalLearner:
     def _holds_between_cycles(self, values: _Values, compare: Callable[[float, float], bool]) -> bool:
         """Whether `compare` holds for three in four inputs, between their values in the first and the second cycle.
 
-        Too few inputs with a value in both cycles prove nothing.
+        The run sends the same `_cycle` inputs twice, so an input and the one `_cycle` later have the same contents. Too
+        few inputs with a value in both cycles prove nothing.
         """
         by_number = {entry.number: value for entry, value in values.items()}
         both = [number for number in range(self._cycle) if number in by_number and number + self._cycle in by_number]
@@ -76,7 +85,11 @@ class TotalLearner:
         return len(both) >= min(_PAIRS_MIN, self._cycle) and 4 * count >= 3 * len(both)
 
     def _has_growing_rows(self) -> bool:
-        """Whether rows keep changing, as when a query joins each input with the current total."""
+        """Whether several rows of the data store have a number that grew a lot after the row was first seen.
+
+        That suggests a total, as when the user's query joins each input with the current one. A row is an output
+        without a topic, and `_texts` has each input's last output.
+        """
         grown = 0
         for entry, text in self._texts.items():
             if entry.first_output and not entry.first_output.topic:
@@ -85,21 +98,29 @@ class TotalLearner:
         return grown >= _GROWN_ROWS_MIN
 
     def _as_total(self, name: str, values: _Values) -> RunningTotal | None:
-        """Return the running total that explains the values of a field, or None if no grouping of the outputs does."""
+        """Return the running total that explains the values of a field, or None if no grouping of the outputs does.
+
+        A grouping, such as by key, fits if each input adds the same amount to its group's total in both cycles of the
+        input. The result has each input's group and amount. An offset or a row number grows too, but is not a total.
+        """
         # An input without an output of its own may add to the total of whichever input is processed next.
         has_one_output = all(self._tracker.expected(entry.number) == 1 for entry in self._tracker.inputs)
         if not has_one_output or _is_offset(values):
             return None
         ascending = dict(sorted(values.items(), key=operator.itemgetter(1)))
-        fits = filter(None, (self._amounts(ascending, groups) for groups in self._groupings()))
+        amounts_by_grouping = filter(None, (self._amounts(ascending, groups) for groups in self._groupings()))
         # Equal totals of several groups also fit a single group to which most inputs add nothing.
-        best = min(fits, key=_count_zero_amounts, default=())
+        best = min(amounts_by_grouping, key=_count_zero_amounts, default=())
         most_inputs_add = 2 * _count_zero_amounts(best) < len(best)
         is_like_row_number = len(set(best)) <= 1  # one group, in which every input adds the same
         return RunningTotal(name, best) if most_inputs_add and not is_like_row_number else None
 
     def _groupings(self) -> Iterator[Mapping[TrackedInput, Hashable]]:
-        """Yield what a total may belong to: all output, the output's key, the input's key, or a word of the value."""
+        """Yield each way to group the inputs that may share a running total, as a map from an input to its group.
+
+        There may be one total for all, one for each output key, one for each input key, or one for each word at some
+        position of the output's value, such as an account's name. Positions count from either end.
+        """
         yield dict.fromkeys(self._outputs)
         yield {entry: output.key for entry, output in self._outputs.items()}
         yield {entry: entry.record.key for entry in self._outputs}
