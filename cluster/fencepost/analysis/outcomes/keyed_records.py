@@ -177,7 +177,11 @@ class KeyedRecords:
         same_key.without_offset[event.value] = record
 
     def _on_offset_known(self, record: KeyedRecord, offset: int) -> None:
-        """Note an offset of a record, and update which record of its key is the last in the log."""
+        """Note an offset of a record, and update which record of its key is the last in the log.
+
+        A retry can store a record at several offsets. Its `offset` is the first that became known, or -1 until then,
+        and `last_offset` is the highest.
+        """
         if offset < 0:
             return  # acks=0: stored at an unknown offset
         same_key = self._keys[(record.partition, record.key)]

@@ -94,11 +94,16 @@ class GroupProgress:
     """One group in one partition, at the ledger's current time. `since_us` is the time of the last mark."""
 
     def __init__(self, ledger: Ledger, cursor: ReadCursor, since_us: int) -> None:
+        """Prepare to judge one group in one partition. `cursor` has its fetches, commits and reports.
+
+        `since_us` is when the current test began, on a cluster that several tests may share.
+        """
         self._ledger = ledger
         self._cursor = cursor
         self._since_us = since_us
         reads = ledger.reads
         self.is_built_in = reads.has_reporting_workload(cursor)
+        """Whether a member is one of Fencepost's own consumers, which process records in order and report each."""
         self.is_reported = self.is_built_in or cursor.group in reads.reporting
         """Whether the application reports each record that it has processed. Brokers see only fetches."""
         self.is_running = reads.members.is_running(cursor)
@@ -106,6 +111,7 @@ class GroupProgress:
         self.changes = cursor.changes if cursor.is_recorded else reads.changes(cursor)
         """The jumps of its position: from its members' histories if they were recorded, or else from fetches."""
         self._first_change = cursor.first_change or next(iter(self.changes), None)
+        # A ListOffsets lookup that may have reset the position, or only measured the lag. No fetch shows which yet.
         self._possible_reset = None if cursor.is_recorded else reads.possible_reset(cursor)
         others = () if cursor.is_recorded else reads.readers(cursor.key)
         self.same_id_readers = [
@@ -217,10 +223,13 @@ class GroupProgress:
         """
         still_with_consumer = delivered - self._cursor.abandoned  # abandoned: it ended, and a successor sought past
         behind_position = (unfinished - still_with_consumer).below(passed(appender, self._position(log)))
+        # If a member sought past records and then ended, its successor may still get them.
         by_abandoned_seek = behind_position.within(self._abandoned_seek_start())
+        # A reset of the position also drops what the consumer had received.
         by_position = (behind_position - by_abandoned_seek) | unfinished.below(self._reset_offset(appender))
         by_position -= self._undeleted_offsets(log)
 
+        # A deletion cannot take what a running consumer has already received.
         needed_from_log = unfinished - delivered if self.is_running else unfinished
         by_deletion = needed_from_log.below(self._removed_below(log, appender))
         return _PassedRecords(
@@ -255,7 +264,9 @@ class GroupProgress:
     ) -> Ranges:
         """Return the records whose outcome rests on fetches that another reader with the same client ID may have made.
 
-        Only reports of processing, commits and deletions are sure to concern the group.
+        A Fetch request names no group. Only the application's reports of processing (`is_reported`), commits and
+        deletions are sure to concern this one. The two readers' fetches are either mixed in this group's cursor, or are
+        in separate cursors that may have been swapped.
         """
         has_fetches_of_two_readers = self._cursor.ambiguity.is_shared
         if has_fetches_of_two_readers:
@@ -270,10 +281,11 @@ class GroupProgress:
     # --- which records count -----------------------------------------------------------------------
 
     def _in_scope(self, log: PartitionLog, appender: Leadership, offsets: range, done: Ranges) -> Ranges:
-        """Return the records that were written since the mark, and the older ones from the group's position on.
+        """Return the committed records that one leader appended at some offsets, and that the current test covers.
 
-        The mark is the start of the current test on a shared cluster. Older records that the group has finished since
-        then count too.
+        Tests may share a cluster, and the mark is the start of the current one. It covers the records written since
+        then, the older ones from the group's position at that time on, and any older ones that the group has finished
+        (`done`).
         """
         writes, end_at_mark = self._ledger.writes, appender.end_before(self._since_us)
         records = writes.consumable(log, appender, offsets)
@@ -314,6 +326,8 @@ class GroupProgress:
             is_newer_partition = bool(log.versions) and log.versions[0].time_us > joined_us
             if is_newer_partition:
                 return joined_us
+            # Members get their parts of one assignment at slightly different times. A longer delay means a later
+            # assignment.
             partition_assigned_us = cursor.ownership.first_assigned_us or 0
             if partition_assigned_us > topic_assigned_us + _ASSIGNMENT_SPREAD_US:
                 return topic_assigned_us
@@ -322,13 +336,17 @@ class GroupProgress:
         return topic_assigned_us or 0
 
     def _subscription_offset(self, log: PartitionLog, appender: Leadership) -> int:
-        """Return the offset below which records were written before the group subscribed, and were passed over."""
+        """Return the offset below which records were written before the group subscribed, and were passed over.
+
+        The group is not expected to process those. Usually the offset is its first position.
+        """
         subscribed_us = self._subscribed_us(log)
         first_change, processed = self._first_change, self._cursor.processed.values()
         if first_change is None and not self._ledger.writes.is_traced and any(processed):  # an old trace has no fetches
             return min(offsets.first for offsets in processed if offsets)
 
-        # A seek to an offset that was not looked up skips records. Without reports, a late start is inconclusive.
+        # If a user's application begins by seeking to an offset that no ListOffsets gave it, it skips those below.
+        # That counts only if it reports its processing. Otherwise any late start makes the check inconclusive.
         is_seek = first_change is not None and first_change.cause == "seek" and not self._was_listed(first_change)
         is_skip = is_seek and self.is_reported and not self.is_built_in
         if first_change is None or is_skip:  # only the records that were already deleted are excused
@@ -362,7 +380,8 @@ class GroupProgress:
         """Return the offset below which an invalid commit leaves records undecided, or 0 if the commit is valid.
 
         If it is from before a truncation, the next member skips the records below it, unless it detects that (KIP-320).
-        If it is below the log's start, all records depend on that member's auto.offset.reset.
+        If it is below the log's start, all records depend on that member's auto.offset.reset. While a member is
+        running, the commit matters only if that member may not have noticed the truncation yet.
         """
         commits = self._cursor.commits
         commit = commits.by_log.get(log)
@@ -391,6 +410,8 @@ class GroupProgress:
 
         A commit stops holding if it expires, if a new coordinator loads another offset or none (-1), or if a truncation
         leaves it beyond the log end.
+
+        A running member continues from its own position, so this matters mostly once it has ended.
         """
         commits = self._cursor.commits
         commit = commits.by_log.get(log)
@@ -406,10 +427,13 @@ class GroupProgress:
                 return Ranges(range(min(change.offset for change in since_commit), committed))  # it went back for these
 
         is_beyond_end = log.was_truncated(commit.offset - 1) and commit.offset > leader.end
+        # `loaded` is the offset that a new coordinator found in its log, or None if none has loaded it since the
+        # commit.
         has_coordinator_lost_it = commits.loaded is not None and commits.loaded != commit.offset
         if self.is_running:
             if is_beyond_end and not since_commit:  # its member has yet to reset it
                 return Ranges(range(committed))
+            # A lost offset counts even now if the cursor comes from the members' recorded calls, and not from fetches.
             continues_from_own_position = not (has_coordinator_lost_it and self._cursor.is_recorded)
             if continues_from_own_position:
                 return Ranges()
@@ -423,13 +447,15 @@ class GroupProgress:
             return Ranges(range(committed))
         if commits.loaded is None or not has_coordinator_lost_it:
             return Ranges()
+        # The next member starts at the loaded offset, so the records between that and the commit are undecided.
         low, high = sorted((commits.loaded, commit.offset))
         return Ranges(range(max(0, low), high))
 
     def _abandoned_seek_start(self) -> int:
         """Return the offset from which a member that has since ended made its last seeks, or else END_OF_LOG.
 
-        Its successor starts at the committed offset, and may yet get the records that those seeks passed.
+        Its successor starts at the committed offset, and may yet get the records that those seeks passed. This does not
+        apply to Fencepost's own (built-in) consumers. A first position has no `previous` offset, and does not count.
         """
         newest_first = (change for change in reversed(self.changes) if change.cause != "refetch")
         last_seeks = takewhile(lambda change: change.cause == "seek", newest_first)
@@ -483,7 +509,8 @@ class GroupProgress:
     def _ambiguous_among_readers(self, appender: Leadership, skipped: Ranges, committed: Ranges) -> Ranges:
         """Return the records whose outcome depends on which of several readers with one client ID is the group's.
 
-        `committed` are the records that the group seems to have fetched and committed.
+        A Fetch request names no group, so the wrong reader's fetches may have been attributed to this one. `committed`
+        are the records that the group seems to have fetched and committed.
         """
         cursor, ambiguous = self._cursor, Ranges()
         assigned_us = cursor.ownership.first_assigned_us or 0
@@ -491,10 +518,11 @@ class GroupProgress:
         for other in self.same_id_readers:
             # A record that seems skipped was not, if the other reader is the group's and fetched it at any time.
             fetched_by_other, first_fetch = other.delivered.get(appender, Ranges()), other.deliveries[0]
-            end_fetched_before_mark = min(other.start or 0, appender.end_before(self._since_us))
-            ambiguous |= (skipped & fetched_by_other) | skipped.below(end_fetched_before_mark)
+            end_fetched_in_earlier_tests = min(other.start or 0, appender.end_before(self._since_us))
+            ambiguous |= (skipped & fetched_by_other) | skipped.below(end_fetched_in_earlier_tests)
 
-            # If both began alike, the two may be swapped. The group then committed records that it never fetched.
+            # If the other reader began when and where the group did, the two may be swapped. The group then committed
+            # the records that the other did not fetch without ever getting them.
             began_at_same_time = assigned_us <= first_fetch.time_us <= first_commit_us
             if began_at_same_time and any(change.offset == first_fetch.first for change in self.changes):
                 ambiguous |= committed - fetched_by_other

@@ -53,9 +53,11 @@ def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> No
     That misses a copy in the middle of a batch, so the check is inconclusive wherever there may be one.
     """
     visible = set(batches)
+    # By client and topic: the first batch that is not fully on disk, and that its client may have sent again.
     unacknowledged: dict[tuple[str, str], LedgerBatch] = {}
     for batch in batches:
         event, is_fully_on_disk = batch.event, _is_fully_on_disk(evidence, batch)
+        # Report a batch that repeats an earlier one, unless the comparison of contents on disk has covered both.
         if found := original_of(batch, visible.__contains__):
             original, copied_records = found
             was_compared_by_content = is_fully_on_disk and _is_fully_on_disk(evidence, original)
@@ -75,6 +77,7 @@ def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> No
         may_be_resent = batch.acknowledged_us is None and event.acks != 0 and not is_idempotent
         if may_be_resent:
             unacknowledged.setdefault((event.client, event.topic), batch)
+        # The trace has a checksum of only the first record, so the rest of a larger batch cannot be compared.
         has_first_record_checksum = event.first_record >= 0  # the trace has -1 for a compressed batch
         is_identified_by_first_record = event.count <= 1 and has_first_record_checksum
         if evidence.replicas and not is_identified_by_first_record:

@@ -56,8 +56,8 @@ def account_for_groups(evidence: Evidence) -> list[Consumption]:
     """Return each group's outcomes by partition, and add findings and inconclusive reasons about them."""
     reads, model, cursors = evidence.ledger.reads, evidence.ledger.timeline.model, evidence.cursors
 
-    # A group has a consumer if a member owns a partition, or if one that assigns itself partitions commits or reports
-    # its processing.
+    # A cursor is one group's progress in one partition. A group has a consumer if a member owns a partition, if one
+    # that assigns itself partitions commits or reports its processing, or if one of Fencepost's own consumers reports.
     groups_with_consumers = {
         cursor.group
         for cursor in cursors
@@ -67,7 +67,7 @@ def account_for_groups(evidence: Evidence) -> list[Consumption]:
     groups_with_consumers |= reads.reporting & built_in_groups
     _check_reports_without_group(evidence, groups_with_consumers)
 
-    # Tests share a cluster, so a group counts only if it has been active since the mark, or still has members.
+    # Tests share a cluster, so a group counts only if it has been active in the current test, or still has members.
     current_groups = {cursor.group for cursor in cursors if cursor.is_active}
     current_groups |= {name for name, group in model.groups.items() if group.members}
     subscribed = (
@@ -96,7 +96,11 @@ def _check_reports_without_group(evidence: Evidence, with_consumers: set[str]) -
 
 
 def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Consumption]:
-    """Return the outcomes of built-in groups from their history alone, where brokers are not traced."""
+    """Return the outcomes of the groups of Fencepost's own consumers, from the record of their polls alone.
+
+    This is for a run whose brokers are not traced, as on Apache Kafka. Such a consumer processes every record that it
+    polls. Stored records after the last polled offset are pending, and those before the first precede the subscription.
+    """
     processed: dict[tuple[str, str], Counter[int]] = {}  # by group and partition: how often each offset was polled
     clients: dict[str, dict[str, None]] = {}
     times_us: dict[tuple[str, str], list[tuple[int, int]]] = {}
@@ -164,15 +168,18 @@ class _GroupAccounting:
     """Counts the outcomes for one group in one partition, and reports its findings and inconclusive reasons."""
 
     def __init__(self, evidence: Evidence, cursor: ReadCursor) -> None:
+        """Prepare to count one group's outcomes in one partition. `cursor` has its fetches, commits and reports."""
         self._evidence = evidence
         self._ledger = ledger = evidence.ledger
         self._cursor = cursor
         self._counts: Counter[str] = Counter()
+        """The number of records with each outcome, such as `processed` or `skipped`."""
         self._progress = GroupProgress(ledger, cursor, evidence.since_us)
         names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
         self._clients = (*cursor.clients, *names)
+        """The group's client IDs, and the names of its machine and program. A check can be limited to any of them."""
         self._reported_before_abort, self._possibly_undone = evidence.before_abort[cursor]
-        """The offsets that were processed and uncommitted at an abort, and those of them not seen to be done again."""
+        """The offsets that were processed but uncommitted at a transaction's abort, and those not seen to be redone."""
         self._redone_count = 0
         """The records that were processed both before an abort and after it."""
         self._older_done_count = 0
@@ -192,6 +199,8 @@ class _GroupAccounting:
         # The application may have reported an offset as processed that no record had at the time.
         if cursor.ambiguity.unwritten_report is not None:
             self._add_invalid_report(cursor.ambiguity.unwritten_report, "no record had that offset")
+        # Fencepost's own clients are known to process what they get. For a user's group that does not report its
+        # processing, some events leave that in doubt.
         is_built_in = self._progress.is_built_in or self._is_transact_workload()
         if not self._progress.is_reported and not is_built_in:
             self._check_unreported_processing()
@@ -222,13 +231,15 @@ class _GroupAccounting:
             self._add_invalid_report(unfetched.first, "no client had fetched it")
         self._check_aborted_work(outcomes)
 
-        # A record that is done counts as unknown if its report may be for another record, or for aborted work.
+        # The application reports a processed record only by its offset. So a record that seems done counts as unknown
+        # if nobody fetched it, if a truncation gave its offset to two records, or if an abort may have undone the work.
         possible_skips = self._possibly_skipped_at_reused_offsets()
         at_reused_offsets = (cursor.ambiguity.possible_repeats | possible_skips) - outcomes.repeated
         may_be_aborted = cursor.ambiguity.maybe_aborted | self._possibly_undone
         uncertain = outcomes.done & (unfetched | may_be_aborted | at_reused_offsets)
         # One that was reported before an abort and again after it was processed at least once, and perhaps twice.
         redone = (outcomes.repeated & self._reported_before_abort) - uncertain
+        # Keep a separate count of the finished records that were written before the current test began.
         self._older_done_count += len((outcomes.done - uncertain).below(appender.end_before(self._evidence.since_us)))
         uncertain |= redone
         self._redone_count += len(redone)
@@ -285,7 +296,7 @@ class _GroupAccounting:
         """Return the offsets that the application reported as processed, although no client has fetched them.
 
         Records from before the current test are left out, because their fetches are forgotten. The comparison needs
-        traced fetches, and is not made for workloads or for consumers whose polls were recorded.
+        traced fetches. It is not made for Fencepost's own consumers, or for those whose polls were recorded.
         """
         cursor, reads = self._cursor, self._ledger.reads
         if self._progress.is_built_in or cursor.is_recorded or not self._ledger.writes.is_traced:
@@ -309,7 +320,8 @@ class _GroupAccounting:
     def _count_aborted_records(self, appender: Leadership) -> None:
         """Count and report the records that the group processed although their transaction did not commit.
 
-        Those of a built-in consumer are only counted, because `workloads` already reports them.
+        For one of Fencepost's own (built-in) consumers they are only counted, because the check of its polls in the
+        module `workloads` already reports them. While a transaction is open, the check is inconclusive.
         """
         cursor, evidence = self._cursor, self._evidence
         reused = reused_offsets(evidence, cursor.fetched)
@@ -348,7 +360,11 @@ class _GroupAccounting:
                 self._add_skip_finding(appender, range(first, end), done.next_from(end), was_fetched=first in delivered)
 
     def _cause_boundaries(self, log: PartitionLog, delivered: Ranges) -> set[int]:
-        """Return the offsets at which the cause of a skip may differ from that of the record before."""
+        """Return the offsets at which the cause of a skip may differ from that of the record before.
+
+        A range of skipped records is split at these offsets, so that each finding has a single cause. A jump is a
+        change of the consumer's position other than by reading, such as a seek or a reset.
+        """
         cursor, commits = self._cursor, self._cursor.commits.since_mark
         # The edges of what was fetched, and of what was processed only in aborted transactions.
         boundaries = {end for offsets in (*delivered, *cursor.rolled_back) for end in (offsets.start, offsets.stop)}
@@ -444,15 +460,16 @@ class _GroupAccounting:
             self._add_inconclusive(reason, anomaly=anomaly)
 
     def _check_aborted_work(self, outcomes: Outcomes) -> None:
-        """Be inconclusive about the reports that an abort may have undone.
+        """Be inconclusive about records that the application reported as processed before a transaction aborted.
 
-        If it did, a committed record that was not done again is skipped, and a second report is no repeat.
+        The brokers cannot see whether that work was part of the transaction. If it was, the abort undid it: a record
+        that was committed without being done again is then skipped, and one that was reported twice is no repeat.
         """
         cursor = self._cursor
         committed = 0 if cursor.commits.latest is None else cursor.commits.latest.offset
         possibly_skipped = (outcomes.done & self._possibly_undone).below(committed)
-        for anomaly, records in (("group-skip", possibly_skipped), ("group-repeat", outcomes.repeated)):
-            if affected := records & self._reported_before_abort:
+        for anomaly, at_risk in (("group-skip", possibly_skipped), ("group-repeat", outcomes.repeated)):
+            if affected := at_risk & self._reported_before_abort:
                 self._add_inconclusive(
                     f"reported {cursor.key}@{affected.first} before an abort, which may have undone that work. To "
                     "decide it, call cluster.watch(consumer) and cluster.watch(producer)",
@@ -474,9 +491,10 @@ class _GroupAccounting:
             self._add_inconclusive(f"{reason}. {remedies.WATCH_CONSUMER}")
 
     def _possibly_skipped_at_reused_offsets(self) -> Ranges:
-        """Return the committed offsets whose only report may be for a lost record, by a member that then ended.
+        """Return the committed offsets at which the group may have processed only a record that a truncation removed.
 
-        If so, the group committed past the record that took that offset after the truncation, and never processed it.
+        A new record took each offset, and the application reported that offset as processed only once. If the member
+        then ended, the group may have committed past the new record without ever processing it.
         """
         cursor, members = self._cursor, self._ledger.reads.members
         end = 0 if cursor.commits.latest is None else cursor.commits.latest.offset
@@ -500,6 +518,7 @@ class _GroupAccounting:
             self._add_inconclusive(f"lost or replaced a member after a commit of {cursor.key}. {remedy}")
         if self._has_reset_past_deliveries():
             self._add_inconclusive(f"replaced a member, and the next one went to the end of {cursor.key}. {remedy}")
+        # Even a transactional commit for records that a truncation removed also passes those that took their offsets.
         if is_atomic and (lost := self._lost_delivery()) and reads.members.was_interrupted(cursor, lost.time_us):
             self._add_inconclusive(
                 f"lost or replaced a member after {cursor.key} reused offsets that it had read. {remedy}"
@@ -533,9 +552,10 @@ class _GroupAccounting:
         return next((run for run in runs if not logs[run.appender].survives(run.appender, run.end - 1)), None)
 
     def _second_fetches(self) -> Iterator[int]:
-        """Yield an offset that the group fetched twice, and those that a reader with its client ID also fetched.
+        """Yield offsets that the group may have fetched twice, as examples for an inconclusive reason.
 
-        Such a reader has no known group, so it may be one of this group's consumers.
+        One is its own first redelivery. The others are the first offsets that it has in common with a reader that has
+        its client ID and no known group, because that reader may be one of this group's consumers.
         """
         cursor = self._cursor
         if cursor.redeliveries:

@@ -100,6 +100,11 @@ class LogAccounting:
     """Computes the outcomes of records in their logs. `versions` has the results of the read-back."""
 
     def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], deletions: Deletions) -> None:
+        """Keep the sources from which the outcomes of records are derived.
+
+        `versions` has what clients saw in each partition, including the final read of the log. `deletions` tells
+        whether a record was deleted on purpose.
+        """
         self._evidence = evidence
         self._writes = evidence.ledger.writes
         self._transactions = evidence.ledger.transactions
@@ -110,7 +115,8 @@ class LogAccounting:
     def count(self, counts: Counts) -> None:
         """Count the records of users' clients by outcome, and add findings for those that are not known to be stored.
 
-        These clients are `observed`: unlike workloads, they do not report each record themselves.
+        These clients are `observed`: only the brokers' trace shows their records. Fencepost's own clients report each
+        record themselves, and are counted elsewhere.
         """
         for batch in self._evidence.observed:
             self._count_batch(batch, counts)
@@ -146,9 +152,10 @@ class LogAccounting:
                 self._evidence.findings.add_inconclusive("unseen", inconclusive)
 
     def _check_batches_without_acks(self) -> None:
-        """Report the committed records with acks=0 that the read-back lacks.
+        """Report the committed records with acks=0 that are missing when the log is read back at the end of the run.
 
-        Not even a workload knows their offsets.
+        This covers Fencepost's own producers too. With acks=0 they never learn an offset, so only the brokers' trace
+        shows where their records were stored.
         """
         for batch in self._writes.batches:
             if batch.event.acks != 0 or not self._transactions.is_visible(batch):
@@ -159,9 +166,10 @@ class LogAccounting:
                 self._evidence.findings.add(batch_finding(self._evidence, "vanished", message, batch, first_gap))
 
     def _check_sends_without_batch(self) -> None:
-        """Be inconclusive if a history has a successful send at an offset that no broker acknowledged.
+        """Be inconclusive if a producer's recorded calls show a successful send that no broker is seen to acknowledge.
 
-        Topics that were written with acks=0 are left out, because such a send succeeds without an acknowledgement.
+        Nothing then shows whether the record is stored. Topics that were written with acks=0 are left out, because such
+        a send succeeds without an acknowledgement.
         """
         evidence = self._evidence
         without_acks = {batch.event.topic for batch in evidence.observed if batch.event.acks == 0}
@@ -189,8 +197,8 @@ class LogAccounting:
         if absence := self._transactions.absence(batch, is_final=self._evidence.read_back):
             by_absence: dict[str, LogOutcome] = {"gone": gone, "undecided": "unknown", "aborted": "aborted"}
             # Its first records may also be in another attempt to send them, and are then counted only with that one.
-            in_other_attempt = counted_elsewhere(batch, lambda attempt: attempt.log is log and attempt.survives)
-            if remaining := offsets[in_other_attempt:]:
+            count_in_other_attempt = counted_elsewhere(batch, lambda attempt: attempt.log is log and attempt.survives)
+            if remaining := offsets[count_in_other_attempt:]:
                 yield by_absence[absence], remaining
             return
         if self.has_lost_marker(batch):  # without its commit marker, no read_committed consumer gets it
@@ -275,6 +283,7 @@ class LogAccounting:
             )
         if not log.was_committed(batch.leader, batch.offsets[-1]):
             return f"{log.key}@{first} was acknowledged but is not replicated yet. {remedies.WAIT}"
+        # If no consumer has read the partition back, its disks decide. `records` has the batches found intact on them.
         was_read_back = log.key in self._evidence.stable_offsets
         if not was_read_back and self._evidence.replicas.get(log.key) and batch not in self._evidence.records:
             return f"{log.key}@{first} is missing or corrupt on the disk of its leader. {remedies.WAIT}"
@@ -288,7 +297,11 @@ class LogAccounting:
         return candidates - Ranges.of(record.offset for record in self._evidence.records.get(batch, ()))
 
     def _not_read_back(self, batch: LedgerBatch) -> Ranges:
-        """Return the offsets that the read-back should have returned according to the trace, and did not."""
+        """Return the offsets of a batch that the final read of the log should have returned, and did not.
+
+        That read-back is made by a new consumer at the end of the run. Without one, or if the topic was deleted,
+        nothing is known to be missing.
+        """
         log, end = batch.log, self._evidence.stable_offsets.get(batch.log.key)
         if end is None or not self._evidence.read_back or log.removal is not None:
             return Ranges()
@@ -306,7 +319,10 @@ class LogAccounting:
         return not unread
 
     def _check_reused_offset(self, batch: LedgerBatch) -> None:
-        """Add a finding if the offset of a batch that left the log was also acknowledged for another."""
+        """Add a finding if an acknowledged batch has left the log, and its offset was acknowledged for another too.
+
+        A batch whose transaction was aborted or is still open does not count, because it is not known to be lost.
+        """
         evidence, partition, offsets = self._evidence, batch.log.key, batch.offsets
         if self._transactions.absence(batch, is_final=evidence.read_back) != "gone":
             return
@@ -315,14 +331,18 @@ class LogAccounting:
             for other in self._writes.at(partition, offsets.start)
             if other is not batch and other.log is batch.log
         ]
-        # The probe is a record that the run itself wrote after its clients had stopped.
+        # The probe is a record that the run itself wrote after its clients had stopped, so no client saw that conflict.
         if any(other.acknowledged_us is not None and other.event.client != PROBE for other in others):
             client = shown(batch.event.client)
             message = f"{partition}@{offsets.start} was acknowledged to {client}, and for another record too"
             evidence.findings.add(batch_finding(evidence, "inconsistent-offsets", message, batch, offsets[:1]))
 
     def _add_finding_or_inconclusive(self, batch: LedgerBatch, outcome: LogOutcome, offsets: range) -> None:
-        """Add a finding or an inconclusive reason for acknowledged records whose outcome is not `stored`."""
+        """Add a finding or an inconclusive reason for acknowledged records whose outcome is not `stored`.
+
+        Lost and deleted records get a finding. Those that compaction replaced need none. Records that cannot be read
+        yet, or whose outcome is unknown, make the check inconclusive if they may still be lost.
+        """
         evidence, partition, client = self._evidence, batch.log.key, shown(batch.event.client)
         place = f"{partition}@{span(offsets.start, offsets.stop)}"
         if outcome == "lost":

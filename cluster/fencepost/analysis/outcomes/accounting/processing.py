@@ -52,7 +52,10 @@ def reporting_cursors(evidence: Evidence) -> Iterator[ReadCursor]:
 
 
 def processing_orders(evidence: Evidence) -> Iterator[ProcessingOrder]:
-    """Yield the order in which each group that reports has processed each partition."""
+    """Yield the order of processing for each partition and group whose application reports its processed records.
+
+    Consumer groups come first, and then share groups. Only the first report of each record counts.
+    """
     ledger = evidence.ledger
     for cursor in reporting_cursors(evidence):
         names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
@@ -107,7 +110,11 @@ def _late_by_key(order: ProcessingOrder, keys: dict[tuple[Leadership, int], byte
 
 
 def _record_keys(evidence: Evidence, order: ProcessingOrder) -> dict[tuple[Leadership, int], bytes | None]:
-    """Return the keys of the records on disk. A reused offset is left out: its report may be for either record."""
+    """Return the record keys in a group's partition, as read from the replicas' disks.
+
+    An offset at which the group fetched two records, as it can after a truncation, is left out. The application reports
+    a processed record only by its offset, so such a report may be for either.
+    """
     log = evidence.ledger.timeline.current(order.key)
     leaders = {} if log is None else {leader.epoch: leader for leader in log.leaders}
     # The result is by appending leader and offset. A value of None is a record without a key.

@@ -84,7 +84,11 @@ class _ShareAccounting(Struct):
         return self.cursor.group in self.evidence.ledger.shares.reporting
 
     def settle(self) -> Consumption:
-        """Assign an outcome to each record, and return the totals."""
+        """Assign an outcome to each record of one share group's partition, add the findings, and return the totals.
+
+        Records are taken by the leader that appended them, because a truncation lets offsets be reused. `seen` has what
+        the group's members acquired, acknowledged and reported as processed of one leader's records.
+        """
         cursor = self.cursor
         for appender in cursor.log.leaders:
             seen = cursor.records[appender]
@@ -94,7 +98,8 @@ class _ShareAccounting(Struct):
             self._count_repeats(appender, seen, records)
             self._count_aborted(appender, seen)
 
-        # A report of processing that fits no delivery, or two, leaves the checks that rely on reports undecided.
+        # The application reports a processed record only by its offset. If no delivered record had that offset, or two
+        # did, the checks that rely on reports are inconclusive.
         if cursor.undelivered_report is not None:
             flaw = f"reported {cursor.log.key}@{cursor.undelivered_report} as processed, but no member had received it"
             self._add_inconclusive("group-skip", flaw)
@@ -157,6 +162,7 @@ class _ShareAccounting(Struct):
         rest -= before_subscription
         removed = rest.below(self._removed_below(appender))
         rest -= removed
+        # Records below the start offset are never delivered. But after a truncation, that offset may be lost too.
         passed_over = Ranges() if self._may_have_lost_start_offset() else rest.below(start)
         rest -= passed_over
 
@@ -218,7 +224,8 @@ class _ShareAccounting(Struct):
         """Count and report the records that were delivered or finished more than once."""
         partition = self.cursor.log.key
         verb = "processed" if self._reports_processing else "accepted"
-        # The counts cover committed records. Work on an aborted or lost one is repeated all the same.
+        # `records` are the committed ones, and only they are counted. The findings also cover aborted and lost records,
+        # because the application did their work twice all the same.
         repeated, redelivered = Ranges.of(self._repeats_us(seen)), seen.redelivered
         self.counts["redelivered"] += len(redelivered & records)
         self.counts["repeated"] += len(repeated & records)
@@ -239,7 +246,7 @@ class _ShareAccounting(Struct):
         for _, offsets, is_aborted in uncommitted(self.evidence, appender, finished):
             if is_aborted:
                 self.counts["aborted"] += len(offsets)
-            # A workload whose scenario asks for read_uncommitted is meant to get such records, so they are no finding.
+            # Fencepost's own consumers are meant to get such records if the scenario asks for read_uncommitted.
             checked = Ranges(offsets) - delivered_with_read_uncommitted if self._is_built_in else Ranges(offsets)
             if is_aborted:
                 text = f"{verb} {{}}, whose transaction was aborted"
@@ -262,7 +269,10 @@ class _ShareAccounting(Struct):
                 self._add_inconclusive("aborted-read", reason)
 
     def _deleted_while_locked(self, appender: Leadership, seen: SharedRecords) -> Ranges:
-        """Return the records that a member may have acknowledged after their deletion, which leaves no trace."""
+        """Return the delivered records that were deleted before their lock expired, with no acknowledgement seen.
+
+        Brokers ignore the acknowledgement of a deleted record, so the member may have sent one that left no trace.
+        """
         unacknowledged_locks = seen.unanswered.items()
         return seen.delivered & Ranges.of(
             offset
@@ -299,7 +309,10 @@ class _ShareAccounting(Struct):
         return 0 if is_newer_partition else self.cursor.first_start or 0
 
     def _removed_below(self, appender: Leadership, until_us: int = END_OF_LOG) -> int:
-        """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
+        """Return the offset below which a leader's records had been deleted by `until_us`.
+
+        Deletions after the consumers stopped do not count. As a time, END_OF_LOG stands for no limit.
+        """
         log, end_us = self.cursor.log, min(until_us, self.evidence.ledger.reads.members.end_us or END_OF_LOG)
         start = self._start_offset(appender)
         removed_below = 0
@@ -375,7 +388,12 @@ class _ShareAccounting(Struct):
                 self.evidence.findings.add(replace(first, message=message, count=count))
 
     def _finding_for_record(self, finding: Finding, appender: Leadership, offset: int) -> Finding:
-        """Return a finding for one record, with the time at which it was repeated, deleted or passed."""
+        """Return a copy of the template `finding` for one record, with its offset, its batch and a time.
+
+        The time is when the record was finished again, was deleted, or was passed by the group's start offset,
+        depending on the anomaly. The last two default to the time of the check, and are never before the current test
+        began.
+        """
         batch = self.evidence.ledger.writes.appended_by(appender, offset)
         if finding.anomaly == "share-repeat":
             time_us = self._repeats_us(self.cursor.records[appender])[offset]

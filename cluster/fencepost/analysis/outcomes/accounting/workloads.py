@@ -38,9 +38,10 @@ _OUTCOME_TEXTS: dict[LogOutcome, str] = {"removed": "was deleted later", "blocke
 def compare_reports(
     evidence: Evidence, operations: list[HistoryOperation], versions: Versions, logs: LogAccounting
 ) -> Iterator[Finding]:
-    """Yield where the values that workloads sent and received disagree.
+    """Yield findings where the values that Fencepost's own clients sent and received disagree.
 
-    The values show only that a record is missing. The ledger then says whether it was lost, removed or blocked.
+    The values show only that a record is missing. The brokers' trace (the ledger) then says whether it was lost,
+    removed on purpose, or is stored where no consumer can reach it (blocked).
     """
     missing, others = Findings(), Findings()
     writes.lost_writes(versions, missing)
@@ -83,11 +84,11 @@ def batches_of(ledger: Ledger, versions: Versions, finding: Finding, offset: int
     # A finding about a user's client names its batch. For its other offset, take the latest batch there.
     if finding.batch is not None:
         return [finding.batch] if finding.batch in candidates else candidates[-1:]
-    key_versions = versions[finding.key]
-    was_read_back_there = key_versions.final_read_at.get(offset) == finding.value
+    seen_in_partition = versions[finding.key]
+    was_read_back_there = seen_in_partition.final_read_at.get(offset) == finding.value
     if was_read_back_there:
         candidates = [batch for batch in candidates if batch.survives and batch.log.removal is None]
-    sender = key_versions.senders.get(finding.value)
+    sender = seen_in_partition.senders.get(finding.value)
     if sender is None:
         return candidates
 
@@ -104,16 +105,16 @@ def batches_of(ledger: Ledger, versions: Versions, finding: Finding, offset: int
 
 
 def _missing_value_outcome(ledger: Ledger, versions: Versions, logs: LogAccounting, finding: Finding) -> LogOutcome:
-    """Return the ledger's outcome of a missing value, at the offset where it was acknowledged or else first seen.
+    """Return what became of a value that a client missed, according to the brokers' trace (the ledger).
 
-    It is `removed` if it was deleted on purpose, `blocked` if it is committed but a consumer cannot reach it, and
-    otherwise `lost`.
+    The value is looked up at the offset where it was acknowledged, or else first seen. It is `removed` if it was
+    deleted on purpose, `blocked` if it is committed but a consumer cannot reach it, and otherwise `lost`.
     """
-    key_versions = versions[finding.key]
-    sender = key_versions.senders.get(finding.value)
+    seen_in_partition = versions[finding.key]
+    sender = seen_in_partition.senders.get(finding.value)
     acknowledged_at = -1
     if sender is not None:
-        _, _, acknowledged_at = sender.sends[0]  # a workload sends one record at a time
+        _, _, acknowledged_at = sender.sends[0]  # a built-in producer sends one record at a time
     offset = acknowledged_at if acknowledged_at >= 0 else finding.offset
     batches = batches_of(ledger, versions, finding, offset) if offset >= 0 else []
     if not batches or not batches[0].survives:  # any later batch at that offset has other records
@@ -124,7 +125,7 @@ def _missing_value_outcome(ledger: Ledger, versions: Versions, logs: LogAccounti
     if not logs.is_removed(batch, offset):
         return "blocked" if logs.is_blocked(batch) and ledger.transactions.is_visible(batch) else "lost"
     # The record was deleted on purpose. But the read-back must still have returned any other copy of it.
-    for other_offset in key_versions.duplicate_offsets.get(finding.value, ()):
+    for other_offset in seen_in_partition.duplicate_offsets.get(finding.value, ()):
         copies = batches_of(ledger, versions, finding, other_offset) if other_offset != offset else []
         if copies and copies[0].survives and not logs.is_removed(copies[0], other_offset):
             return "lost"
@@ -167,14 +168,14 @@ def _is_order_across_deletion(evidence: Evidence, finding: Finding) -> bool:
 
 
 def count_workloads(evidence: Evidence, by_partition: Versions, counts: Counts) -> None:
-    """Add the outcome of each record that a workload sent to its topic's counts.
+    """Add the outcome of each record that one of Fencepost's own producers (a workload) sent to its topic's counts.
 
-    A value that the read-back returned is stored. Any other has the outcome of its finding, or else one by how its send
-    ended. An extra copy of a value counts as another record.
+    A value that the final read of the log returned is stored. Any other has the outcome of its finding, or else one by
+    how its send ended. An extra copy of a value counts as another record.
     """
 
     def findings_of_workloads(anomaly: str) -> Iterator[Finding]:
-        """The findings with a batch come from the ledger, and are about other clients' records."""
+        """The findings with a batch come from the brokers' trace, and are about other clients' records."""
         return (finding for finding in evidence.findings.kept.get(anomaly, ()) if finding.batch is None)
 
     outcome_by_finding = {
@@ -197,7 +198,7 @@ def count_workloads(evidence: Evidence, by_partition: Versions, counts: Counts) 
 
 
 def _unread_outcome(evidence: Evidence, partition: TopicPartition, send: HistoryOperation) -> LogOutcome:
-    """Return the outcome of a record that the read-back did not return, and that no finding concerns."""
+    """Return the outcome of a sent record that the final read of the log did not return, and that has no finding."""
     is_transactional = evidence.setting.client(send.process).transactional
     if send.outcome == FAIL:
         return "aborted" if is_transactional else "rejected"
@@ -207,7 +208,8 @@ def _unread_outcome(evidence: Evidence, partition: TopicPartition, send: History
         is_waiting_for_leader = send.outcome == OK and timeline.model.leader(partition) is None
         return "blocked" if is_waiting_for_leader else "unknown"
     if send.outcome == OK:
-        return "removed" if evidence.read_back else "unknown"  # only compaction leaves no finding
+        # After a complete read, an acknowledged record that is missing has a finding, unless compaction removed it.
+        return "removed" if evidence.read_back else "unknown"
 
     # Its producer never learned the outcome. Its absence shows that it was not stored, unless something else hides it.
     logs = timeline.logs.get(partition, ())

@@ -26,6 +26,7 @@ def cycles(versions: Mapping[str, KeyVersions], operations: list[HistoryOperatio
     The cycle consists of reads (g1c), of write order (g0), or of both (g1c-with-ww). A transaction is reported once,
     for the first of these that it is part of.
     """
+    # Only an operation that sends, and also sends or polls something else, can be part of a cycle.
     transactions = [
         operation
         for operation in operations
@@ -38,6 +39,7 @@ def cycles(versions: Mapping[str, KeyVersions], operations: list[HistoryOperatio
         partition: _last_writers(partition_versions, node_of) for partition, partition_versions in versions.items()
     }
     overwrites = _overwrite_edges(last_writers, len(transactions))
+    # A bridged edge leads to a reader from the last transaction that wrote at or below the highest offset it read.
     reads, bridged = _read_edges(versions, transactions, node_of, last_writers)
     all_edges = [overwrites[node] + reads[node] + bridged[node] for node in range(len(transactions))]
     reported: set[int] = set()
@@ -58,7 +60,11 @@ def _finding(anomaly: str, transactions: Sequence[HistoryOperation]) -> Finding:
 
 
 def _overwrite_edges(last_writers: Mapping[str, list[int]], node_count: int) -> Edges:
-    """Return an edge from each transaction to the next one that wrote the same partition."""
+    """Return an edge from each transaction to the next one that wrote the same partition.
+
+    For each offset of each partition, `last_writers` has the last transaction that wrote at or below it, or `_NO_NODE`
+    if none did.
+    """
     edges: Edges = [[] for _ in range(node_count)]
     for writers in last_writers.values():
         for previous, writer in pairwise(writers):
@@ -87,8 +93,8 @@ def _read_edges(
             if not records:
                 continue
             senders, rank_of_offset = versions[partition].senders, versions[partition].rank_of_offset
-            # Add an edge for every value, not just the last: a path through write order would make a g1c look
-            # permitted.
+            # Add an edge for every value, not just the last. Otherwise a cycle of reads alone (g1c), which Kafka
+            # forbids, might show only as one that includes write order, which it permits.
             writers = [node_of.get(senders[value].number, _NO_NODE) for _, value in records if value in senders]
             for writer in dict.fromkeys(writers):
                 if writer not in (_NO_NODE, reader):
@@ -129,13 +135,18 @@ class _Search:
     """
 
     def __init__(self, edges: Edges) -> None:
+        """Begin Tarjan's search for the strongly connected components of a graph."""
         self._edges = edges
         self.order = [-1] * len(edges)
+        """For each node, how many were entered before it, or -1 if it has not been visited."""
         self._low = [0] * len(edges)
+        """For each node, the lowest `order` of a node on the stack that it is known to reach."""
         self._on_stack = [False] * len(edges)
         self._stack: list[int] = []
-        self._count = 0
+        """The visited nodes whose component is not complete yet."""
+        self._entered_count = 0
         self.found: list[list[int]] = []
+        """The components with more than one node, each of which has a cycle."""
 
     def from_root(self, root: int) -> None:
         """Visit every new node that a root reaches. It keeps its own call stack, because a path can be very long."""
@@ -161,8 +172,8 @@ class _Search:
 
     def _enter(self, node: int) -> None:
         """Give a new node the next number in the order of the search, and push it on the stack."""
-        self.order[node] = self._low[node] = self._count
-        self._count += 1
+        self.order[node] = self._low[node] = self._entered_count
+        self._entered_count += 1
         self._stack.append(node)
         self._on_stack[node] = True
 

@@ -52,10 +52,14 @@ class WorkloadOperations:
     """Builds the histories of the built-in workloads. It subscribes itself to the clients of a trace."""
 
     def __init__(self, clients: Clients) -> None:
+        """Subscribe to the sends, deliveries and assignments of Fencepost's own clients, to build their history."""
         self._completed: list[HistoryOperation] = []
         self._open_sends: dict[Send, HistoryOperation] = {}
+        """The sends that have no outcome yet."""
         self._open_polls: dict[str, _Poll] = {}
+        """By consumer, its latest poll, which gets every record that arrives at the same instant."""
         self._next_poll_began_us: dict[str, int] = {}
+        """By consumer, when its last poll or assignment ended. Its next poll counts as beginning then."""
         self._partition_name = cache(TopicPartition.__str__)
         self._interned_records: dict[tuple[int, str], tuple[int, str]] = {}  # shared by all operations, to save memory
         self._numbers = count(1)
@@ -74,9 +78,9 @@ class WorkloadOperations:
         return [*self._completed, *self._open_sends.values()]
 
     def _on_called(self, send: Send) -> None:
-        """Open an operation for a workload's send. Its offset is -1 until it is acknowledged.
+        """Open an operation in the history for a send. Its offset is -1 until it is acknowledged.
 
-        Only a built-in workload's send has a `record`, so others are ignored.
+        Only the sends of Fencepost's own producers have a `record`, so others are ignored.
         """
         if (record := send.record) is None:
             return
@@ -88,7 +92,10 @@ class WorkloadOperations:
         self._open_sends[send] = operation
 
     def _on_ended(self, send: Send) -> None:
-        """Complete the operation of a workload's send with its outcome and, if it was acknowledged, its offset."""
+        """Complete the operation of a send with its outcome and, if it was acknowledged, its offset.
+
+        Only the sends of Fencepost's own producers have a `record`, so others are ignored.
+        """
         if send.record is None:
             return
         operation = self._open_sends.pop(send)
@@ -100,7 +107,7 @@ class WorkloadOperations:
         self._completed.append(operation)
 
     def _on_delivered(self, delivery: Delivery) -> None:
-        """Add a record that a workload received to its poll. One at another instant begins a new poll.
+        """Add a record to the poll of one of Fencepost's own consumers. One at another instant begins a new poll.
 
         So does the first record of the final read, which reads the log back at the end of the run.
         """

@@ -108,7 +108,11 @@ class KeyVersions:
         ]
 
     def _is_expected(self, offset: int) -> bool:
-        """Whether every consumer should receive an offset: one has read a value there that cannot be absent."""
+        """Whether every consumer should receive an offset.
+
+        That is so if some consumer read a value there, and that value may be neither from a failed or aborted send, nor
+        removed by compaction.
+        """
         values = (self.value_at[offset], *self.other_values_at.get(offset, ()))
         return any(
             value in self.values_read and not (self.may_have_failed(value) or self.may_be_compacted(value))
@@ -150,13 +154,18 @@ class _Compaction:
     """
 
     def __init__(self, versions: KeyVersions, topic: TopicSetting, read_us: int | None, below: int | None) -> None:
+        """Index a partition's values by record key, to tell which of them compaction may have removed.
+
+        `read_us` is when the log was read back at the end, and `below` is how far compaction ran. Each is None if it is
+        not known.
+        """
         self._compacted_below = below
         self._record_keys: dict[Value, str] = {}
         self._old_tombstones: set[Value] = set()
         self._last_offsets: dict[str, int] = {}
-        """By record key."""
+        """The highest known offset of each record key."""
         self._with_unlocated_record: set[str] = set()
-        """The record keys that were sent once more, and may be stored at an unknown offset."""
+        """The record keys with a record at an unknown offset, which may supersede any other of that key."""
         retention_us = topic.delete_retention_ms * 1000
 
         # Find each value's record key, and the tombstones that are old enough to be removed.
@@ -192,10 +201,10 @@ def version_orders(
     read_us: int | None = None,
     compacted: Mapping[str, int] | None = None,
 ) -> dict[str, KeyVersions]:
-    """Build the version order of every partition in the operations, in order of first appearance.
+    """Return, by partition, the values that clients saw at each offset, and who sent them (Jepsen's version order).
 
-    `read_us` is when every log had been read back, and `compacted` is how far compaction ran in each partition. Each is
-    None if it is not known.
+    Partitions are in order of first appearance. `read_us` is when every log had been read back at the end of the run,
+    and `compacted` is how far compaction ran in each partition. Each is None if it is not known.
     """
     by_partition: dict[str, KeyVersions] = {}
     reads_committed = cache(lambda process: setting.client(process).isolation == "read_committed")

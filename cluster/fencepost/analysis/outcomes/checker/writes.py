@@ -91,7 +91,7 @@ def inconsistent_offsets(versions: Versions, findings: Findings) -> None:
         for offset, others in known.other_values_at.items():
             for value, process in others.items():
                 if value == probe_value(partition):
-                    continue  # the run wrote it after its clients had stopped
+                    continue  # the run itself wrote this record after its clients had stopped, so none was misled
                 first = known.value_at[offset]
                 message = f"{partition}@{offset} was {first}, and {process} was shown {value}"
                 # Attribute the anomaly to the sender of the value that was overwritten.
