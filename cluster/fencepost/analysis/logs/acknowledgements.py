@@ -67,9 +67,11 @@ class Acknowledgements:
         self._writes = writes
         self._transactions = transactions
         self._by_log: defaultdict[PartitionLog, _AcknowledgedOffsets] = defaultdict(_AcknowledgedOffsets)
+        """The acknowledged offsets and transactional batches of each log, since the current test began."""
         self._is_final = False
+        """Whether the run's clients have stopped, so that an open transaction can no longer commit."""
         self.changed: dict[TopicPartition, None] = {}
-        """The partitions whose losses may have changed without an election. The reader clears it."""
+        """The partitions whose lost records may have changed without an election. Its user clears it."""
         writes.on_acknowledgement = self._on_response
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             RecordAcknowledged.kind: self._on_acknowledged,
@@ -102,7 +104,7 @@ class Acknowledgements:
             leader: offsets - log.surviving(leader, elected) - acked.aborted_offsets[leader]
             for leader, offsets in acked.acknowledged.items()
         }
-        self._remove_counted_in_other_attempts(log, missing, elected)
+        self._exclude_retried_records(log, missing, elected)
 
         # A batch in a transaction can be lost although it is in the log, and absent without being lost yet.
         never_appended = []
@@ -112,7 +114,7 @@ class Acknowledgements:
             if batch.is_discarded:  # its leader mistook it for a retry, so its offsets are those of another batch
                 if is_lost:
                     never_appended.append(LostRange(batch.leader.epoch, first, end))
-            elif batch.leader not in missing:
+            elif batch.leader not in missing:  # nothing that this leader appended counts as acknowledged
                 continue
             elif is_lost or (self._is_final and self._transactions.has_lost_marker(batch)):
                 missing[batch.leader] |= acked.acknowledged[batch.leader].within(first, end)
@@ -121,10 +123,15 @@ class Acknowledgements:
         dropped = [LostRange(leader.epoch, gap.start, gap.stop) for leader, gaps in missing.items() for gap in gaps]
         return dropped + never_appended
 
-    def _remove_counted_in_other_attempts(
+    def _exclude_retried_records(
         self, log: PartitionLog, missing: dict[Leadership, Ranges], elected: EpochRuns | None
     ) -> None:
-        """Leave out the missing records whose outcome is that of another attempt to write them."""
+        """Remove from `missing` the records that are not lost, because their client made another attempt to write them.
+
+        `missing` has the acknowledged offsets that elections dropped, by the leader that appended them. A record is not
+        lost with its batch if another attempt is still in the log, or if its client never saw the response and retried
+        it. `elected` is the log of a replica that is about to lead, and then counts as the current one.
+        """
         if not any(missing.values()):
             return
 
@@ -134,13 +141,14 @@ class Acknowledgements:
         for batch in self._writes.retried[log]:
             if batch.event.base_offset in missing.get(batch.leader, ()):
                 first = batch.event.base_offset
+                # `counted_elsewhere` returns the number of such records, which are the first ones of the batch.
                 missing[batch.leader].remove(first, first + counted_elsewhere(batch, survives))
 
     def held_by(self, key: TopicPartition, replica: EpochRuns, first: int) -> int:
         """Count the acknowledged records that a replica has from an offset on.
 
-        It is 0 without a built-in workload: a running cluster reports its followers' appends late, so an external
-        client's records would seem to have a single copy.
+        It is 0 unless one of Fencepost's built-in producers has written to the partition. A running cluster reports its
+        followers' appends late, so the records of any other client would seem to have a single copy.
         """
         log = self._timeline.current(key)
         acked = None if log is None else self._by_log.get(log)
@@ -158,6 +166,7 @@ class Acknowledgements:
         """Release the batches that no later query needs, so that memory does not grow with the number of records."""
         for log, acked in self._by_log.items():
             for leader, offsets in acked.aborted_offsets.items():
+                # Aborted records cannot be lost, so they need not be remembered as acknowledged.
                 acked.acknowledged[leader] -= offsets
             recent = (
                 batch for batch in acked.transactional[-_TRANSACTIONAL_BATCHES_KEPT:] if batch not in acked.aborted
@@ -167,9 +176,9 @@ class Acknowledgements:
             acked.aborted_offsets.clear()
             for leader, offsets in acked.acknowledged.items():
                 # Beyond the limit, forget the older ranges, except for lost records and tracked transactions.
-                if newest_dropped := next(islice(reversed(offsets), _RANGES_KEPT, None), None):
+                if newest_beyond_limit := next(islice(reversed(offsets), _RANGES_KEPT, None), None):
                     needed = Ranges(*(batch.offsets for batch in acked.transactional if batch.leader is leader))
-                    acked.acknowledged[leader] -= log.surviving(leader).below(newest_dropped.stop) - needed
+                    acked.acknowledged[leader] -= log.surviving(leader).below(newest_beyond_limit.stop) - needed
         self._writes.compact([batch for acked in self._by_log.values() for batch in acked.transactional])
         self._timeline.compact()
 
@@ -207,7 +216,10 @@ class Acknowledgements:
     def _on_response(self, batch: LedgerBatch) -> None:
         """Count a batch whose acknowledgement was sent or confirmed, or stop counting one that was withdrawn.
 
-        The offsets of a workload's batch are not added here, because the workload reports each record itself.
+        An acknowledgement is confirmed or withdrawn when later evidence shows whether it reached the client. The
+        offsets of a built-in producer's batch are not added here, because that producer reports each record itself. A
+        batch `is_discarded` if its leader mistook it for a retry and never appended it, so its offsets are another
+        batch's.
         """
         event, log = batch.event, batch.log
         client = self._timeline.model.observed[event.client]
@@ -232,7 +244,7 @@ class Acknowledgements:
         """Stop counting an acknowledgement that did not reach its client."""
         acked = self._by_log.get(batch.log)
         if acked is None or batch.event.base_offset not in acked.acknowledged[batch.leader]:
-            return  # it was sent before the mark
+            return  # it was never counted, or belongs to an earlier test
         acked.acknowledged[batch.leader].remove(batch.offsets.start, batch.offsets.stop)
         self._timeline.model.observed[batch.event.client].resent += batch.event.count
         if batch.event.transactional_id:
@@ -241,15 +253,17 @@ class Acknowledgements:
         self.changed[batch.log.key] = None
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
-        """Add a record that a workload saw acknowledged, under the leader that appended it."""
+        """Add a record that a built-in producer saw acknowledged, under the leader that appended it."""
         offset, log = event.offset, self._timeline.current(partition_key(event.topic, event.partition))
         if log is None or not (appenders := log.appenders(offset)):
             return
         acked, leader = self._by_log[log], appenders[-1]
         if len(appenders) > 1:
             # The offset was reused, so take the latest leader whose acknowledgement is not counted yet.
-            unclaimed = [appender for appender in appenders if offset not in acked.acknowledged[appender]]
-            batches = filter(None, (self._writes.appended_by(appender, offset) for appender in reversed(unclaimed)))
+            not_yet_counted = [appender for appender in appenders if offset not in acked.acknowledged[appender]]
+            batches = filter(
+                None, (self._writes.appended_by(appender, offset) for appender in reversed(not_yet_counted))
+            )
             leader = next((batch.leader for batch in batches if batch.acknowledged_us is not None), leader)
         acked.has_workload = True
         acked.acknowledged[leader].add(offset, offset + 1)
@@ -277,7 +291,7 @@ class Acknowledgements:
         """Evaluate a producer's open batches again after its coordinator has acted on their transaction.
 
         That matters only in a log that has changed its leader, and so may have lost them. Elsewhere, the marker
-        decides.
+        decides. `unsettled` has the acknowledged batches that are not yet known to be committed or aborted.
         """
         for log, acked in self._by_log.items():
             if event.producer_id in acked.unsettled and len(log.leaders) > 1:

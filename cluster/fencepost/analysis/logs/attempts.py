@@ -81,18 +81,19 @@ class Attempts:
         attempts to write the same records share one `attempts` list.
         """
         event = attempt.event
-        recent = self._by_stream[event.client, event.topic, event.partition]
+        recent_attempts = self._by_stream[event.client, event.topic, event.partition]
         candidates: list[Attempt] = []
         # `add` returns a list that ends with this attempt. A timestamp is wrapped so that it cannot equal a checksum.
         if event.checksum:  # it is 0 if the trace lacks it
-            candidates += recent.add(event.checksum, attempt)[-RETRYABLE_BATCHES_MAX:-1]
+            candidates += recent_attempts.add(event.checksum, attempt)[-RETRYABLE_BATCHES_MAX:-1]
         if event.first_timestamp >= 0:
-            candidates += recent.add((event.first_timestamp,), attempt)[-RETRYABLE_BATCHES_MAX:-1]
+            candidates += recent_attempts.add((event.first_timestamp,), attempt)[-RETRYABLE_BATCHES_MAX:-1]
         for earlier in candidates:
             match = compare(earlier.event, event)
             if match is Match.NONE or earlier in attempt.attempts:
                 continue
             earlier_attempts = earlier.attempts or [earlier]
+            # The batches match. It is a retry only if the client had a reason to repeat every earlier attempt.
             if not all(may_be_retry(other, attempt) for other in earlier_attempts):
                 if match is not Match.TIMESTAMP and _needs_no_retry(earlier, attempt):
                     # The client had no reason to retry, so it sent equal records on purpose.
@@ -203,10 +204,11 @@ def _is_followed_on_other_route(batch: LedgerBatch, retry: Attempt) -> bool:
 
 
 def counted_elsewhere(batch: LedgerBatch, survives: Callable[[LedgerBatch], bool]) -> int:
-    """Return how many records of a dropped batch are not lost with it, because another attempt decides their outcome.
+    """Return the number of records at the start of a dropped batch that must not be counted as lost with it.
 
-    An election has removed `batch` from the log. The count starts at its first record. `survives` tells whether an
-    attempt is still in the log.
+    An election has removed `batch` from the log. If its client made several attempts to write the same records, each
+    record must get one outcome, and not one for each attempt. So this is the number of records whose outcome is taken
+    from another attempt. `survives` tells whether an attempt is still in the log.
     """
     if batch.event.transactional_id:  # its retry is appended only if the log has already lost it
         return 0

@@ -30,11 +30,17 @@ class ConfigTimeline:
         self._setting = setting
         self._node_ids = {name: number for number, name in setting.names.items()}
         self._static: dict[str, Mapping[str, str]] = {}
+        """By node: the configs with which it was started."""
         self._versions: list[Mapping[_Resource, Mapping[str, str]]] = [{}]
+        """All dynamic configs after each change, by topic name or broker ID. Version 0 has none."""
         self._times_us = [-1]
+        """For each version: when the first node applied it."""
         self._offsets = [-1]
+        """For each version: the offset of its change in the metadata log."""
         self._applied_by_node: dict[str, list[_Applied]] = {}
+        """By node: the time and the metadata offset of each change that it applied."""
         self._resolved: dict[tuple[str, str, int], TopicSetting] = {}
+        """A cache of a topic's effective settings, by topic, node and version."""
         self.handlers: Handlers = {
             NodeConfigured.kind: self._on_static,
             BrokerConfigApplied.kind: self._on_dynamic,
@@ -54,6 +60,7 @@ class ConfigTimeline:
         values = configs_by_name(event.configs)
         self._applied_by_node.setdefault(traced.node, []).append(_Applied(traced.time_us, event.metadata_offset))
         resource = event.topic if isinstance(event, TopicConfigApplied) else event.broker
+        # A node that lags behind reports changes that are known already. Several resources may change at one offset.
         if event.metadata_offset >= self._offsets[-1] and self._versions[-1].get(resource, {}) != values:
             self._versions.append({**self._versions[-1], resource: values})
             self._times_us.append(traced.time_us)

@@ -53,7 +53,9 @@ class Connections:
 
     def __init__(self) -> None:
         self._latest: dict[tuple[str, int, str], ObservedConnection] = {}
+        """By broker, connection number and client ID. A restarted broker reuses numbers, so only the latest is kept."""
         self._aliases: defaultdict[str, list[str]] = defaultdict(list)
+        """By client ID: the other names by which a fault or a check can refer to that client."""
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             ClientConnected.kind: self._on_connected,
             ClientDisconnected.kind: self._on_disconnected,

@@ -181,6 +181,7 @@ class PartitionLog(Struct, eq=False):
         later_logs = [leader.inherited for leader in self.leaders[self.leaders.index(appender) + 1 :]]
         if elected is not None:
             later_logs.append(elected)
+        # `holdings` follows the offsets from each leader's log to the next, and yields those that are still held.
         *_, held_by_last = holdings(appender.epoch, Ranges(range(END_OF_LOG)), later_logs)
         if elected is None:
             self._surviving[cache_key] = held_by_last
@@ -261,12 +262,19 @@ class Timeline:
         self.logs: dict[TopicPartition, list[PartitionLog]] = {}
         """A partition has several logs if its topic was deleted and created again."""
         self.disk_events: list[DiskEvent] = []
+        """The faults that may have cost a node stored data, in order."""
         self.unclean_requests: list[tuple[int, ElectionRequested]] = []
+        """Each request for an unclean election, with its time."""
         self.clock_faults: dict[str, int] = {}
+        """By node: when a fault first changed its clock."""
         self._elr_changes = [_ElrChange(time_us=-1, metadata_offset=-1, is_enabled=setting.eligible_leader_replicas)]
+        """When eligible leader replicas (KIP-966) were turned on or off. The first entry is the initial setting."""
         self._deleted_by_follower: dict[tuple[PartitionLog, str], Deletion] = {}
+        """By log and node: its latest deletion as a follower. Clients notice that only once the node leads."""
         self._starts_us: dict[str, list[int]] = {}
+        """By node: each time that it started."""
         self._leading: dict[tuple[str, str, int], tuple[PartitionLog, Leadership]] = {}
+        """By node, topic and partition: the node's most recent leadership, which it may since have lost."""
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             PartitionMetadataApplied.kind: self._on_metadata,
             PartitionRoleChanged.kind: self._on_role,
@@ -321,13 +329,21 @@ class Timeline:
         """
         found = []
         for fault in self.disk_events:
-            # Latent damage also affects a replica that is placed on the disk later.
+            # Damage other than a wipe is latent: it may surface at any later time. So it also affects a replica that is
+            # placed on the disk after the fault.
             since_us = fault.time_us
             until_us = time_us if fault.is_latent else fault.time_us
             versions = log.versions_during(since_us, until_us)
             is_replica = any(fault.node in self.model.named(version.state.replicas) for version in versions)
-            is_hit = self.model.directories.may_have_held(fault.node, log.key, fault.directory, since_us, until_us)
-            if is_replica and is_hit and fault.time_us <= time_us and not self._is_repaired(log, fault, time_us):
+            was_on_faulty_disk = self.model.directories.may_have_held(
+                fault.node, log.key, fault.directory, since_us, until_us
+            )
+            if (
+                is_replica
+                and was_on_faulty_disk
+                and fault.time_us <= time_us
+                and not self._is_repaired(log, fault, time_us)
+            ):
                 found.append(fault)
         return found
 
@@ -419,6 +435,7 @@ class Timeline:
         return leadership
 
     def _on_append(self, traced: Traced, event: BatchAppended) -> None:
+        """Advance a leader's log end offset past a new batch, and record the time of that append."""
         _, leadership = self._leading.get((traced.node, event.topic, event.partition), (None, None))
         if leadership is None or leadership.epoch != event.leader_epoch:  # tracing began after the election
             leadership = self._add_leadership(traced, event, event.base_offset)

@@ -40,6 +40,7 @@ class LedgerTransactions:
     def __init__(self, timeline: Timeline) -> None:
         self._timeline = timeline
         self._markers: defaultdict[tuple[PartitionLog, int], list[Marker]] = defaultdict(list)
+        """By log and producer ID: the commit and abort markers that any leader wrote, in order of time."""
         self._current_number: Counter[int] = Counter()
         """By producer ID: the number of its current transaction. Earlier ones have ended, or are being ended."""
         self._prepared: dict[tuple[int, int], bool] = {}
@@ -49,9 +50,11 @@ class LedgerTransactions:
         self._unwritten_commits: set[tuple[int, int]] = set()
         """By producer ID and transaction number: commits that a coordinator confirmed without writing any marker."""
         self._confirmed: set[tuple[int, int]] = set()
-        """The decisions that a coordinator confirmed. It writes no marker in a partition that it has forgotten."""
+        """By producer ID and transaction number: the outcomes that a coordinator confirmed to the producer."""
         self._ongoing: set[int] = set()
+        """The producer IDs with an open transaction that no coordinator has begun to end."""
         self._initialized_us: defaultdict[str, list[int]] = defaultdict(list)
+        """By transactional ID: each time that a producer initialized it."""
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             TransactionEnded.kind: self._on_marker,
             TransactionStateChanged.kind: self._on_transaction,
@@ -76,6 +79,7 @@ class LedgerTransactions:
             return True
         marker, prepared_commit = self.marker(batch), self._prepared_commit(batch)
         was_producer_told = (batch.event.producer_id, batch.transaction) in self._confirmed
+        # `prepared_commit` is the coordinator's own decision: True to commit, False to abort, or None if it made none.
         if was_producer_told and (not batch.survives or (prepared_commit and marker is not None)):
             return prepared_commit  # the next marker may belong to a later transaction
         if not batch.survives and self._was_aborted_without_marker(batch, marker):
@@ -102,7 +106,9 @@ class LedgerTransactions:
     def missed_commit_marker(self, batch: LedgerBatch) -> bool:
         """Whether a batch's transaction was committed without its partition, so that it got a later one's marker.
 
-        A leader with a hanging transaction of the same epoch accepts writes without adding the partition.
+        A leader with a hanging transaction of the same epoch accepts writes without adding the partition to the
+        transaction. The coordinator then commits without writing a marker there, and the next marker in that partition
+        has a higher epoch than the commit.
         """
         if self._is_unwritten_commit(batch):
             return True

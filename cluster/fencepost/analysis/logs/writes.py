@@ -48,10 +48,11 @@ class Writes:
         self.is_traced = False
         """Whether the trace has a client's batch. The first releases did not trace them."""
         self.batches: list[LedgerBatch] = []
+        """Every batch that a leader appended or discarded, in order. It stays empty without `keeps_details`."""
         self.latest: LedgerBatch | None = None
         """The batch that was appended last, which is kept even without `keeps_details`."""
         self.discarded: list[LedgerBatch] = []
-        """The part of `batches` that was mistaken for retries."""
+        """The batches that a leader mistook for idempotent retries, and so acknowledged without appending them."""
         self.retried: defaultdict[PartitionLog, dict[LedgerBatch, None]] = defaultdict(dict)
         """The batches whose records had several attempts."""
         self.rejections: list[Rejection] = []
@@ -60,6 +61,7 @@ class Writes:
         self._batches_by_leader: defaultdict[Leadership, list[LedgerBatch]] = defaultdict(list)
         self._attempts = Attempts(keeps_details=keeps_details)
         self._non_transactional: defaultdict[Leadership, Ranges] = defaultdict(Ranges)
+        """By leader: the offsets of the records that it appended outside transactions, except Fencepost's probes."""
         self._transactional: defaultdict[Leadership, list[LedgerBatch]] = defaultdict(list)
         self.on_acknowledgement: Callable[[LedgerBatch], None] = lambda _: None
         """Called when a batch is first acknowledged, and when that turns out not to have reached its client."""
@@ -69,7 +71,10 @@ class Writes:
         }
 
     def observed(self, since_us: int = 0) -> list[LedgerBatch]:
-        """Return the batches that only the brokers report."""
+        """Return the batches of users' clients that were appended since a time.
+
+        Only the brokers report these. Fencepost's built-in producers report their own records, and are left out.
+        """
         is_observed = cache(self.is_observed)
         return [
             batch
@@ -89,7 +94,11 @@ class Writes:
         return batches[count - 1] if count and offset in batches[count - 1].offsets else None
 
     def consumable(self, log: PartitionLog, leader: Leadership, offsets: range) -> Ranges:
-        """Return the records of a leader that every consumer should get, including those that were deleted since."""
+        """Return the records of a leader that every consumer should get, including those that were deleted since.
+
+        These are the records among `offsets` that no election has dropped, and that are not in an open or aborted
+        transaction.
+        """
         batches = self._transactional[leader]
         first = bisect_right(batches, offsets.start, key=lambda batch: batch.offsets.stop)
         end = bisect_left(batches, offsets.stop, key=lambda batch: batch.offsets.start)
@@ -168,7 +177,7 @@ class Writes:
         elif len(leaders_batches) % (4 * RETRYABLE_BATCHES_MAX) == 0:  # now and then, to bound the memory
             self._trim(leaders_batches)
         self._link_retry(batch)
-        if self.is_observed(event.client, event.topic):  # a user's client: built-in workloads never resend
+        if self.is_observed(event.client, event.topic):  # a user's client: built-in producers never resend
             self._attempts.link_resend(batch)
         if event.transactional_id:
             self._transactional[batch.leader].append(batch)
@@ -253,11 +262,12 @@ class Writes:
     def _acknowledge_merged(self, traced: Traced, event: ProduceCompleted, batch: LedgerBatch) -> None:
         """Acknowledge the offsets of a response that differ from those of its batch.
 
-        A cluster that is traced only for the web UI merges appends and responses, at different boundaries.
+        A cluster that is traced only for the web UI merges consecutive appends into one event, and likewise responses,
+        but at different boundaries. So a copy of the batch is reported, with the offsets of the response.
         """
         batch.acknowledged_us = traced.time_us
-        records = replace(batch.event, base_offset=event.base_offset, count=event.count)
-        self.on_acknowledgement(dataclasses.replace(batch, event=records))
+        with_response_offsets = replace(batch.event, base_offset=event.base_offset, count=event.count)
+        self.on_acknowledgement(dataclasses.replace(batch, event=with_response_offsets))
 
     def _is_mistaken_for_retry(self, original: LedgerBatch, event: ProduceCompleted) -> bool:
         """Whether a new producer reused a batch's sequence, because a coordinator that lost state repeated an epoch."""
