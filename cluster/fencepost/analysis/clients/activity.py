@@ -23,6 +23,12 @@ class Clients:
     """
 
     def __init__(self, state: ClusterView | None = None, *, keeps_details: bool = True) -> None:
+        """Create one adapter for each source that shows what clients did. All three report to the subscribers in `on`.
+
+        `workloads` reads the events of Fencepost's built-in clients, `histories` the calls that an application's
+        clients recorded, and `requests` what brokers saw. Without `keeps_details`, requests and failures are not kept,
+        so that memory does not grow with the number of records.
+        """
         view = state or ClusterView()
         self.on = Subscribers()
         self.workloads = Workloads(self.on, lambda name: name in view.observed, keeps_details=keeps_details)

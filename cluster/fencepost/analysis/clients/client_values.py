@@ -64,8 +64,9 @@ def latency_ms(
 ) -> float | None:
     """Return a quantile of the time that a producer's records took to succeed or fail.
 
-    Brokers time only the requests that reach them, so to them a producer that is cut off looks fast. Its history is
-    therefore used if that shows a long wait.
+    Brokers time only the requests that reach them, so to them a producer that is cut off looks fast. Its history, the
+    calls that the producer recorded itself, is therefore used if that shows a long wait. Otherwise the times are the
+    brokers', or a workload's own. A workload is one of Fencepost's built-in clients.
     """
     since_us = None if window_us is None else now_us - window_us
     named = [] if clients is None else list(clients.named(name))
@@ -84,12 +85,16 @@ def latency_ms(
 def _with_pending_ms(
     timers: Sequence[Timer], producers: Sequence[Client], fraction: float, now_us: int, since_us: int | None
 ) -> float | None:
-    """Return a quantile in which pending sends count with their age if that raises it, or a stall would look fast."""
-    pending = Timer()
+    """Return a latency quantile in milliseconds, with the pending sends included if that raises it.
+
+    `timers` have only the sends that ended, so by them alone a stalled producer would look fast. A pending send counts
+    with the time that it has waited so far.
+    """
+    pending_ages = Timer()
     for producer in producers:
         for send in producer.pending.values():
-            pending.at(now_us).add(max(0, producer.known_until_us(now_us) - send.called_us))
-    quantiles = quantile_ms(timers, fraction, since_us), quantile_ms([*timers, pending], fraction, since_us)
+            pending_ages.at(now_us).add(max(0, producer.known_until_us(now_us) - send.called_us))
+    quantiles = quantile_ms(timers, fraction, since_us), quantile_ms([*timers, pending_ages], fraction, since_us)
     return max((quantile for quantile in quantiles if quantile is not None), default=None)
 
 

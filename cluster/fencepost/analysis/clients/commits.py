@@ -38,10 +38,12 @@ class GroupCursors:
         self._keeps_details = keeps_details
         self._timeline = timeline
         self.cursors: defaultdict[TopicPartition, dict[str, ReadCursor]] = defaultdict(dict)
-        """By partition and group."""
+        """By partition and group: what that group has received, processed and committed there."""
         self.members = Members(timeline, connections, self.cursor)
         self._offsets_sent_by_producer: defaultdict[int, dict[tuple[str, str, int], None]] = defaultdict(dict)
+        """By producer ID: the group, topic and partition of each offset that it has sent with a transaction."""
         self._cursors_with_commits: defaultdict[str, dict[ReadCursor, None]] = defaultdict(dict)
+        """By group: the cursors that have had a commit. A new coordinator has to load their offsets."""
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             **self.members.handlers,
             TxnOffsetCommitted.kind: self._on_offset_added,
@@ -111,7 +113,11 @@ class GroupCursors:
             self._commit(cursor, LedgerCommit(event.offset, traced.time_us, client=""))
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
-        """Note an abort in each cursor that has received uncommitted records, because it may undo the work on them."""
+        """Note an abort in each cursor that has received uncommitted records, because it may undo the work on them.
+
+        The abort is noted for every group, whichever producer made it. Checks count it only if that producer commits
+        the group's offsets.
+        """
         if event.state != "PrepareAbort":
             return
         for cursors in self.cursors.values():

@@ -22,13 +22,14 @@ class Confirmations:
     """Sets `Send.batch`, and confirms or withdraws the acknowledgements in `writes`."""
 
     def __init__(self, clients: Clients, writes: Writes, transactions: LedgerTransactions) -> None:
+        """Subscribe to the producers that record their calls. Only such a history shows that a response has arrived."""
         self._histories = clients.histories
         self._writes = writes
         self._transactions = transactions
         self._awaiting_outcome: dict[LedgerBatch, None] = {}
         """The batches of the transactions whose caller has not learned their outcome."""
         self._client_ids_by_host: dict[str, set[str]] = {}
-        """By simulated machine: the client IDs of the producers that confirm their batches. Empty stands for any."""
+        """By simulated machine: the client IDs of its recorded producers. An empty ID stands for any."""
         self.handlers: Handlers = {TransactionFinished.kind: self._on_finished, PhaseBegan.kind: self._on_phase}
         clients.on.opened.append(self._on_opened)
         clients.histories.match_batch = self._match_batch
@@ -64,17 +65,26 @@ class Confirmations:
                 self._awaiting_outcome.pop(producer.transaction.popitem()[0], None)
 
     def _match_batch(self, send: Send) -> None:
-        """Confirm the batch of a send that succeeded, or withdraw the acknowledgement of one that failed."""
+        """Confirm the batch of a send that succeeded, or withdraw the acknowledgement of one that failed.
+
+        A broker knows only that it sent a response. The outcome of the send shows whether that reached the producer.
+        """
         if send.has_failed:
             self._withdraw_unseen_response(send)
         elif batch := self._acknowledged_batch(send):
             send.batch, send.producer.client_id = batch, batch.event.client
             self._writes.confirm(batch, send.ended_us)
             if batch.event.transactional_id:
+                # Add it to two ordered sets, until the producer learns the outcome of its transaction.
                 send.producer.transaction[batch] = self._awaiting_outcome[batch] = None
 
     def _acknowledged_batch(self, send: Send) -> LedgerBatch | None:
-        """Return the batch at a send's offset for which a broker responded last. Offsets are reused."""
+        """Return the batch in which a send was acknowledged, or None if no batch of its producer fits.
+
+        Several batches may have had the send's offset: a truncation lets it be reused, and a leader may have
+        `discarded` a batch that it mistook for a retry. Of those with a successful response, the latest response
+        counts.
+        """
         discarded = (
             batch
             for batch in self._writes.discarded

@@ -22,16 +22,21 @@ class Counts:
         clients.on.delivered.append(self._on_delivered)
 
     def _on_called(self, send: Send) -> None:
-        """Count a record that a built-in workload has sent. Only those sends have a `record`."""
+        """Count a record that one of Fencepost's built-in producers has sent. Only those sends have a `record`."""
         if send.record is not None:
             report = self._state.client(send.producer.name)
             report.sent += 1
             report.topics.add(send.record.topic)
             report.size_bytes += send.record.size
+            # A producer that writes during the start phase only prepares the topics, and is left out of totals.
             report.fills_topics = self._state.phase == "start"
 
     def _on_ended(self, send: Send) -> None:
-        """Count the outcome and the latency of a send that a workload or a history reports."""
+        """Count the outcome and the latency of a send that its own producer reports.
+
+        That producer is either a workload, which is one of Fencepost's built-in clients, or an application's producer
+        that records its calls in a history.
+        """
         producer = send.producer
         if producer.source == "workload":
             self._on_workload_send(send)
@@ -39,6 +44,7 @@ class Counts:
             # Errors are kept under the producer's name until its client ID is known, and then move to that ID.
             if producer.client_id and producer.name in self._state.unidentified_errors:
                 self._errors_of(producer).update(self._state.unidentified_errors.pop(producer.name))
+            # The count is 0 for a call without a record. A rejection for content or an ACL is a certain failure.
             if send.has_failed and send.count:
                 self._errors_of(producer)["failed" if send.is_rejected else send.outcome] += 1
             if not send.is_abandoned:  # otherwise its wait was counted when its client closed or exited
@@ -55,6 +61,7 @@ class Counts:
         return self._state.unidentified_errors.setdefault(producer.name, Counter())
 
     def _on_workload_send(self, send: Send) -> None:
+        """Count the outcome of a built-in producer's send, and its latency if the trace also has its call."""
         report = self._state.client(send.producer.name)
         if send.record is not None:
             report.latency.at(send.ended_us).add(send.ended_us - send.called_us)

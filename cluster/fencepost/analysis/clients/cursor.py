@@ -108,7 +108,9 @@ class RecordRange(Struct):
     def follows_rewind(self) -> bool:
         """Whether the group went back to these records. Otherwise they may be another reader's, with the same ID.
 
-        A seek or a repeated fetch by another instance than the last, without a new assignment, may be such a reader.
+        `change` is the latest jump of the position before these records. It must have gone back over the first of them.
+        But a seek or a repeated fetch by another instance than the last, without a new assignment, may be such a
+        reader.
         """
         change = self.change
         if change is None or not change.offset <= self.first < change.previous:
@@ -313,7 +315,8 @@ class ReadCursor(Struct, eq=False):
     def unprocessed_predecessor(self, fetch: RecordRange, offset: int) -> RecordRange | None:
         """Return the delivery of an unprocessed record that another leader had appended at an offset of a fetch.
 
-        A report names only the offset, so it may be for that lost record.
+        After a truncation, the group may have received both the lost record and its replacement at one offset. An
+        application's report of processing names only the offset, so it may be for the lost record.
         """
         other_leaders = [
             leader for leader, offsets in self.delivered.items() if leader is not fetch.appender and offset in offsets
@@ -346,7 +349,11 @@ class ReadCursor(Struct, eq=False):
         _extend(self.repeats, RecordRange(appender, offset, offset + 1, time_us, client, change))
 
     def adopt(self, other: ReadCursor) -> None:
-        """Take over the fetches of a client that has been identified as this group's consumer."""
+        """Take over the fetches of a client that has been identified as this group's consumer.
+
+        `other` has collected them while the client's group was unknown, because a Fetch request names no group. They
+        replace this cursor's own fetches and position.
+        """
         self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
         self.positions, self.first_change, self.start = other.positions, other.first_change, other.start
         self.delivered, self.deliveries, self.redeliveries = other.delivered, other.deliveries, other.redeliveries
@@ -357,7 +364,8 @@ class ReadCursor(Struct, eq=False):
     def continue_with(self, other: ReadCursor) -> None:
         """Add the fetches of a client that has been identified as another consumer of this group.
 
-        That consumer counts as the successor of the previous one from its first fetch on, and may be on any host.
+        `other` has the fetches that were collected while that client's group was unknown. The client counts as the
+        successor of the previous consumer from its first fetch on, and may be on any host.
         """
         self.changes = sorted((*self.changes, *other.changes), key=lambda change: change.time_us)
         for run in other.deliveries:

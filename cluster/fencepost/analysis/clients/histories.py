@@ -41,19 +41,21 @@ class Histories:
         self._subscribers = subscribers
         self._keeps_details = keeps_details
         self.instances: dict[str, Client] = {}
+        """By name: each producer or consumer object of an application that records its own calls."""
         self.sends: dict[tuple[str, int], Send] = {}
         """By instance name and serial number, in the order of the calls."""
         self.match_batch: Callable[[Send], None] = lambda send: None
-        """Called with each send that has ended, before the subscribers."""
+        """Finds the batch of a send that has ended, before subscribers get that send. `Confirmations` sets it."""
         self._ranks = count()
+        """Numbers the sends in the order in which their producers accepted them."""
         self._recent_failures: deque[Send] = deque(maxlen=_REPEATABLE_SENDS_MAX)
-        """The latest sends that never left their client."""
+        """The latest sends that certainly failed. The application may repeat one, as after a full queue."""
         self._repeated_us: dict[str, int] = {}
-        """By instance: when the send was first called that its next one repeats."""
+        """By instance: the time of a failed call that its next send repeats. That send's wait counts from then."""
         self._without_offset: defaultdict[tuple[str, int], dict[Send, None]] = defaultdict(dict)
         """By topic and checksum: the sends that may be stored at an offset that their producer does not know."""
         self._reporters: dict[tuple[str, str], Client] = {}
-        """By group and machine. A report of processing does not say which instance polled the record."""
+        """By group and machine: a stand-in client for the reports of processing, which name no instance."""
         self.handlers: Handlers = {
             PhaseBegan.kind: self._on_phase,
             ClientOpened.kind: self._on_opened,
@@ -88,6 +90,7 @@ class Histories:
             self._without_offset.clear()
 
     def _on_opened(self, traced: Traced, event: ClientOpened) -> None:
+        """Add an application's producer or consumer that begins to record its calls, and notify subscribers."""
         if traced.node in self.instances:
             return
         client = self.instances[traced.node] = Client(
@@ -101,6 +104,7 @@ class Histories:
             group=event.group,
             transactional_id=event.transactional_id,
             reset_policy=event.reset_policy,
+            # Its recorded calls do not show how long each step of a transaction waited.
             hides_transaction_waits=bool(event.transactional_id),
             defers_reports=event.defers_reports,
         )
@@ -108,6 +112,7 @@ class Histories:
             notify(client)
 
     def _on_closed(self, traced: Traced, event: ClientClosed) -> None:
+        """Mark a client as closed, and report that it no longer waits for its pending sends."""
         client = self.instances.get(traced.node)
         if client is not None and client.closed_us is None:
             client.closed_us = traced.time_us
@@ -120,6 +125,7 @@ class Histories:
         if event.state not in ("paused", *CLIENT_EXITS):
             return
         for client in self.instances.values():
+            # A simulated client has a `host`, and a fault names that machine. Any other is named by its client ID.
             if event.client == (client.host or client.stated_id):
                 if client.host and event.state != "paused":
                     client.exited_us = client.exited_us or traced.time_us
@@ -203,7 +209,8 @@ class Histories:
         if send.outcome == "failed":
             self._recent_failures.append(send)
         elif send.producer.defers_reports:
-            # It learns an outcome only when the application polls it. That delay is not the cluster's latency.
+            # This producer learns an outcome only when the application polls it. `late_us` is that delay, which is not
+            # the cluster's latency.
             waited_until_us = send.producer.polled_us if send.batch is None else send.batch.responded_us
             send.late_us = max(0, send.ended_us - max(send.called_us, waited_until_us))
         if send.is_acknowledged and send.offset >= 0 and send.partition.partition >= 0:

@@ -46,12 +46,14 @@ class Ledger:
     """
 
     def __init__(self, timeline: Timeline, *, keeps_details: bool = True) -> None:
+        """Create the parts that index what clients wrote and read, and list their event handlers in order."""
         self.timeline = timeline
         self.connections = Connections()
         self.transactions = LedgerTransactions(timeline)
         self.writes = Writes(timeline, self.connections, self.transactions, keeps_details=keeps_details)
         self.acknowledgements = Acknowledgements(timeline, self.writes, self.transactions)
         self.clients = Clients(timeline.model, keeps_details=keeps_details)
+        # It subscribes itself to the clients, so no reference to it is needed.
         Counts(timeline.model, self.clients)
         self.histories = self.clients.histories
         confirmations = Confirmations(self.clients, self.writes, self.transactions)

@@ -31,6 +31,7 @@ def _set_owner(cursor: ReadCursor, owner: Owner) -> None:
         is_restarted = previous.connection is not owner.connection and has_closed
         if previous.member != owner.member or is_restarted:
             ownership.replaced_us, ownership.has_new_owner = owner.since_us, True
+    # `is_resuming` holds from an assignment until the first fetch after it.
     ownership.owner, ownership.is_resuming = owner, True
     ownership.hosts.add(owner.connection.machine)
     cursor.is_active = True
@@ -45,18 +46,21 @@ class Members:
         self._timeline = timeline
         self._connections = connections
         self._cursor = cursor
+        """Returns the cursor of a group, topic and partition."""
         self.assigned_us: dict[tuple[str, str], int] = {}
         """When each group was first assigned a partition of each topic."""
         self.joined_us: dict[tuple[str, str], int] = {}
         """Like `assigned_us`, but the time at which the group joined if it had to wait for its first partition."""
         self.first_member_us: dict[tuple[str, str], int] = {}
-        """Like `assigned_us`, but the time of that member's first assignment in any topic."""
+        """Like `assigned_us`, but when the member that got the topic first had its first assignment of any kind."""
         self._first_assignment_us: dict[tuple[str, str], int] = {}
+        """By group and member: when it got its first assignment, even an empty one."""
         self.idle: dict[str, int] = {}
         """The groups that have joined and never had a partition, and since when."""
         self.end_us: int | None = None
         """When the run began to stop its clients."""
         self._assigned: defaultdict[str, dict[ReadCursor, None]] = defaultdict(dict)
+        """By group: the cursors of the partitions that have ever been assigned to one of its members."""
         self._interruptions: list[tuple[int, str]] = []
         """When each client or program was killed or stopped by a fault, or exited with an error."""
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
@@ -70,7 +74,11 @@ class Members:
         }
 
     def was_interrupted(self, cursor: ReadCursor, since_us: int) -> bool:
-        """Whether an instance that had received records was killed, stopped or replaced after a time."""
+        """Whether an instance that had received records was killed, stopped or replaced after a time.
+
+        `replaced_us` is when another instance took the partition over, and `vanished_us` when its owner disconnected
+        without leaving the group. `_interruptions` has the clients that a fault ended, or that exited with an error.
+        """
         if max(cursor.ownership.replaced_us or -1, cursor.ownership.vanished_us or -1) >= since_us:
             return True
         if cursor.connection is None:
@@ -106,14 +114,15 @@ class Members:
         now_us, group = traced.time_us, event.group
         connection = self._connections.get(traced.node, event.connection, event.client)
         members = self._timeline.model.group(group).members
+        # A static member is not listed in its group under the ID of its assignment.
         is_static = isinstance(event, GroupAssigned) and event.member not in members
         owner = Owner(event.member, connection, is_static, now_us)
         if not event.partitions and not self._assigned[group]:  # the group has joined, and waits for a partition
             self.idle.setdefault(group, now_us)
         joined_us = self.idle.pop(group, now_us) if event.partitions else now_us
-        member_us = self._first_assignment_us.setdefault((group, event.member), now_us)
+        members_first_assignment_us = self._first_assignment_us.setdefault((group, event.member), now_us)
         for key in parse_partitions(event.partitions):
-            self.first_member_us.setdefault((group, key.topic), member_us)
+            self.first_member_us.setdefault((group, key.topic), members_first_assignment_us)
             self.assigned_us.setdefault((group, key.topic), now_us)
             self.joined_us.setdefault((group, key.topic), joined_us)
             cursor = self._cursor(group, *key)
@@ -122,7 +131,11 @@ class Members:
             self._assigned[group][cursor] = None
 
     def _on_members(self, traced: Traced, event: GroupStateChanged | ConsumerGone) -> None:
-        """Stop counting an owner as vanished if it leaves its group just after it has disconnected."""
+        """Stop counting an owner as vanished if it leaves its group just after it has disconnected.
+
+        An owner has vanished if it closed its connections while it was still a member, as in a crash. But a consumer
+        that shuts down cleanly may also close them before the coordinator has applied its request to leave.
+        """
         for cursor in self._assigned[event.group]:
             vanished_us = cursor.ownership.vanished_us
             is_recent = vanished_us is not None and traced.time_us - vanished_us < _LEAVE_DELAY_US

@@ -27,12 +27,13 @@ class Requests:
         self._state = state
         self._workloads = workloads
         self.clients: dict[str, Client] = {}
+        """By client ID: the clients that are known from the brokers' requests alone."""
         self.arrived: Counter[str] = Counter()
         """By client ID: the records with acks=0 that a leader appended."""
         self.awaiting_acks: set[str] = set()
         """The client IDs that sent a request with other acks than 0."""
         self._recorded: defaultdict[str, list[Client]] = defaultdict(list)
-        """The producers with a history, by client ID. Those that state none are listed under their machine."""
+        """The producers that record their own calls, by client ID. Those that state none are under their machine."""
         self.handlers: Handlers = {
             ProduceCompleted.kind: self._on_completed,
             RecordsFetched.kind: self._on_fetched,
@@ -62,7 +63,11 @@ class Requests:
         return next((host for host in hosts if host in self._recorded and not self._recorded[host][-1].stated_id), None)
 
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
-        """Count a Produce response, and pass it on as a send if neither a workload nor a history reports that send."""
+        """Count a Produce response, and report it as a send unless its producer reports its own sends.
+
+        Two kinds of producer do: a workload, which is a built-in client of a scenario, and an application's producer
+        that records its calls in a history. `OWN_CLIENTS` are Fencepost's tools, whose requests do not count.
+        """
         if event.client in self._workloads.clients:
             reported_as: str | None = event.client
             self._workloads.on_response(traced.time_us, event)
@@ -70,6 +75,7 @@ class Requests:
             return
         else:
             reported_as = self._name_of_histories(event.client)
+        # A producer with acks=0 gets no response, so only the brokers can tell how many of its records `arrived`.
         if event.acks != 0:
             self.awaiting_acks.add(reported_as or event.client)
         elif event.base_offset >= 0:
@@ -100,6 +106,7 @@ class Requests:
     def _deliver(
         self, now_us: int, event: RecordsFetched | ShareRecordsFetched, *, committed_only: bool, share_group: str
     ) -> None:
+        """Tell the subscribers which offsets a broker sent to a consumer, unless the response was empty."""
         consumer, partition = self._client(event.client, now_us), partition_key(event.topic, event.partition)
         offsets = range(event.first_offset, event.last_offset + 1)
         if offsets:

@@ -115,15 +115,17 @@ class LedgerShares:
         self._timeline = timeline
         self._keeps_details = keeps_details
         self.cursors: dict[tuple[str, PartitionLog], ShareCursor] = {}
+        """By group and log: the group's locks and start offsets, and what it did with each record."""
         self.clients: dict[str, dict[str, None]] = {}
         """The client IDs of each share group."""
         self.subscribed_us: dict[tuple[str, str], int] = {}
         """When each group was first assigned a partition of each topic."""
         self.active: set[str] = set()
-        """The groups that were assigned or acquired something since the mark."""
+        """The groups that were assigned or acquired something since the current test, or the run's faults, began."""
         self.reporting: set[str] = set()
-        """The groups that have reported processing since the mark."""
+        """The groups that have reported a record as processed in that same period."""
         self._cursor_of_last_acquisition: dict[tuple[str, str, int], ShareCursor] = {}
+        """By group, topic and partition. A report of processing names no log, so it is applied to this cursor."""
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             ShareMemberAssigned.kind: self._on_assigned,
             SharePartitionLoaded.kind: self._on_loaded,
@@ -160,6 +162,10 @@ class LedgerShares:
 
         A report of an offset that no member has acquired is noted as `undelivered_report`, unless the group may have
         acquired it before this test.
+
+        If a truncation let the offset be reused, the report is for the latest record that the group acquired there. A
+        second report goes to an earlier record that was delivered and never reported, and is noted as a
+        `possible_repeat`, because it may be for the same record after all.
         """
         self.reporting.add(group)
         self.active.add(group)
@@ -222,7 +228,12 @@ class LedgerShares:
             self.subscribed_us.setdefault((event.group, partition.rpartition("-")[0]), traced.time_us)
 
     def _on_loaded(self, traced: Traced, event: SharePartitionLoaded) -> None:
-        """Drop all locks when a new leader loads the group's state of a partition."""
+        """Drop all locks when a new leader loads the group's state of a partition.
+
+        A record is in `last_attempt` if its latest delivery was the last that the limit allows. `first_start` is the
+        lowest start offset that the group has had. An event with an older epoch is from a former leader, and is
+        ignored.
+        """
         cursor = self._active_cursor(traced, event)
         if cursor is None or event.leader_epoch < cursor.leader_epoch:
             return
@@ -250,11 +261,12 @@ class LedgerShares:
         """Lock records for a member, and note whether this delivery is their last."""
         for cursor, appender, offsets in self._by_appender(traced, event):
             self._cursor_of_last_acquisition[event.group, event.topic, event.partition] = cursor
-            if cursor.first_start is None:  # the group had begun before the trace did
+            if cursor.first_start is None:  # no start offset was traced, so the group had begun before the trace did
                 cursor.first_start, cursor.has_begun_before_mark = 0, True
             records = cursor.records[appender]
             records.acquired.add(offsets.start, offsets.stop)
             if event.isolation != "read_committed":
+                # They may belong to open or aborted transactions.
                 records.unfiltered.add(offsets.start, offsets.stop)
             if event.delivery_count >= event.delivery_limit:
                 records.last_attempt.add(offsets.start, offsets.stop)
@@ -288,6 +300,7 @@ class LedgerShares:
                 continue
             for offset in offsets:
                 cursor.locks.pop(offset, None)
+                # Its member no longer owes an acknowledgement for it.
                 records.unanswered.pop(offset, None)
             if event.acknowledgement == "reject":
                 records.rejected.add(offsets.start, offsets.stop)
@@ -315,6 +328,7 @@ class LedgerShares:
         self.reporting.clear()
         self.active.clear()
         for cursor in self.cursors.values():
+            # The mark is this moment. A group with a start offset may still report records that it acquired before.
             cursor.has_begun_before_mark = cursor.first_start is not None
             cursor.records.clear()
             cursor.starts, cursor.deliveries_us, cursor.undelivered_report = cursor.starts[-1:], [], None

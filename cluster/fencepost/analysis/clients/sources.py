@@ -30,7 +30,12 @@ class ClientActivity(NamedTuple):
 
 
 def client_activity(run: RecordedRun, observed: Sequence[LedgerBatch], cursors: Sequence[ReadCursor]) -> ClientActivity:
-    """Return the activity of a run. `observed` and `cursors` are the batches and the progress that the brokers saw."""
+    """Return the activity of a run. `observed` and `cursors` are the batches and the progress that the brokers saw.
+
+    Where clients recorded their own calls, those histories replace what was inferred from their requests. The result
+    has the call behind each stored record, the records that are out of order, each group's progress, and the offsets
+    that it had reported as processed before a transaction was aborted.
+    """
     histories = run.ledger.histories
     if histories.instances:
         recorded = RecordedCursors(run)
@@ -47,8 +52,9 @@ def _overtaken(
 ) -> Iterator[Overtaken]:
     """Yield the records that are out of order: first by the histories, then by inference for the other batches.
 
-    A batch is covered if the histories give the order of all its records. An uncertain pair from inference gets advice
-    on how to decide it.
+    A history is the list of calls that a producer recorded itself. Inference judges by the requests that brokers saw. A
+    batch is covered if the histories give the order of all its records. An uncertain pair from inference gets advice on
+    how to decide it.
     """
     visible = list(filter(run.ledger.transactions.is_visible, observed))
     by_log: defaultdict[PartitionLog, list[LedgerBatch]] = defaultdict(list)

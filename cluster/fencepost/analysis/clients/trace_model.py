@@ -34,9 +34,11 @@ class TraceModel:
         self.state = state
         self.ledger = Ledger(Timeline(state.setting, state), keeps_details=keeps_details)
         self._handlers: defaultdict[str, tuple[Handler, ...]] = defaultdict(tuple)
+        """By the kind of event, in the order of calling: the state's, the ledger's, and then those of subscribers."""
         self._follower_handlers: defaultdict[str, tuple[Handler, ...]] = defaultdict(tuple)
-        """The part of `_handlers` that is not `LeaderOnly`."""
-        self._ahead: list[Callable[[Traced], None]] = []
+        """The handlers that also want the appends and high watermarks of followers, and not only those of leaders."""
+        self._listeners_before_apply: list[Callable[[Traced], None]] = []
+        """The listeners that get every event before it is applied to the state."""
         read_handlers = self.ledger.read_handlers if follows_reads else []
         for handlers in (state.handlers, *self.ledger.write_handlers, *read_handlers):
             self.subscribe(handlers)
@@ -64,16 +66,17 @@ class TraceModel:
 
     def subscribe_ahead(self, listener: Callable[[Traced], None]) -> None:
         """Pass each event to a listener while the state is still the one before that event."""
-        self._ahead.append(listener)
+        self._listeners_before_apply.append(listener)
 
     def apply(self, *events: Traced) -> None:
         """Apply the next events."""
         for traced in events:
-            for listener in self._ahead:
+            for listener in self._listeners_before_apply:
                 listener(traced)
             self.state.now_us = traced.time_us
             event: Any = traced.event
             kind = event.kind
+            # Every replica reports each append and high watermark, but most handlers need only the leader's.
             is_follower = kind in _REPLICATED_KINDS and event.role != "leader"
             for handler in (self._follower_handlers if is_follower else self._handlers)[kind]:
                 handler(traced, event)

@@ -43,8 +43,11 @@ class Workloads:
         self._is_seen_by_brokers = is_seen_by_brokers
         self._keeps_details = keeps_details
         self.clients: dict[str, Client] = {}
+        """By name: the workloads, which are the producers and consumers that are built into Fencepost."""
         self._topics: dict[str, str] = {}
+        """By workload: the topic that it writes."""
         self._is_run_ending = False
+        """Whether the run has begun to stop its clients, so that a send which ends with an exit is no failure."""
         self._without_offset: dict[str, Send] = {}
         """By value: the sends whose offset is not known. A consumer may receive a record before its producer knows."""
         self._awaiting_response: defaultdict[tuple[str, TopicPartition], deque[Send]] = defaultdict(deque)
@@ -118,7 +121,11 @@ class Workloads:
             self._subscribers.interrupt(client, traced.time_us, "paused" if event.state == "paused" else "exited")
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
-        """Add a pending send. If its call had blocked, its wait began with that."""
+        """Add a pending send of a built-in producer. If its call had blocked, its wait began with that call.
+
+        `waiting_us` is since when the producer has waited for brokers, or None while it does not. `_BLOCKED_CALL` is
+        the key of a pending call that had no record yet, as while it waited for metadata.
+        """
         now_us = called_us = traced.time_us
         producer = self.clients.get(traced.node) or self.client(traced.node, now_us)
         waiting_us = now_us
@@ -192,19 +199,22 @@ class Workloads:
     def _on_transaction_resolved(self, traced: Traced, event: TransactionResolved) -> None:
         """Give the sends of a transaction that has ended the longest wait in their partition, as they end together.
 
-        If the outcome is unknown, also note whether the workload had asked to end the transaction.
+        A send's `waiting_us` is when its wait began, or None if it is not waiting. If the outcome is unknown, also note
+        whether the producer had asked to end the transaction.
         """
         pending = self.client(traced.node, traced.time_us).pending
         sends = [pending[value] for value in event.values if value in pending]
         stage: SendStage = "ending-transaction" if traced.node in self._ending_transaction else "open-transaction"
         self._ending_transaction.discard(traced.node)
-        oldest_us: dict[TopicPartition, int] = {}
+        earliest_wait_start_us: dict[TopicPartition, int] = {}
         for send in sends:
             if send.waiting_us is not None:
-                oldest_us[send.partition] = min(send.waiting_us, oldest_us.get(send.partition, send.waiting_us))
+                earliest_wait_start_us[send.partition] = min(
+                    send.waiting_us, earliest_wait_start_us.get(send.partition, send.waiting_us)
+                )
         for send in sends:
             self._awaiting_response.pop((traced.node, send.partition), None)
-            send.waiting_us = oldest_us.get(send.partition)
+            send.waiting_us = earliest_wait_start_us.get(send.partition)
             if event.outcome == "unknown":
                 send.stage = stage
 
@@ -213,6 +223,11 @@ class Workloads:
             notify(self.client(traced.node, traced.time_us), traced.time_us, event.by_group)
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        """Tell the subscribers that a built-in consumer has processed a record.
+
+        If the record's producer has not learned its offset yet, this delivery supplies it. Each value identifies one
+        send.
+        """
         partition = partition_key(event.topic, event.partition)
         if event.value in self._without_offset:
             self._locate_by_delivery(event.value, partition, event.offset)
@@ -222,6 +237,11 @@ class Workloads:
             notify(delivery)
 
     def _on_share_processed(self, traced: Traced, event: ShareRecordProcessed) -> None:
+        """Tell the subscribers that a built-in share consumer has processed a record, and how it acknowledged it.
+
+        If the record's producer has not learned its offset yet, this delivery supplies it. Each value identifies one
+        send.
+        """
         partition = partition_key(event.topic, event.partition)
         if event.value in self._without_offset:
             self._locate_by_delivery(event.value, partition, event.offset)

@@ -17,7 +17,9 @@ from fencepost.analysis.logs.transactions import is_carried_over
 def reported_before_abort(logs: FinalLogs, cursor: ReadCursor) -> BeforeAbort:
     """Return the offsets that a group had reported and not yet committed when one of its producers aborted.
 
-    Such work is possibly undone, unless the record was reported again or the aborted output was committed later.
+    The application reported these records as processed, but the abort discarded the output of its transaction, which
+    may have included their results. Such work is possibly undone, unless the record was reported again or the aborted
+    output was committed later.
     """
     reported, possibly_undone = Ranges(), Ranges()
     for abort in _unrecorded_aborts(logs, cursor):
@@ -45,7 +47,8 @@ def _unrecorded_aborts(logs: FinalLogs, cursor: ReadCursor) -> list[Abort]:
 def _is_written_again(logs: FinalLogs, cursor: ReadCursor, abort: Abort) -> bool:
     """Whether the producer wrote the output of an aborted transaction again before the group's next commit.
 
-    Records are compared by topic, key and value.
+    If so, the abort has cost no results, although the application did not report its input as processed again. Records
+    are compared by topic, key and value.
     """
     later_commits_us = (commit.time_us for commit in cursor.commits.since_mark if commit.time_us > abort.time_us)
     next_commit_us = next(later_commits_us, abort.time_us)
@@ -63,9 +66,10 @@ def _is_written_again(logs: FinalLogs, cursor: ReadCursor, abort: Abort) -> bool
                 committed.update(contents)
         elif batch.transaction == aborted_transaction:
             aborted.update(contents)
-    if not aborted:
+    if not aborted:  # none of its records was found on disk, so there is nothing to compare
         return False
 
-    # Other input can have equal output, so it takes stronger evidence if the group has processed more since.
+    # If the group has processed new input since, equal output may stem from that input. The commit must then have more
+    # records than the aborted transaction, and no two equal ones.
     has_new_input = any(abort.time_us < report.time_us < next_commit_us for report in cursor.first_reports)
     return is_carried_over(aborted, committed) if has_new_input else aborted <= committed

@@ -23,7 +23,11 @@ def repeating_change(cursor: ReadCursor, offset: int, time_us: int) -> PositionC
 
 
 def _may_cause_repeat(cursor: ReadCursor, change: PositionChange, again: RecordRange, offset: int) -> bool:
-    """Whether a change came after a record's first delivery, or left a former owner that fetched the record too."""
+    """Whether a jump of a group's position can explain why it fetched the record at an offset `again`.
+
+    It can if it came after the record's first delivery. An earlier jump can only if it was that of a new owner of the
+    partition, while the former owner went on and fetched the record too.
+    """
     fetches = (fetch for fetch in cursor.deliveries if fetch.appender is again.appender and offset in fetch.offsets)
     first = next(fetches, again)
     if first is again or change.time_us > first.time_us:
@@ -53,6 +57,8 @@ def may_have_sought_over(
     skipped_fetch, resumed_fetch = cursor.latest_delivery(skipped), cursor.latest_delivery(resumed)
     if skipped_fetch is None or resumed_fetch is None:
         return False
+    # A consumer that has fetched both records can seek from one to the other without a new request. It may also discard
+    # what it has fetched, and request the seek's target again.
     were_fetched_without_jump = skipped_fetch.change is resumed_fetch.change
     is_target_fetched_again = seek is not None and seek.offset == committed and not seek.is_new_owner
     return were_fetched_without_jump or is_target_fetched_again

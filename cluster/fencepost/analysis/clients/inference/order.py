@@ -139,16 +139,18 @@ def _overtaken_in_stream(logs: FinalLogs, attempts: _Attempts) -> Iterator[Overt
 
     copies = StoredCopies(batches if attempts.failed else (), logs.records)
     copy_of = {attempt: copies.find(attempt) for attempt in sorted(attempts.failed, key=_sending_order)}
-    parts = _split_by_first_attempt(batches, filter(None, copy_of.values()))
-    untraced = [attempt for attempt, copy in copy_of.items() if _has_untraced_records(attempt, copy)]
+    slices = _split_by_first_attempt(batches, filter(None, copy_of.values()))
+    with_unrecognizable_records = [attempt for attempt, copy in copy_of.items() if _has_untraced_records(attempt, copy)]
     connections = _Connections(batches)
     after_reconnection = _failed_after_reconnection(copy_of, batches, attempts.first_used_us)
-    retried = list(_overtaken_after_failure(parts, untraced, after_reconnection, connections))
-    yield from retried
+    by_failed_attempt = list(
+        _overtaken_after_failure(slices, with_unrecognizable_records, after_reconnection, connections)
+    )
+    yield from by_failed_attempt
 
-    already_found = {(pair.batch, pair.offsets) for pair in retried}
-    older = _overtaken_by_timestamp(parts, attempts.first_used_us, connections, logs.ledger.repetitions)
-    yield from (pair for pair in older if (pair.batch, pair.offsets) not in already_found)
+    already_found = {(pair.batch, pair.offsets) for pair in by_failed_attempt}
+    by_timestamp = _overtaken_by_timestamp(slices, attempts.first_used_us, connections, logs.ledger.repetitions)
+    yield from (pair for pair in by_timestamp if (pair.batch, pair.offsets) not in already_found)
 
 
 def _overtaken_by_sequence(batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
@@ -174,13 +176,17 @@ def _has_untraced_records(failed: Attempt, copy: StoredCopy | None) -> bool:
 def _failed_after_reconnection(
     failed: Iterable[Attempt], stored: Sequence[LedgerBatch], first_used_us: Mapping[ObservedConnection, int]
 ) -> set[Attempt]:
-    """Return the failed attempts that came over a later connection, before any of its batches was stored."""
+    """Return the failed attempts that came over a later connection, before any of its batches was stored.
+
+    While its producer was disconnected, other records may have failed without reaching any broker. The trace lacks
+    those, so the order of the resends that follow such an attempt is uncertain.
+    """
     began_us = min(first_used_us.values())
     first_stored_us = {batch.connection: batch.arrived_us for batch in reversed(stored)}
-    later = (attempt for attempt in failed if first_used_us[attempt.connection] > began_us)
+    over_later_connections = (attempt for attempt in failed if first_used_us[attempt.connection] > began_us)
     return {
         attempt
-        for attempt in later
+        for attempt in over_later_connections
         if attempt.arrived_us <= first_stored_us.get(attempt.connection, attempt.arrived_us)
     }
 
@@ -260,12 +266,14 @@ def _overtaken_after_failure(
     batch.
     """
     for number, late in enumerate(parts):
+        # Skip a slice without a certain failed attempt, and one whose sequence numbers already show its order.
         if late.repetition is None or late.is_assumed or _has_kept_sequence(late):
             continue
         follows_untraced = late.is_resend and any(
             _sending_order(attempt) < _sending_order(late.first_attempt) for attempt in untraced
         )
         follows_disconnection = late.is_resend and late.first_attempt in after_reconnection
+        # Go back through the slices that are stored before this one, as far as the time of its failed attempt.
         for earlier in reversed(range(number)):
             ahead = parts[earlier]
             if ahead.batch.appended_us < late.first_attempt.arrived_us:
@@ -332,6 +340,7 @@ def _overtaken_by_timestamp(
 
     No broker saw a request that was lost or delayed on the way, so the old timestamp is the only sign of it.
     """
+    # `first_used_us` has the time of each connection's first request. A single connection preserves the order.
     if len(first_used_us) < 2:
         return
     second_connection_us = sorted(first_used_us.values())[1]

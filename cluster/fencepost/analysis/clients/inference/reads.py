@@ -81,21 +81,25 @@ class LedgerReads(GroupCursors):
         self._shares = shares
         self._connections = connections
         self.ungrouped: defaultdict[TopicPartition, dict[str, ReadCursor]] = defaultdict(dict)
-        """By partition and client ID."""
+        """By partition and client ID: the fetches that are not attributed to any group. A Fetch request names none."""
         self.reporting: set[str] = set()
-        """The groups that have reported processing since the last mark."""
+        """The groups that have reported a record as processed since the current test, or the run's faults, began."""
         self.unattributed: list[RecordProcessed] = []
-        """Reports that fit no group's partition, or several."""
+        """The reports of processing that fit no group's partition, or several."""
         self.listed: defaultdict[tuple[str, TopicPartition], set[int]] = defaultdict(set)
-        """The offsets that each client has looked up."""
+        """By client ID and partition: the offsets that ListOffsets responses have returned."""
         self._streams: dict[tuple[ObservedConnection, TopicPartition], _Stream] = {}
+        """By connection and partition: where its latest fetch ended, and which cursor its fetches belong to."""
         self._offset_responses: defaultdict[tuple[str, TopicPartition], _Responses] = defaultdict(dict)
         """By client ID and partition: the OffsetFetch response for each group, until a fetch follows it."""
         self._followed_responses: dict[tuple[str, ReadCursor], OffsetResponse] = {}
-        """The last lookup that a fetch with the same client ID has followed."""
-        self._listings: defaultdict[tuple[ObservedConnection, TopicPartition], list[Listing]] = defaultdict(list)
+        """By client ID and cursor: the last OffsetFetch response that a fetch has removed from `_offset_responses`."""
+        self._list_offsets_responses: defaultdict[tuple[ObservedConnection, TopicPartition], list[Listing]] = (
+            defaultdict(list)
+        )
+        """By connection and partition: the latest ListOffsets responses since its last fetch."""
         self._out_of_range_us: dict[tuple[str, str], int] = {}
-        """By client ID and partition. Older traces and injected errors name no partition."""
+        """By client ID and partition: the last such error. Older traces and injected errors name no partition."""
         self.handlers |= {
             RecordsFetched.kind: self._on_fetched,
             RecordConsumed.kind: self._on_consumed,
@@ -109,7 +113,11 @@ class LedgerReads(GroupCursors):
         }
 
     def cursor_of_client(self, client: str, key: TopicPartition) -> ReadCursor:
-        """Return the cursor of a built-in consumer, or the one without a group of any other client."""
+        """Return the cursor for a client ID's fetches in a partition, and create it if it is new.
+
+        A built-in consumer has declared its group, and gets that group's cursor. Any other client gets one of its own,
+        without a group.
+        """
         if group := self._timeline.setting.client(client).group:
             return self.cursor(group, *key)
         if client not in self.ungrouped[key]:
@@ -199,6 +207,7 @@ class LedgerReads(GroupCursors):
         consumer receives a record. This happens in two cases: the latest fetch is still from the earlier position, or a
         consumer that assigns itself the partition has replaced another one.
         """
+        # `resets` are the ListOffsets responses that followed an OffsetFetch response without a committed offset.
         ignored = self._lookup_ignored_by_last_fetch(cursor)
         if ignored and ignored.resets and self._awaited_reset(cursor, ignored.resets[0].connection):
             return TimedOffset(ignored.lowest_reset.offset, ignored.lowest_reset.time_us)
@@ -226,6 +235,7 @@ class LedgerReads(GroupCursors):
 
         stream = self._streams.get((connection, key))
         if stream is not None and stream.position == first and not self._may_follow_assignment(stream, client):
+            # It read on, so an OffsetFetch response that its previous fetch ignored will not be followed any more.
             stream.ignored_lookup = None
         else:
             stream = self._stream_after_jump(connection, log, first, time_us)
@@ -233,8 +243,9 @@ class LedgerReads(GroupCursors):
         cursor = stream.cursor
         if cursor.connection is not connection and stream.began_us < time_us:
             self._note_alternating_fetch(stream, connection)
-        self._listings.pop((connection, key), None)
+        self._list_offsets_responses.pop((connection, key), None)
 
+        # Compaction may have left gaps in these offsets, so note that they may have had no record.
         if first < log.compacted_below:
             cursor.fetched_compacted.add(first, min(end, log.compacted_below))
         for appender, offsets in log.by_appender(event.leader_epoch, first, end):
@@ -243,15 +254,17 @@ class LedgerReads(GroupCursors):
         cursor.client_fetches[client] = cursor.last_fetch
         cursor.position, cursor.positions[log] = end, TimedOffset(end, time_us)
         cursor.is_active = True
-        cursor.ownership.vanished_us = None
+        cursor.ownership.vanished_us = None  # the group is fetching, so its owner no longer counts as disconnected
 
     def _stream_after_jump(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
     ) -> _Stream:
         """Return the stream of a fetch that does not simply continue the previous one on its connection.
 
-        The stream of a connection and partition is replaced if the fetch belongs to another cursor than before. A
-        lookup is an OffsetFetch response, with the ListOffsets responses that followed it.
+        A stream is the fetches of one partition on one connection. It is replaced if the fetch belongs to another
+        cursor than before. A lookup is an OffsetFetch response, with the ListOffsets responses that followed it. This
+        also moves the cursor's position, and remembers a lookup that the fetch ignored, in case the next fetch follows
+        it.
         """
         key, client = log.key, connection.client
         stream = self._streams.get((connection, key))
@@ -284,7 +297,8 @@ class LedgerReads(GroupCursors):
         """Mark a cursor as shared if two instances with the same client ID and machine both seem to read for it.
 
         `connection` is still in use, although another one fetched last. Only one of them may be the group's, so the
-        checks that depend on the cursor's fetches become inconclusive. Built-in consumers are exempt.
+        checks that depend on the cursor's fetches become inconclusive. Fencepost's built-in consumers are exempt. A
+        stream is the fetches of one partition on one connection.
         """
         cursor, other = stream.cursor, stream.cursor.connection
         other_stream = None if other is None else self._streams.get((other, cursor.key))
@@ -297,7 +311,11 @@ class LedgerReads(GroupCursors):
             cursor.ambiguity.is_shared = not self.is_built_in(cursor)
 
     def _may_follow_assignment(self, stream: _Stream, client: str) -> bool:
-        """Whether a fetch that continues its stream may also be the first after an assignment."""
+        """Whether a fetch may be the first after an assignment, although it continues its connection's last one.
+
+        `stream` has the earlier fetches on that connection. `is_resuming` means that nothing was fetched since the
+        assignment. If OffsetFetch has sent the new owner to another offset, this fetch is still the former owner's.
+        """
         cursor = stream.cursor
         if not cursor.group:  # its client ID may have joined a group since
             return any(client in grouped.clients for grouped in self.cursors[cursor.key].values())
@@ -308,13 +326,14 @@ class LedgerReads(GroupCursors):
     def _reinstate_ignored_lookup(self, stream: _Stream, client: str, offset: int) -> None:
         """Make an OffsetFetch response count again that the previous fetch ignored, if this fetch follows it.
 
-        The previous fetch was then in flight during the lookup. The consumer discarded it, and did not seek. `resets`
-        are the ListOffsets responses that followed a response without an offset.
+        The previous fetch was then in flight during the OffsetFetch request. The consumer discarded it, and did not
+        seek, so a seek that was recorded for it becomes a `refetch`. `resets` are the ListOffsets responses that
+        followed a response without an offset. `stream` has the earlier fetches on the same connection.
         """
         cursor, response = stream.cursor, stream.ignored_lookup
         if response is None:
             return
-        if cursor.has_used_last_fetch:  # so the lookups after it on its connection only measured the lag
+        if cursor.has_used_last_fetch:  # it was processed or committed, so later ListOffsets only measured the lag
             response.resets = [
                 reset
                 for reset in response.resets
@@ -330,7 +349,9 @@ class LedgerReads(GroupCursors):
     def _reinstate_own_reset(self, connection: ObservedConnection, key: TopicPartition, offset: int) -> None:
         """Make an OffsetFetch response count again, if this connection fetches from the offset of its reset.
 
-        Another connection's fetch had ignored that response. It then came from a former owner of the partition.
+        A reset is the ListOffsets request that follows a response without a committed offset. The cursor's latest fetch
+        had ignored that response, and used it up. If this connection now continues at the result of its reset, that
+        fetch came from a former owner of the partition.
         """
         for cursor in self.cursors[key].values():
             response = self._lookup_ignored_by_last_fetch(cursor)
@@ -340,16 +361,23 @@ class LedgerReads(GroupCursors):
     def _reposition(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
     ) -> tuple[ReadCursor, OffsetResponse | None]:
-        """Return the cursor of a fetch that does not continue its stream, and the OffsetFetch response before it.
+        """Attribute a fetch that does not simply continue its connection's last one, and update the cursor for it.
 
-        If the fetch moves that cursor's position, this records the change and its cause.
+        Return that cursor, and the client's pending OffsetFetch response for it, if any. The client is added to the
+        cursor. If the fetch moves the cursor's position, this records the change and its cause.
+
+        It also uses up that response, so that it explains no later fetch, and ends the state `is_resuming`, which lasts
+        from an assignment to the first fetch. Neither happens if the fetch ignores the response and is from another
+        machine than the partition's owner. No response is returned then.
         """
         key, client = log.key, connection.client
-        listings = reversed(self._listings[connection, key])
-        listing = next((listed for listed in listings if listed.offset == offset), None)
+        list_offsets_responses = reversed(self._list_offsets_responses[connection, key])
+        matching_list_offsets = next((listed for listed in list_offsets_responses if listed.offset == offset), None)
         stream = self._streams.get((connection, key))
         was_rejected = self._last_out_of_range_us(client, key) >= (stream.fetched_us if stream else 0)
-        cursor = self._cursor_of_fetch(connection, log, offset, is_seek=listing is not None and not was_rejected)
+        cursor = self._cursor_of_fetch(
+            connection, log, offset, is_seek=matching_list_offsets is not None and not was_rejected
+        )
         ownership = cursor.ownership
 
         response = self._offset_responses[client, key].get(cursor)
@@ -363,16 +391,17 @@ class LedgerReads(GroupCursors):
             if not follows_response:  # it may have resumed, and moved on before its first record
                 self._record_unfetched_change(cursor, log)
             change = _assumed_seek(cursor, connection, offset, time_us)
-            lookup = response or self._lookup_followed_by_former_owner(cursor, connection, offset)
-            change = explain_change(change, cursor, log, lookup, listing, was_rejected=was_rejected)
+            offset_fetch = response or self._lookup_followed_by_former_owner(cursor, connection, offset)
+            change = explain_change(change, cursor, log, offset_fetch, matching_list_offsets, was_rejected=was_rejected)
             if change.cause == "seek" and change.lookup is None and has_dropped_buffer(cursor, connection, offset):
                 change = replace(change, cause="refetch")
-            cursor.set_position(_without_false_reset(cursor, change), log)
+            cursor.set_position(_retract_unfollowed_reset(cursor, change), log)
 
+        # An empty set allows any host, and must stay empty.
         if ownership.hosts:
             ownership.hosts.add(connection.machine)
         if not follows_response and cursor.is_owned_elsewhere(connection):
-            return cursor, None  # the owner has yet to follow its lookup
+            return cursor, None  # the owner has yet to follow its OffsetFetch response
         if response is not None:
             self._followed_responses[client, cursor] = response
         self._offset_responses[client, key].pop(cursor, None)
@@ -384,7 +413,9 @@ class LedgerReads(GroupCursors):
     ) -> OffsetResponse | None:
         """Return the OffsetFetch response of a partition's new owner, if another instance's fetch has used it up.
 
-        Responses are matched to fetches by client ID. A former owner with the same ID may happen to fetch first.
+        Responses are matched to fetches by client ID, and each explains only one. A former owner with the same ID may
+        happen to fetch first. So the response still counts if it is from after the assignment, it leads to `offset`,
+        and the cursor's latest fetch came from another instance than this connection's.
         """
         response = self._followed_responses.get((connection.client, cursor))
         if response is None or cursor.ownership.owner is None or response.time_us < cursor.ownership.owner.since_us:
@@ -394,7 +425,12 @@ class LedgerReads(GroupCursors):
     def _cursor_of_fetch(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, *, is_seek: bool
     ) -> ReadCursor:
-        """Return the cursor of the group that a fetch belongs to, or else its client ID's cursor without a group."""
+        """Return the cursor of the group that a fetch belongs to, or else its client ID's cursor without a group.
+
+        A Fetch request names no group, so this is inferred. `is_seek`: the client found the offset with ListOffsets,
+        and no error forced it to. A response's `resets` are the ListOffsets responses that followed it if it had no
+        offset.
+        """
         key, client = log.key, connection.client
         if self._timeline.setting.client(client).group:  # a built-in consumer has declared its group
             return self.cursor_of_client(client, key)
@@ -435,6 +471,7 @@ class LedgerReads(GroupCursors):
         earlier = responses.get(cursor)
         if earlier and owner and earlier.offset == event.offset and earlier.time_us >= owner.since_us:
             return  # the member got the same response since its assignment, and only inspects its offset
+        # This response replaces the earlier one, which may be the only sign of where the consumer had resumed.
         if log is not None:
             self._record_unfetched_change(cursor, log)
         responses[cursor] = OffsetResponse(traced.time_us, event.offset, cause, cause_us)
@@ -453,10 +490,13 @@ class LedgerReads(GroupCursors):
         key = partition_key(event.topic, event.partition)
         connection = self._connections.get(traced.node, event.connection, event.client)
         listing = Listing(traced.time_us, connection, event.timestamp, event.offset)
-        # Keep the previous kind of lookup too, because a client may look up both ends before it fetches.
-        others = [earlier for earlier in self._listings[connection, key] if earlier.timestamp != event.timestamp]
-        self._listings[connection, key] = [*others[-1:], listing]
+        # Keep the last response for another timestamp too: a client may ask for both ends before it fetches.
+        for_other_timestamps = [
+            earlier for earlier in self._list_offsets_responses[connection, key] if earlier.timestamp != event.timestamp
+        ]
+        self._list_offsets_responses[connection, key] = [*for_other_timestamps[-1:], listing]
         self.listed[event.client, key].add(event.offset)
+        # If another connection has taken over this one's fetches, this request shows that both are still in use.
         if stream := self._streams.get((connection, key)):
             self._mark_if_two_readers(stream, connection)
         if event.timestamp not in (EARLIEST, LATEST):
@@ -478,6 +518,7 @@ class LedgerReads(GroupCursors):
             for cursor, response in self._offset_responses[connection.client, key].items()
             if response.offset < 0 and self._may_reset(cursor, connection)
         ]
+        # Add those that the latest fetch ignored, because their consumer may reset its position nevertheless.
         without_offset += filter(
             None, (self._awaited_reset(cursor, connection) for cursor in self.cursors[key].values())
         )
@@ -497,10 +538,11 @@ class LedgerReads(GroupCursors):
         return stream.ignored_lookup if stream is not None and stream.cursor is cursor else None
 
     def _awaited_reset(self, cursor: ReadCursor, connection: ObservedConnection) -> OffsetResponse | None:
-        """Return an OffsetFetch response without an offset, for which a connection may still reset its position.
+        """Return an OffsetFetch response without an offset, if a connection may still follow it with ListOffsets.
 
-        The latest fetch ignored that response, but it may have been in flight, or a former owner's. A consumer that
-        processed or committed that fetch has chosen its own position, and will not reset it.
+        That is how a consumer resets its position. The group's latest fetch ignored the response, but it may have been
+        in flight, or a former owner's. A consumer that processed or committed that fetch has chosen its own position,
+        and will not reset it.
         """
         response, fetcher = self._lookup_ignored_by_last_fetch(cursor), cursor.connection
         if response is None or response.offset >= 0 or fetcher is None or fetcher.client != connection.client:
@@ -513,9 +555,10 @@ class LedgerReads(GroupCursors):
         return self.members.has_owner(cursor) and not cursor.may_be_member(connection)
 
     def _reset_invalid_position(self, key: TopicPartition, listing: Listing) -> None:
-        """Move a group's position to a listed offset, if it was outside the log and got OFFSET_OUT_OF_RANGE.
+        """Move a group to the offset in a ListOffsets response, if its position was outside the log.
 
-        This cannot wait for the next fetch, because none is traced in an idle partition.
+        `listing` is that response, and its client must have got OFFSET_OUT_OF_RANGE. This cannot wait for the next
+        fetch, because none is traced in an idle partition.
         """
         client, log = listing.connection.client, self._log(key, listing.connection.node)
         rejected_us = self._last_out_of_range_us(client, key)
@@ -527,6 +570,8 @@ class LedgerReads(GroupCursors):
             has_fetched_since = cursor.fetched_us > rejected_us
             if not is_candidate or has_fetched_since:
                 continue
+            # Before its first fetch after an assignment, a consumer's position is the one from its OffsetFetch
+            # response.
             response = self._offset_responses[client, key].get(cursor) if cursor.ownership.is_resuming else None
             if response is None:
                 position, moved_us = cursor.position, cursor.changes[-1].time_us if cursor.changes else 0
@@ -571,11 +616,12 @@ class LedgerReads(GroupCursors):
         share_groups = self._shares.groups_reading(event)
         # A report counts only if exactly one consumer group or share group fits it.
         if event.group and share_groups:
-            cursors = []
+            cursors = []  # it names a share group
         elif event.group:
             cursors = [self.cursor(event.group, event.topic, event.partition)]
         else:
             known = self.cursors[partition_key(event.topic, event.partition)].values()
+            # Prefer the groups that were active in this test to those that have only had a client at some time.
             cursors = [cursor for cursor in known if cursor.is_active] or [cursor for cursor in known if cursor.clients]
         if len(cursors) == 1:
             self._adopt_only_reader(cursors[0], event.offset)
@@ -598,8 +644,9 @@ class LedgerReads(GroupCursors):
             self._adopt(cursor, next(iter(fetchers[0].clients)))
 
     def _process(self, cursor: ReadCursor, offset: int, time_us: int, workload: str) -> None:
-        """Mark the record at an offset as processed. `workload` is empty if a user's application reported it.
+        """Mark the record at an offset as processed by a group.
 
+        `workload` is the name of the built-in consumer that processed it, or empty if a user's application reported it.
         Several leaders may have used that offset, so the fetch that delivered it decides which record it was.
         """
         self.reporting.add(cursor.group)
@@ -611,13 +658,13 @@ class LedgerReads(GroupCursors):
                 return
         elif offset in cursor.processed[fetch.appender]:
             fetch = self._attribute_second_report(cursor, fetch, offset)
-        elif not workload:  # a built-in consumer has no queue
+        elif not workload:  # only an application may still have a lost record of this offset in a queue
             self._update_possible_skips(cursor, fetch, offset, time_us)
         cursor.last_processed = offset
 
         if fetch is not None:
             appender, client = fetch.appender, fetch.client
-        elif (log := self._log(cursor.key)) is not None and log.leaders:  # fetched before the mark, or not traced yet
+        elif (log := self._log(cursor.key)) is not None and log.leaders:  # fetched before the test, or not traced yet
             appender, client = (log.appenders(offset) or log.leaders)[-1], workload
         else:
             return
@@ -632,7 +679,9 @@ class LedgerReads(GroupCursors):
     def _attribute_second_report(self, cursor: ReadCursor, latest: RecordRange, offset: int) -> RecordRange:
         """Return the fetch that a report is for, if the `latest` one at its offset has been reported already.
 
-        If the offset was reused, the report may be for its other record, and so it is not certainly a repeat.
+        The report is an application's statement that it has processed an offset. If a truncation let that offset be
+        reused, the report may be for its other record, and so it is not certainly a repeat. The cursor's `ambiguity` is
+        updated accordingly.
         """
         newer_record = self._ungrouped_fetch_of_newer_record(cursor, latest, offset)
         other_record = newer_record or cursor.unprocessed_predecessor(latest, offset)
@@ -644,11 +693,13 @@ class LedgerReads(GroupCursors):
     def _update_possible_skips(self, cursor: ReadCursor, fetch: RecordRange, offset: int, time_us: int) -> None:
         """Track the reused offsets whose first report may be for the lost record, and not for the one in the log.
 
-        A report names only an offset, and the instance may still have had the lost record in a queue.
+        An application's report of processing names only an offset. After a truncation, the instance may still have had
+        the lost record in a queue, unless it was killed or replaced since. If the report is for that one, the new
+        record at the offset may have been skipped. `possible_skips` has such offsets, with the times of their reports.
         """
         possible_skips = cursor.ambiguity.possible_skips
-        lost = cursor.unprocessed_predecessor(fetch, offset)
-        if lost is not None and not self.members.was_interrupted(cursor, lost.time_us):
+        lost_record_fetch = cursor.unprocessed_predecessor(fetch, offset)
+        if lost_record_fetch is not None and not self.members.was_interrupted(cursor, lost_record_fetch.time_us):
             possible_skips[offset] = time_us
         elif possible_skips and (log := self._log(cursor.key)) is not None:
             # An instance that has since reached a later record of the current log has worked through its queue.
@@ -676,12 +727,14 @@ class LedgerReads(GroupCursors):
         """Identify a group's consumer by its commit, because that request names both the client ID and the group."""
         cursor = self.cursor(event.group, event.topic, event.partition)
         key, client = cursor.key, event.client
+        # It has resumed if OffsetFetch gave it an offset, or if it then asked ListOffsets for one (`resets`).
         response = self._offset_responses[client, key].get(cursor)
         has_resumed = response is not None and (response.offset >= 0 or bool(response.resets))
         if cursor.connection is None and not has_resumed and client in self.ungrouped[key]:
             self._adopt(cursor, client)  # it chose its partitions and offsets itself
         elif client not in cursor.clients and not self.members.has_owner(cursor):
             self._add_consumer(cursor, client, event.offset)
+        # Nothing was fetched since the assignment, so record where the consumer resumed before the commit is applied.
         if cursor.ownership.is_resuming and (log := self._log(key)) is not None:
             self._record_unfetched_change(cursor, log)
         if cursor.commits.first_request_us is None and cursor.deliveries:
@@ -698,6 +751,7 @@ class LedgerReads(GroupCursors):
         if other is None or log is None or other.latest_delivery(committed - 1) is None:
             return
         response = self._offset_responses[client, cursor.key].get(cursor)
+        # Its first position is now a jump from the group's position, so find the cause of that jump again.
         if other.changes:
             first = replace(other.changes[0], previous=cursor.position)
             other.changes[0] = explain_change(first, cursor, log, response, listing=None, was_rejected=False)
@@ -721,6 +775,7 @@ class LedgerReads(GroupCursors):
         is_consumer = is_member or any(event.client in other.clients for other in group_cursors)
         if is_consumer:
             cursor.clients[event.client] = None
+            # A plain commit is one outside a transaction. It also shows that the owner has not disconnected for good.
             cursor.commits.has_plain = cursor.is_active = True
             cursor.ownership.vanished_us = None
         self._commit(cursor, LedgerCommit(event.offset, traced.time_us, event.client, is_by_operator=not is_consumer))
@@ -738,7 +793,7 @@ class LedgerReads(GroupCursors):
         self.unattributed.clear()
         for key, cursors in self.cursors.items():
             for cursor in cursors.values():
-                # A trace snapshot has only a consumer's last fetch, without the lookup that preceded it.
+                # A trace snapshot has only a consumer's last fetch, without the OffsetFetch that preceded it.
                 for client in list(self.ungrouped[key]):
                     is_its_client = client in cursor.clients or cursor in self._offset_responses[client, key]
                     if is_its_client and cursor.connection is None:
@@ -747,7 +802,7 @@ class LedgerReads(GroupCursors):
                     self._record_unfetched_change(cursor, log)
         for cursors in (*self.cursors.values(), *self.ungrouped.values()):
             for cursor in cursors.values():
-                cursor.mark()
+                cursor.mark()  # forget its fetches and reports, and keep its position
 
 
 def _is_jump(
@@ -785,11 +840,12 @@ def _assumed_seek(cursor: ReadCursor, connection: ObservedConnection, offset: in
     )
 
 
-def _without_false_reset(cursor: ReadCursor, change: PositionChange) -> PositionChange:
-    """Return a position change, and undo the cursor's previous one if this shows that it never happened.
+def _retract_unfollowed_reset(cursor: ReadCursor, change: PositionChange) -> PositionChange:
+    """Return a position change. If it disproves the cursor's previous change, remove that one and take its place.
 
-    After OFFSET_OUT_OF_RANGE, a reset is assumed from a ListOffsets request alone. If no fetch followed it, and the
-    consumer now resets to the other end of the log, that request only measured the lag.
+    After OFFSET_OUT_OF_RANGE, a consumer is assumed to have reset its position as soon as it sends a ListOffsets
+    request. If no fetch followed that, and the consumer now resets to the other end of the log, the request only
+    measured the lag. A change's `lookup` is the end of the log that it requested.
     """
     last = cursor.changes[-1] if cursor.changes else None
     if last is None or last.cause != "out-of-range" or change.cause != "out-of-range":
@@ -817,6 +873,7 @@ def _continues(
         return False
     if response is not None and cursor.ownership.is_resuming and diverges_at(log, offset, response.offset):
         return True  # it found that its committed offset is older than a truncation
+    # It may also read on, repeat its last fetch, return to the committed offset, or leave a deleted or lost position.
     committed = 0 if cursor.commits.latest is None else cursor.commits.latest.offset
     is_retry = offset in cursor.last_fetch and offset >= committed
     is_rewind = cursor.commits.latest is not None and offset == committed  # as after an aborted transaction

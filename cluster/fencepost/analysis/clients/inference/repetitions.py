@@ -64,13 +64,16 @@ class Repetitions:
     def is_retry_by_workload(
         self, original: LedgerBatch, offset: int, copy: LedgerBatch, again_at: int, ended_us: int | None
     ) -> bool:
-        """Whether a workload's library retried a record. `ended_us` is when the workload got the send's outcome.
+        """Whether the second copy of a record is a retry by the library of a workload, Fencepost's built-in producer.
 
-        A workload never resends, so any other copy is a bug.
+        A workload never sends a record twice itself, so any other copy is a bug. The record is at `offset` in
+        `original`, and at `again_at` in `copy`. `ended_us` is when the workload got the send's outcome, if that is
+        known.
         """
         if not may_be_retry(original, copy):
             return False
         if compare(original.event, copy.event) is Match.CHECKSUM:
+            # The batches are identical, so the record must have the same place in both.
             return offset - original.offsets[0] == again_at - copy.offsets[0]
         # librdkafka builds a new batch for a retry. It cannot have been sent after the record's outcome was known.
         are_first = (offset, again_at) == (original.offsets[0], copy.offsets[0])
@@ -81,9 +84,10 @@ class Repetitions:
     def is_late_retry_by_workload(
         self, overtaker: LedgerBatch, late: LedgerBatch, rejections: Sequence[Rejection]
     ) -> bool:
-        """Whether a workload's batch may be late because its library retried it.
+        """Whether a batch of a built-in producer may be stored after a newer one because its library retried it.
 
-        A connection preserves order, so that takes a reconnection or a failure.
+        A connection preserves order, so that takes a reconnection or a failure. `late.attempts` is empty unless brokers
+        saw several attempts to write its records.
         """
         if may_be_retry(overtaker, late) or late.attempts:
             return True
@@ -91,11 +95,12 @@ class Repetitions:
         predates_connection = late.created_us < max(late.connection.opened_us, late.leader.began_us)
         if predates_connection and self.had_fault(late, since_us=0):
             return True
-        stream = late.event.client, late.event.topic, late.event.partition
+        # A rejection of any earlier batch of this client and partition may have caused a retry too.
+        client_and_partition = late.event.client, late.event.topic, late.event.partition
         earlier_rejections = (
             rejection.event for rejection in rejections if rejection.arrived_us <= overtaker.appended_us
         )
-        return any((event.client, event.topic, event.partition) == stream for event in earlier_rejections)
+        return any((event.client, event.topic, event.partition) == client_and_partition for event in earlier_rejections)
 
     def _may_lack_response(self, original: LedgerBatch, copy: LedgerBatch) -> bool:
         """Whether the process that sent a copy may still have waited for the response to the original.

@@ -41,7 +41,11 @@ def has_every_poll(run: RecordedRun, recorded: ReadCursor, observed: ReadCursor,
 
 
 def _first_unpolled(ledger: Ledger, recorded: ReadCursor, observed: ReadCursor) -> int | None:
-    """Return a record that a group fetched and committed, and that its histories neither polled nor jumped over."""
+    """Return a record that a group fetched and committed, and that its histories neither polled nor jumped over.
+
+    `observed` has what brokers sent to the group, and `recorded` what its consumers' own histories of calls show.
+    Offsets that a poll need not have returned are left out: compacted and aborted records, and markers.
+    """
     # Resuming at a committed offset explains no gap, because an unwatched member may have committed it.
     jumps = (change for change in recorded.changes if change.cause not in ("committed-offset", "unknown"))
     jumped_over = Ranges(*(range(max(0, change.previous), change.offset) for change in jumps))

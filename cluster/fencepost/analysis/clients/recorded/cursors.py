@@ -77,7 +77,12 @@ class RecordedCursors:
         self._transactions = Transactions(run, self._steps)
 
     def of(self, observed: ReadCursor) -> RecordedCursor | None:
-        """Return the cursor according to the histories, or None if they lack something that the group did."""
+        """Return a group's progress in a partition according to the calls that its consumers recorded.
+
+        `observed` is the same progress as inferred from the brokers' requests. Return None if the recorded calls lack
+        something that the group did. Consumers that only measure the lag or look at records are not counted as members.
+        On real brokers, a member's calls are recorded only from when the test has begun to watch it.
+        """
         members, steps = self._members(observed), self._steps.by_partition[observed.key]
         if not self._are_all_recorded(observed, members, steps):
             return None
@@ -99,7 +104,11 @@ class RecordedCursors:
         return cursor
 
     def _replay(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> _Replay | None:
-        """Return what a group's members did in a partition, or None if a report fits no polled record."""
+        """Return what a group's members did in a partition, or None if a report fits no polled record.
+
+        This goes through the recorded calls and the brokers' events in order. The result has the polls by offset, the
+        jumps of the position, and the work: each report of processing, paired with the poll that it is for.
+        """
         records = PolledRecords(self._run, observed.key, steps)
         positions = Positions(self._ledger, observed, members)
         polls: defaultdict[int, list[PolledOffset]] = defaultdict(list)
@@ -136,7 +145,11 @@ class RecordedCursors:
         )
 
     def _members(self, observed: ReadCursor) -> dict[str, Client]:
-        """Return a group's consumers. One that cannot name its group is a member if no other client reads."""
+        """Return a group's consumers that record their calls, by name.
+
+        On real brokers, a consumer's history may name no group. It then counts as a member if nothing but this group
+        reads the partition.
+        """
         is_only_reader = self._ledger.reads.readers(observed.key) == [observed]
         return {
             name: client
@@ -175,7 +188,8 @@ class RecordedCursors:
         Such a consumer only looks at records, so its polls are not the group's progress.
         """
         assignments = _assignments(observed, steps)
-        if not consumer.is_simulated or not assignments:  # so nothing shows that it has not joined
+        # Only a simulated consumer's record of calls is complete, and only traced assignments show who has joined.
+        if not consumer.is_simulated or not assignments:
             return False
         since_opened = (assignment for assignment in assignments if consumer.opened_us <= assignment.time_us)
         may_have_joined = any(consumer.may_own(assignment.connection) for assignment in since_opened)
@@ -190,6 +204,7 @@ class RecordedCursors:
         if first_polled is None or not committed:
             return False
         group_progress: int = max(reported_ends + committed)
+        # It read ahead if nothing that the group processed or committed reaches the first record that it polled.
         return group_progress <= first_polled
 
     def _are_all_recorded(self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]) -> bool:
@@ -205,6 +220,7 @@ class RecordedCursors:
         )
         cursor.connection, cursor.fetched_us = observed.connection, observed.fetched_us
         cursor.is_active, cursor.is_recorded = observed.is_active, True
+        # If the group had a position when this test began, it starts there, and not at its first recorded jump.
         if (start := observed.marked_position) is not None:
             cursor.start, cursor.first_change = start, observed.first_change
         return cursor
@@ -239,7 +255,11 @@ class RecordedCursors:
                 _add_poll(cursor, event)
 
     def _add_work(self, cursor: RecordedCursor, reports: Sequence[Work]) -> None:
-        """Mark the reported records as processed, in the order of the reports, except for work that an abort undid."""
+        """Mark the reported records as processed, in the order of the reports, except for work that an abort undid.
+
+        Each `Work` pairs an application's report that it processed a record with the poll that returned that record.
+        For a repeat, the cursor also gets the jump of the position that caused it.
+        """
         by_record: defaultdict[RecordId, list[Work]] = defaultdict(list)
         for work in reports:
             by_record[work.delivery.appender, work.delivery.offset].append(work)
@@ -267,7 +287,7 @@ class RecordedCursors:
         kept = [work for work, rollback in rollbacks if rollback is None or rollback.kind == "later"]
         affected = [(work, rollback) for work, rollback in rollbacks if rollback is not None]
         possibly_undone = [(work, rollback) for work, rollback in affected if rollback.kind == "possible"]
-        if possibly_undone and len(kept) + len(possibly_undone) > 1:  # it was processed once or twice
+        if possibly_undone and len(kept) + len(possibly_undone) > 1:  # so it is unknown whether it was repeated
             self._add_inconclusive(cursor, "group-repeat", *possibly_undone[0])
         if len(affected) < len(reports):  # at least one report certainly counts
             return kept
@@ -283,6 +303,7 @@ class RecordedCursors:
             cursor.undone[record] = work, rollback.transaction
             cursor.rolled_back.add(offset, offset + 1)
             return []
+        # It is unknown whether the record was processed. That may be a skip only once the group has committed past it.
         is_committed_past = cursor.commits.latest is not None and cursor.commits.latest.offset > offset
         if is_committed_past:
             self._add_inconclusive(cursor, "group-skip", work, rollback)
@@ -293,7 +314,9 @@ class RecordedCursors:
     def _is_same_work(self, work: Work, aborted: Transaction, rewritten: Sequence[Transaction]) -> bool:
         """Whether the transactions that committed the output of an aborted one repeated its work.
 
-        Other input can have equal output. So it takes stronger evidence if the consumer has moved on or ended since.
+        `work` is a report of processing whose transaction was `aborted`, and `rewritten` later committed equal records.
+        Other input can have equal output. So if the consumer has moved on or ended since, those commits must have more
+        records than the aborted one, and no two equal ones.
         """
         consumer = work.delivery.consumer
         rewritten_end = max(transaction.end for transaction in rewritten)

@@ -59,9 +59,14 @@ class Steps:
     """The events about consumers and transactions since the last mark."""
 
     def __init__(self, trace: Sequence[Traced], since_us: int) -> None:
-        """Number the relevant events of a trace, and index those of users' clients from `since_us` on."""
+        """Number the relevant events of a trace, and index those of users' clients from `since_us` on.
+
+        A step is an event with its number in the trace. Many events have the same time, so the numbers give their
+        order.
+        """
         self.by_partition: defaultdict[TopicPartition, list[Step]] = defaultdict(list)
         self.by_instance: defaultdict[str, list[Step]] = defaultdict(list)
+        """By producer or consumer object: its calls to send, to commit offsets, or to begin or end a transaction."""
         self.errors: defaultdict[str, list[Step]] = defaultdict(list)
         """The failed requests, by API."""
         self.polls: defaultdict[str, list[int]] = defaultdict(list)
@@ -69,7 +74,9 @@ class Steps:
         self.first_reports: defaultdict[str, list[int]] = defaultdict(list)
         """The numbers of each group's first report of each record."""
         self._reported: set[tuple[str, str, int, int]] = set()
-        self._furthest: dict[tuple[str, str, int], int] = {}
+        """The group, topic, partition and offset of each record that has been reported as processed."""
+        self._highest_polled: dict[tuple[str, str, int], int] = {}
+        """By instance, topic and partition: the highest offset that it has polled."""
         hosts: dict[tuple[str, int], str] = {}  # by broker and connection number
         kinds = *_OF_ONE_PARTITION, *_OF_SEVERAL_PARTITIONS, *_OF_AN_INSTANCE, clients.ClientConnected
         for number, traced in enumerate(select(trace, *kinds)):
@@ -94,8 +101,8 @@ class Steps:
             self.errors[event.api].append(step)
         elif isinstance(event, histories.RecordsPolled):
             stream, offset = (step.node, event.topic, event.partition), max(event.offsets, default=-1)
-            if offset > self._furthest.get(stream, -1):
-                self._furthest[stream] = offset
+            if offset > self._highest_polled.get(stream, -1):
+                self._highest_polled[stream] = offset
                 self.polls[step.node].append(step.number)
         elif isinstance(event, clients.RecordProcessed):
             record = event.group, event.topic, event.partition, event.offset
@@ -150,10 +157,12 @@ class PolledRecords:
             candidates = [(log, leader) for log in logs for leader in log.appenders(offset) or log.leaders[:1]]
             fetch = self._serving_fetch(consumer, poll, offset)
             if len(candidates) > 1:  # the offset was reused, so put the best match last
-                candidates.sort(key=lambda holder: self._evidence(holder, offset, timestamp, checksum, fetch))
+                candidates.sort(key=lambda holder: self._match_strength(holder, offset, timestamp, checksum, fetch))
             if candidates:
                 log, appender = candidates[-1]
                 client = consumer.client_id or (fetch.event.client if fetch else consumer.name)
+                # A poll does not show its isolation level. It counts as read_committed if every fetch of the offset
+                # was.
                 committed_only = fetch is not None and offset not in self._read_uncommitted_offsets(consumer)
                 yield PolledOffset(consumer, poll, offset, timestamp, checksum, client, log, appender, committed_only)
 
@@ -175,7 +184,7 @@ class PolledRecords:
                 return fetch
         return None
 
-    def _evidence(
+    def _match_strength(
         self, holder: tuple[PartitionLog, Leadership], offset: int, timestamp: int, checksum: int, fetch: Step | None
     ) -> tuple[bool, ...]:
         """Return the evidence that a leader's record is the polled one, strongest first.
@@ -199,9 +208,11 @@ class PolledRecords:
 def work_on(
     delivery: PolledOffset, deliveries: Sequence[PolledOffset], latest: Iterable[PolledOffset], report: Step
 ) -> Work:
-    """Return the work of a report, given all `deliveries` of its offset, and each consumer's `latest` of any.
+    """Pair an application's report that it processed a record with the `delivery`, or poll, that it is for.
 
-    A report names only its host. So this also notes whether a neighbor, another consumer on that host, is involved.
+    A report names only its host. So this also notes whether a neighbor, another consumer on that host, may have made
+    the report or may commit the record. `deliveries` are all polls of this offset, and `latest` has each consumer's
+    last polled record in the partition.
     """
     consumer = delivery.consumer
 
@@ -225,7 +236,7 @@ def work_on(
 
 
 def reported_delivery(deliveries: Sequence[PolledOffset], report: Step) -> PolledOffset | None:
-    """Return which of the earlier deliveries of an offset a report is for, or None if the record is not certain.
+    """Return the poll that a report of processing is for, among those of its offset, or None if the record is unclear.
 
     If several leaders used the offset, only the checksum identifies the record. It is -1 if the report has none.
     """

@@ -61,18 +61,24 @@ class Positions:
     def __init__(self, ledger: Ledger, observed: ReadCursor, members: Mapping[str, Client]) -> None:
         self._ledger = ledger
         self._observed = observed
+        """The group's progress as the brokers saw it, which supplies its committed offsets."""
         self._members = members
         self._jumps: list[_Jump] = []
+        """Every change of position that a member may have made, in order. Later polls show which ones happened."""
         self._latest_polled: dict[Client, PolledOffset] = {}
+        """The last record that each consumer polled."""
         self._polled_us: dict[int, int] = {}
         """When each offset was last polled."""
         self._pending_resets: dict[Client, _PendingReset] = {}
+        """The consumers that have to ask for the start or the end of the log, each with the reason."""
         self._without_position = set(members.values() if observed.ownership.owner is None else ())
         """The consumers that have been given the partition, and have no position yet."""
         self._latest_listings: dict[int, Step] = {}
         """The latest ListOffsets response for each requested timestamp."""
         self._owner = ""
+        """The ID of the member that the partition was last assigned to, or empty before the first assignment."""
         self._is_new_owner = False
+        """Whether the partition has moved to another member, and no poll has followed a jump since."""
         self._position = -1
         """The group's position, or -1 before its first one."""
 
@@ -101,12 +107,16 @@ class Positions:
         commit = next((commit for commit in by_members if commit.offset == change.offset), None)
         if commit is None:
             return False
-        # Earlier polls cannot explain a commit that follows the seek.
+        # If the commit follows the seek, only polls since the seek can be another explanation of it. Otherwise any can.
         since_us = change.time_us if commit.time_us >= change.time_us else 0
         return all(self._polled_us.get(offset, -1) < since_us for offset in range(change.previous, change.offset))
 
     def follow(self, step: Step) -> None:
-        """Apply a step other than a poll."""
+        """Apply an event other than a poll that may move a member's position, or make it look up a new one.
+
+        Only a simulated consumer's calls are complete and in order with the brokers' events. `_senders` returns the
+        members that a request can have come from.
+        """
         group = self._observed.group
         match event := step.event:
             case SeekCalled() if step.node in self._members:
@@ -121,6 +131,7 @@ class Positions:
                     # A library may reset its position if it cannot get the committed offset.
                     self._require_reset(consumer, "lookup-failed", step.time_us, is_certain=consumer.is_simulated)
             case RequestFailed(error="OFFSET_OUT_OF_RANGE"):
+                # Another consumer may have the same client ID, so the error is not always this group's.
                 is_groups_error = self._is_outside_log(step) or self._is_of_a_member(step.connection)
                 for consumer in self._senders(step):
                     self._require_reset(consumer, "out-of-range", step.time_us, is_certain=is_groups_error)
@@ -130,8 +141,9 @@ class Positions:
     def polled(self, delivery: PolledOffset) -> None:
         """Apply a polled record: find the jump from which its consumer has been reading, and set `delivery.change`.
 
-        A jump `is_expected` if the application called seek, or the library had to make it. Those are tried first.
-        `other_end` is a lookup of the opposite end of the log for the same reset, which the consumer then did not
+        A jump is a possible change of position: a seek, or an offset that OffsetFetch or ListOffsets returned. It
+        `is_expected` if the application called seek, or the library had to make it. Those are tried first. `other_end`
+        is a ListOffsets response with the opposite end of the log for the same reset, which the consumer then did not
         follow.
         """
         consumer = delivery.consumer
@@ -189,7 +201,12 @@ class Positions:
     def _add_jump_without_lookup(
         self, delivery: PolledOffset, previous: PolledOffset | None, recent: Sequence[_Jump]
     ) -> _Jump:
-        """Add a jump that needs no lookup: back to where the log was truncated (KIP-320), or else an unknown one."""
+        """Add a jump for a polled record that no seek and no OffsetFetch or ListOffsets response leads to.
+
+        A consumer that detects a truncation returns to where the new leader's log ended (KIP-320). If the record is the
+        next one from such an offset, that is the cause. Otherwise it is unknown. `recent` has the possible jumps since
+        the `previous` record that this consumer polled.
+        """
         if expected := [jump for jump in recent if jump.is_expected]:
             position = expected[-1].change.offset
         else:
@@ -242,6 +259,7 @@ class Positions:
         self._jumps.append(_Jump(step.number, change, consumers, is_expected))
         if is_expected:
             self._position = change.offset
+        # These consumers have a position now, so a later OffsetFetch of theirs may only inspect the group's offset.
         if is_expected and change.cause != "out-of-range":  # that reset may have begun before the assignment
             self._without_position.difference_update(consumers)
         return self._jumps[-1]
@@ -298,8 +316,9 @@ class Positions:
     def _on_listed(self, step: Step, event: OffsetListed) -> None:
         """Add the jump that a ListOffsets response leads to, if a consumer had to look up that end of the log.
 
-        A pending reset has the `ends` that the consumer may go to, and the `jump` of its first lookup. A later lookup
-        may only measure the lag, so its jump is not expected.
+        A consumer has a pending reset if it lacks a valid position, or has sought to an end. That has the `ends` that
+        the consumer may go to, and the `jump` of its first ListOffsets request. Only that first jump can be expected,
+        that is, assumed without a poll that confirms it. A later request may only measure the lag.
         """
         self._latest_listings[event.timestamp] = step
         resetting = [member for member in self._senders(step) if member in self._pending_resets]
@@ -309,11 +328,11 @@ class Positions:
         # Prefer a reset that no lookup has served yet, then a certain one, and then the latest.
         resets = (self._pending_resets[member] for member in waiting)
         reset = max(resets, key=lambda reset: (reset.jump is None, reset.is_certain, reset.cause_us))
-        earlier = reset.jump
-        if earlier is not None and earlier.change.lookup == LATEST and event.timestamp == EARLIEST:
-            earlier.is_expected = False  # its policy is not known, so only a poll can show which end it went to
+        first_jump = reset.jump
+        if first_jump is not None and first_jump.change.lookup == LATEST and event.timestamp == EARLIEST:
+            first_jump.is_expected = False  # its policy is not known, so only a poll can show which end it went to
 
-        previous = self._position if earlier is None else earlier.change.previous
+        previous = self._position if first_jump is None else first_jump.change.previous
         change = PositionChange(
             reset.cause,
             step.time_us,
@@ -323,8 +342,8 @@ class Positions:
             lookup=event.timestamp,
             cause_us=reset.cause_us,
         )
-        jump = self._add_jump(step, change, waiting, is_expected=reset.is_certain and earlier is None)
-        if earlier is not None and earlier.change.lookup != event.timestamp:
-            jump.other_end = earlier
+        jump = self._add_jump(step, change, waiting, is_expected=reset.is_certain and first_jump is None)
+        if first_jump is not None and first_jump.change.lookup != event.timestamp:
+            jump.other_end = first_jump
         for consumer in waiting:
             self._pending_resets[consumer].jump = self._pending_resets[consumer].jump or jump

@@ -43,7 +43,9 @@ class SentRecords:
         """
         self._records = records
         self._acknowledged: dict[tuple[LedgerBatch, int], Send] = {}
+        """By batch and offset: the send whose acknowledgement named that record."""
         self._by_content: defaultdict[tuple[str, int], list[Send]] = defaultdict(list)
+        """By topic and the CRC of key and value."""
         self._first_equal_send: dict[Send, Send] = {}
         """For each send: the first one of the same application with the same destination, key and value."""
         self._first_failure_without_checksum: dict[Client, Send] = {}
@@ -120,7 +122,8 @@ class SentRecords:
             return "resend"
         if len(first) == len(second) == 1:
             return "retry"
-        return "resend" if original.event.acks == 0 else "unknown"  # without a response, nothing is retried
+        # Several equal calls fit both copies, so they may come from one call or from two.
+        return "resend" if original.event.acks == 0 else "unknown"  # acks=0 is never retried
 
     def covers(self, batch: LedgerBatch) -> bool:
         """Whether the histories show where each record of a batch belongs in the order of sending.
@@ -139,9 +142,10 @@ class SentRecords:
         return len(senders) == 1 or (bool(senders) and self.first_send(senders[0]).has_failed)
 
     def possible_resends(self) -> Iterator[Overtaken]:
-        """Yield the records that may be a late resend, because a watched producer gave no checksum of what failed.
+        """Yield, as uncertain, the records that may be the late resend of a failed send whose content is unknown.
 
-        Any later send to the same topic may be that resend. It is out of order unless it is the first in its log.
+        On real brokers, a recorded send has no checksum if its key and value were not yet serialized. If it fails, any
+        later send to the same topic may be its resend. That is out of order unless it is the first in its log.
         """
         first_after_failure: dict[tuple[Client, PartitionLog], tuple[LedgerBatch, range]] = {}
         for (batch, offset), send in self._acknowledged.items():
@@ -172,6 +176,8 @@ class SentRecords:
                 with_unidentified_records.add(batch.event.client)
                 continue
             uncertainty = ""
+            # An earlier record of this client could not be matched to a send, and may be a copy of this one in its
+            # proper place.
             if batch.event.client in with_unidentified_records:
                 uncertainty = (
                     f"{batch.log.key}@{offset} was overtaken, unless a record that cannot be identified is its copy. "
@@ -202,22 +208,24 @@ class _SendOrder:
         self._stored: set[Send] = set()
 
     def add(self, send: Send, resender: Client, key: object, place: _Place) -> list[_Place]:
-        """Add the next record, and return those ahead of it that were sent later. A second copy is not late.
+        """Add the next record of a log, and return records that are stored before it although they were sent after it.
 
-        Only the last-sent ones are returned: of all, of those with its key, and of the deleted ones, which may have had
-        its key. `resender` is the producer that sent the record last, which may be a successor of the first.
+        A place's `rank` is its position in the order of sending. Only the last-sent of those records are returned: of
+        all, of those with its key, and of the deleted ones, which may have had its key. `resender` is the producer that
+        sent the record last, which may be a successor of the first. A second copy of a send is a duplicate, and is not
+        late.
         """
         if send in self._stored:
             return []
         self._stored.add(send)
         producers = dict.fromkeys((send.producer, resender))
         overtakers: list[_Place] = []
-        for stream in ((producer, stream_key) for producer in producers for stream_key in (_ANY_KEY, key)):
-            last_sent = self._last_sent.get(stream, place)
+        for producer_and_key in ((producer, stream_key) for producer in producers for stream_key in (_ANY_KEY, key)):
+            last_sent = self._last_sent.get(producer_and_key, place)
             if last_sent.rank > place.rank:
                 overtakers.append(last_sent)
             else:
-                self._last_sent[stream] = place
+                self._last_sent[producer_and_key] = place
         deleted = (self._last_sent.get((producer, _UNREADABLE_KEY), place) for producer in producers)
         overtakers += [last_sent for last_sent in deleted if last_sent.rank > place.rank]
         return list(dict.fromkeys(overtakers))

@@ -174,6 +174,7 @@ class Transactions:
             others = (txn for txn in open_at_report if work.neighbor_may_commit and committers != {txn.producer})
             return next((Rollback("possible", txn) for txn in others if txn.outcome != "committed"), None)
 
+        # If none was open at the report, an application that commits offsets may write the result in its next one.
         candidates = open_at_report or [txn for txn in ended_after_report if txn.sends and self._commits_offsets(txn)]
         candidates = _best_matches(candidates, work, cursor)
         failed = [txn for txn in candidates if txn.outcome != "committed"]
@@ -191,14 +192,16 @@ class Transactions:
     def _transactions_near(self, work: Work, cursor: ReadCursor) -> Iterator[Transaction]:
         """Yield the transactions that some work may belong to.
 
-        For each related producer on the same host, these are the last one to end between the poll and the report, and
-        the first one to end after the report.
+        The work is an application's report that it processed a polled record. For each related producer on the same
+        host, the candidates are the last transaction to end between the poll and the report, and the first one to end
+        after the report.
         """
         report = work.report
         hosts = report.event.host, work.delivery.consumer.host
         for producer, transactions in self._by_producer.items():
             groups, topics = self._groups[_lasting_name(producer)], self._topics[_lasting_name(producer)]
-            # It commits only the offsets of other groups, or it commits none and writes this group's input.
+            # A producer is unrelated if it commits only the offsets of other groups, or if it commits none and writes
+            # this group's input.
             is_unrelated = cursor.group not in groups if groups else cursor.key.topic in topics
             is_running = producer.opened_us <= report.time_us and not producer.has_ended(report.time_us)
             if producer.host in hosts and is_running and not is_unrelated:
@@ -208,7 +211,11 @@ class Transactions:
 
 
 def _best_matches(candidates: list[Transaction], work: Work, cursor: ReadCursor) -> list[Transaction]:
-    """Return those of some transactions that their offsets connect to a piece of work, or all if none stands out."""
+    """Return those of some transactions that their offsets connect to a piece of work, or all if none stands out.
+
+    The work is an application's report that it processed a polled record. Best are the transactions that commit an
+    offset beyond that record, and then those that do not commit only other partitions' offsets.
+    """
     # If another consumer on the same host is active, a transaction that covers the record could be that one's.
     if not work.has_active_neighbor:
         # The offsets of an older transaction prove nothing: it may be that of a member that took the partition over.
