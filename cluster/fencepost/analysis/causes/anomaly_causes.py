@@ -50,6 +50,11 @@ class Causes:
     """Explains the findings of one run whose brokers were traced."""
 
     def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], losses: LossCauses) -> None:
+        """Create the objects that explain each kind of finding, and map each anomaly's name to its explainer.
+
+        `versions` has the values that clients saw at each offset, by partition. `_consumers` explains a consumer by the
+        requests that brokers saw, and `_recorded` by the calls that it recorded itself.
+        """
         self._evidence = evidence
         self._writes = evidence.ledger.writes
         self._transactions = evidence.ledger.transactions
@@ -119,7 +124,9 @@ class Causes:
     def _lost(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a missing record. If it was stored several times, each copy needs a cause.
 
-        Only a workload's value is followed across offsets. A finding with a `batch` is about a user's client.
+        A built-in producer's values are unique, so its copies are found by value. A finding with a `batch` is about a
+        user's client, and only its own offset is examined. If a copy has no cause, the leader may have mistaken the
+        record for a retry, and never appended it.
         """
         if finding.offset < 0:  # its producer got no offset
             return self._lost_without_offset(finding)
@@ -225,6 +232,7 @@ class Causes:
             if found := deleted or self._compacted_without_key(batch, offset):
                 return found
         is_behind_open_transaction = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
+        # If a read_committed consumer could have read it, nothing explains that it is missing.
         if is_visible and not is_behind_open_transaction:
             return None
         # A transaction that began before this batch may be at fault, so older losses of state count too.
@@ -286,7 +294,8 @@ class Causes:
         record_batches = self._batches(finding, finding.offset)
         suspects = [batch for batch in record_batches if batch.event.transactional_id]
         suspects += self._blocking_batches(finding)
-        # In this legacy mode, a leader does not verify that a batch belongs to an ongoing transaction.
+        # A scenario can restore old Kafka behavior. In this legacy mode, a leader does not verify that a batch belongs
+        # to an ongoing transaction.
         is_unverified = "transaction-verification" in self._setting.legacy
         if is_unverified and (late := next(filter(self._is_outside_transaction, suspects), None)):
             appended = self._producers.appended("a late record", late, late.offsets[0])

@@ -69,7 +69,7 @@ class ConsumerCauses(ABC):
         """Explain a skip by the record's deletion, or by a loss that reused its offset.
 
         `event` is the jump or commit that passed the record. A jump is a reset if its offset came from a ListOffsets
-        lookup.
+        request, which `lookup` shows.
         """
         offset = finding.offset
         batches = [batch for batch in self._writes.at(cursor.key, offset) if batch.appended_us == finding.appended_us]
@@ -93,6 +93,7 @@ class ConsumerCauses(ABC):
             return None
         if loss.code == contract.TOPIC_DELETED.code:
             loss = contract.TOPIC_RECREATED.because(*loss.proof)
+        # A deliberate removal keeps its own code. To the group, any other loss is a truncation of its log.
         return loss if loss.code in REMOVALS else replace(loss, code="truncation")
 
     def _changed_by_loss(self, finding: Finding, batches: Sequence[LedgerBatch]) -> PermittedAnomaly | None:
@@ -109,7 +110,7 @@ class ConsumerCauses(ABC):
         return None
 
     def _returned(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
-        """Explain a repeat by the position change that took a group back to its record."""
+        """Explain why a group processed a record again, by the position change that took it back to that record."""
         if change.cause == "committed-offset":
             return self._redelivered(finding, cursor, change)
         found = self._moved(finding, cursor, change)

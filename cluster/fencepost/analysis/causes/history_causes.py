@@ -55,11 +55,14 @@ def _last_missing(finding: Finding, report: HistoryReport) -> int:
 def _may_have_expired(finding: Finding, report: HistoryReport, topic: TopicSetting) -> bool:
     """Whether retention can have removed the missing records, by their age and by what the read-back found."""
     versions, offset = report.versions[finding.key], _last_missing(finding, report)
+    # `final_read_at` has the offsets that a new consumer read at the end of the run, lowest first. Retention deletes
+    # the oldest records first.
     if versions.final_read_at and next(iter(versions.final_read_at)) <= offset:
         return False  # this record or an older one was still there at the end
     sender = versions.senders.get(versions.value_at.get(offset, finding.value))
     if topic.retention_ms is None or topic.retention_bytes is not None or sender is None:
         return True  # retention by size does not depend on its age, and without a sender its age is not known
+    # A skipped record was missing when it was skipped. Any other was found missing at the end.
     missed_us = finding.time_us if finding.anomaly.endswith("skip") else report.end_us
     return missed_us - sender.invoked_us >= topic.retention_ms * 1000
 
@@ -78,7 +81,10 @@ class PolledCauses:
         self._operator_steps = list(select(evidence.trace, RecordsDeleted, OffsetsReset))
 
     def explain(self, finding: Finding) -> PermittedAnomaly | None:
-        """Return why a finding is permitted, or None."""
+        """Return why a finding is permitted, or None, for a cluster whose brokers are not traced.
+
+        Only its metadata and the run's own steps are known, so the configuration decides, narrowed by those.
+        """
         if finding.anomaly == "blocked" and self._evidence.blocked[finding.partition].is_transaction_ongoing:
             return contract.OPEN_TRANSACTION
         timeline, setting = self._evidence.ledger.timeline, self._evidence.setting

@@ -172,6 +172,9 @@ class LossCauses:
         `node` appended it at `since_us`, and it was gone by `time_us`, after the elections of `epochs`. `successor` is
         the leader that lacked it. Unless that leader's own disk was hit, a disk fault explains the loss only
         indirectly, so every other cause comes first.
+
+        Legacy behavior is an old Kafka bug that a scenario has turned back on. `permission` looks up whether a
+        configuration, with some numbers of faulty disks, can lose a committed record.
         """
         faults = self._timeline.unrepaired(log, time_us)
         topic = self._least_durable_setting(log, node, min(since_us, time_us), max(since_us, time_us))

@@ -104,7 +104,11 @@ class ObservedCauses(ConsumerCauses):
         return contract.FETCHED_TWICE.because(*fetch_facts)
 
     def jumped(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain a built-in consumer that continued at `offset` after `previous`, and left records out."""
+        """Explain a built-in consumer that continued at `offset` after `previous`, and left records out.
+
+        Either the log withheld all of them, or one of the consumer's position changes passed them. Otherwise the
+        scenario may have turned off consumers' detection of truncation (legacy fencing, before KIP-320).
+        """
         cursor = self._cursor(finding)
         skipped = self._versions[finding.key].expected_between(finding.previous, finding.offset)
         causes = [self._withheld_by_log(finding, cursor, offset) for offset in skipped]
@@ -117,7 +121,11 @@ class ObservedCauses(ConsumerCauses):
         )
 
     def rewound(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain a built-in consumer that went back to `offset` after `previous`."""
+        """Explain a built-in consumer that went back to `offset` after `previous`.
+
+        The cause is that of its latest jump back, or else the deletion or loss of a record at its position. Otherwise
+        the scenario may have turned off consumers' detection of truncation (legacy fencing, before KIP-320).
+        """
         cursor = self._cursor(finding)
         rewind = next(
             (change for change in self._own_changes(finding, cursor) if change.previous > change.offset), None
@@ -153,7 +161,11 @@ class ObservedCauses(ConsumerCauses):
         ]
 
     def _sought(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly | None:
-        """Explain a jump that no broker asked for: as a seek, or for a built-in consumer by an invalid position."""
+        """Explain a jump that no broker asked for: as a seek, or for a built-in consumer by an invalid position.
+
+        A user's consumer may seek freely. Fencepost's built-in ones do not, so their jump needs a deleted or lost
+        record at the old position. `change.lookup` is the timestamp of the ListOffsets request behind the jump, if any.
+        """
         # aiokafka treats an OffsetFetch error as a missing offset, so even a built-in consumer may look one up.
         may_have_sought = not self._reads.is_built_in(cursor) or (cursor.group and change.lookup in ENDS)
         if not may_have_sought:
@@ -191,11 +203,15 @@ class ObservedCauses(ConsumerCauses):
     def _committed_before_processing(
         self, finding: Finding, cursor: ReadCursor, commit: facts.Committed | None
     ) -> PermittedAnomaly | None:
-        """Explain the skip of a built-in group by a member that is configured to commit first, and that exited."""
+        """Explain a skip in a group of built-in consumers: a member committed before processing, and exited.
+
+        `finding.offset` is the skipped record, and `again_at` the next one that the group processed, or -1.
+        """
         members = (member for member in self._setting.clients.values() if member.group == cursor.group)
         if not any(member.commit == "before" for member in members):
             return None
-        # A workload abandons records only when it exits, so another member must resume before any record is processed.
+        # Such a member drops records only when it exits. So if a later record was processed, another member must have
+        # resumed beyond the skipped one.
         changes = self._reads.changes(cursor)
         resumption = next((change for change in changes if finding.offset < change.offset <= finding.again_at), None)
         has_processed_later_record = finding.again_at >= 0
@@ -219,13 +235,18 @@ class ObservedCauses(ConsumerCauses):
             batch = batches[-1]
             fetches = (fetch for fetch in cursor.deliveries if fetch.appender is batch.leader)
             was_fetched = any(offset in fetch.offsets and fetch.time_us <= finding.time_us for fetch in fetches)
+            # If the consumer fetched the new record, only what happened to that record counts.
             if batch.appended_us <= finding.time_us and was_fetched:
                 deleted = self._losses.deleted(batch, offset, finding.time_us)
                 return deleted or self._losses.dropped(batch.log, batch.leader, offset, batch.event.acks)
         return self._unavailable(finding, offset) or self._commit_marker_lost(finding, offset)
 
     def _commit_marker_lost(self, finding: Finding, offset: int) -> PermittedAnomaly | None:
-        """Explain a record that outlived its commit marker, and was aborted with its producer's next transaction."""
+        """Explain a record that outlived its commit marker, and was aborted with its producer's next transaction.
+
+        A later leader lacked the commit marker, so the next marker of that producer, an abort, decided the record's
+        outcome. That hides it only from a read_committed consumer.
+        """
         if self._setting.client(finding.process).isolation == "read_committed":
             for batch in self._writes.at(finding.partition, offset):
                 marker = self._transactions.marker(batch)

@@ -62,6 +62,7 @@ class ProducerCauses:
 
         Either its topic was deleted, or a new leader started without it.
         """
+        # If no election dropped it and its topic was deleted, `rewritten` returns the cause of the offset's reuse.
         if batch.survives and batch.log.removal is not None:
             return self._losses.rewritten(batch.log.key, offset, self._evidence.time_us)
         return self._losses.dropped(batch.log, batch.leader, offset, batch.event.acks)
@@ -117,7 +118,11 @@ class ProducerCauses:
     def duplicated_by_workload(
         self, finding: Finding, original: LedgerBatch, copy: LedgerBatch
     ) -> PermittedAnomaly | None:
-        """Explain a workload's record that was seen in two batches."""
+        """Explain a record of a workload, one of Fencepost's built-in producers, that was seen in two batches.
+
+        It is at `finding.offset` in `original`, and at `finding.again_at` in `copy`. A workload sends each value once,
+        so only its library's retry can store it twice.
+        """
         if not original.survives or not copy.survives or original.log is not copy.log:
             # The log has only one of them, so it is the loss of the other that needs a cause.
             return self.dropped(original, finding.offset) or self.dropped(copy, finding.again_at)
@@ -246,17 +251,29 @@ class ProducerCauses:
     # --- order -------------------------------------------------------------------------------------
 
     def reordered(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain a record whose predecessor in the order of sending is at the later offset `previous`."""
+        """Explain two records of one producer that are stored in the opposite order to that of their sending.
+
+        The late one was sent first, and is at the higher offset `finding.previous`. The one at `finding.offset`
+        overtook it. A workload is one of Fencepost's built-in producers.
+        """
         late_batches = self._writes.at(finding.partition, finding.previous)
         if finding.batch is None:  # only a finding about a user's client comes with its batch
             return self._reordered_by_workload(finding, late_batches)
+        # Several batches may have held that offset. Only records that no election dropped are checked for their order,
+        # so prefer such a batch, of a topic that still exists.
         stored = [batch for batch in late_batches if batch.survives and batch.log.removal is None] or late_batches
         if finding.send is not None:  # its producer's calls were recorded
             return self._late_by_history(finding.send, finding.batch, stored[-1], finding.previous)
+        # Without recorded calls, it takes a failed earlier attempt that brokers saw (`repetition`) to explain the
+        # delay.
         return self._late_by_trace(finding, finding.repetition, stored[-1]) if finding.repetition and stored else None
 
     def _reordered_by_workload(self, finding: Finding, late_batches: list[LedgerBatch]) -> PermittedAnomaly | None:
-        """Explain a workload's records that are out of order: by a loss that reused their offsets, or by a retry."""
+        """Explain a built-in producer's reordered records: by a loss that reused their offsets, or by a retry.
+
+        The record at `finding.offset` overtook the one at `finding.previous`. `late_batches` have held the latter
+        offset.
+        """
         overtakers = self._writes.at(finding.partition, finding.offset)
         at_either_offset = [(batch, finding.previous) for batch in late_batches]
         at_either_offset += [(batch, finding.offset) for batch in overtakers]
@@ -275,7 +292,11 @@ class ProducerCauses:
     def _late_by_history(
         self, send: Send, overtaker: LedgerBatch, late: LedgerBatch, offset: int
     ) -> PermittedAnomaly | None:
-        """Explain a late record by its producer's history. `send` is the call that gives it its place in the order."""
+        """Explain a record that is stored after one that was sent later, by the calls that its producer recorded.
+
+        The record is at `offset` in `late`, and `overtaker` has the other. `send` is the call that gives the record its
+        place in the order of sending. `senders` are the calls that the stored record can come from.
+        """
         appended, failure = self.appended("it", late, offset), None
         if send.has_failed:
             when = self._losses.at(send.ended_us, SendEnded, node=send.producer.name, serial=send.serial)

@@ -290,7 +290,11 @@ class ReadEvents:
         return commits[-1] if commits else None
 
     def commit_beyond(self, cursor: ReadCursor, offset: int, until_us: int) -> facts.Committed | None:
-        """Return the commit that covered a record, if the one at a time replaced it by a lower offset."""
+        """Return a group's second to last commit up to a time, if it was beyond the record at `offset`.
+
+        `until_us` is the time of a commit that does not cover the record. If the one before it did, the group has moved
+        its committed offset back.
+        """
         commits = self._commits(cursor, until_us)
         if len(commits) < 2:
             return None

@@ -55,7 +55,11 @@ class RecordedCauses(ConsumerCauses):
         return cause
 
     def _repeated(self, finding: Finding, cursor: RecordedCursor, first: Work, second: Work) -> PermittedAnomaly | None:
-        """Explain two reports of one record by the position change between the polls that they are for."""
+        """Explain two reports of one record by the position change between the polls that they are for.
+
+        `first` and `second` each pair a report that the record was processed with the poll that returned it. A report
+        names only its host, so that pairing can be wrong if several consumers there polled the record.
+        """
         change = repeating_change(first, second)
         if change is None:
             return contract.PROCESSED_TWICE.because(self._polled(cursor, first))
@@ -85,8 +89,9 @@ class RecordedCauses(ConsumerCauses):
     def _failed_commit(self, cursor: RecordedCursor, work: Work, again: PolledOffset) -> facts.Fact | None:
         """Return the error of a member's first commit after it processed a record, or None if there was none.
 
-        `again` is the poll that returned the record for the second time. An automatic commit is not a recorded call, so
-        only the brokers show its error.
+        `work` pairs the first report of processing with its poll, and `again` is the poll that returned the record for
+        the second time. An automatic commit is not a recorded call, so only the brokers show its error. A step's
+        `number` is its position in the trace.
         """
         consumer, client = work.delivery.consumer, work.delivery.client
         # Once a consumer has received the record again, its commits are for the repeat.

@@ -94,7 +94,10 @@ class ShareCauses:
         return contract.ACCEPTED_UNPROCESSED.because(self._acknowledged(finding, accepted[0], "accepted"))
 
     def _start_offset_passed(self, finding: Finding) -> PermittedAnomaly | None:
-        """Explain why the start offset is beyond a record that no member finished."""
+        """Explain why the start offset is beyond a record that no member finished.
+
+        `UNPROCESSED` permits the skip with an unknown cause. None means that nothing permits it, and so it is a bug.
+        """
         events = self._partition_events(finding)
         starts = [
             traced for traced in events if isinstance(traced.event, SharePartitionLoaded | ShareStartOffsetStored)
@@ -236,7 +239,11 @@ class ShareCauses:
         return reset or contract.LOCKS_LOST.because(self._loaded(finding, end))
 
     def _acceptance_undone(self, finding: Finding, accepted: Traced, loads: list[Traced]) -> PermittedAnomaly | None:
-        """Explain the delivery of a record that a member had accepted. Only a load of older state can cause that."""
+        """Explain the delivery of a record that a member had accepted. Only a load of older state can cause that.
+
+        `loads` are the events in which a leader loaded the group's state between the two deliveries. That state lacks
+        the acceptance if an operator reset it, if the acceptance was never stored, or if the share coordinator lost it.
+        """
         if not loads:
             return None
         load = loads[-1]
