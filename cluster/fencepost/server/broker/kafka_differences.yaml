@@ -9,17 +9,15 @@
 #                      It fails on a difference that no entry matches, and on an entry that matches no difference.
 #                      An entry without `seen` is not visible to clients.
 
-- kafka: Error messages come from Java exceptions, and some errors have none
-  fencepost: Messages state the cause and, if there is one, the remedy
-  why: They help with diagnosis
-  internal: true
+- kafka: Error messages come from Java exceptions
+  fencepost: The texts differ, so test for the error code
+  why: Messages that state the cause and the remedy help with diagnosis
   seen:
     - {field: "*error_message", fencepost: "?*"}
 
-- kafka: Some invalid requests cause UNKNOWN_SERVER_ERROR and a stack trace in the log
-  fencepost: The error identifies the problem
+- kafka: Some invalid requests get UNKNOWN_SERVER_ERROR
+  fencepost: They get a specific error code
   why: An internal error does not help the client
-  internal: true
   seen:
     - {field: "*error_code", kafka: "UNKNOWN_SERVER_ERROR"}
     - {api: "ShareFetch", conversation: "rejected_share_fetches", field: "responses", kafka: "*UNKNOWN_SERVER_ERROR*"}
