@@ -61,7 +61,11 @@ def requests(monkeypatch):
 
     def send_command(_name, command, fault=None):
         sent.append(fault)
-        return {"id": "f1", "verb": fault["verb"], "targets": []} if command == "break" else []
+        if command != "break":
+            return []
+        verb, selectors = fault["verb"], fault["selectors"]
+        step = {verb: selectors if fault["sides"] else " -> ".join(selectors)}
+        return {"id": "f1", "verb": verb, "targets": [], "step": step}
 
     monkeypatch.setattr(break_, "send_command", send_command)
     return sent
