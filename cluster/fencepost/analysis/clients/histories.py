@@ -80,8 +80,8 @@ class Histories:
         if len(candidates) != 1:
             return None
         (send,) = candidates
-        is_own = send.producer.client_id in ("", batch.client)
-        return send if is_own and send.requested_partition in (ANY_PARTITION, batch.partition) else None
+        may_be_same_client = send.producer.client_id in ("", batch.client)  # empty if the ID is not known yet
+        return send if may_be_same_client and send.requested_partition in (ANY_PARTITION, batch.partition) else None
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         """Forget the clients and sends of earlier tests when a new one begins."""
@@ -172,9 +172,13 @@ class Histories:
                 notify(send)
 
     def _on_queued(self, traced: Traced, event: SendQueued) -> None:
-        """Rank a send by when its producer accepted it. The call may have blocked, and others may have passed it."""
+        """Move a pending send to the end of the order of sends, now that its producer has accepted it.
+
+        A call can block while later calls succeed, so the order of the calls need not be that of the records. The event
+        may also bring a checksum that was not known at the call.
+        """
         if send := self.sends.get((traced.node, event.serial)):
-            send.checksum = max(send.checksum, event.checksum)
+            send.checksum = max(send.checksum, event.checksum)  # an unknown checksum is -1
             if not send.outcome:
                 send.rank = next(self._ranks)
                 self._index_by_checksum(send)
@@ -210,7 +214,8 @@ class Histories:
             self._recent_failures.append(send)
         elif send.producer.defers_reports:
             # This producer learns an outcome only when the application polls it. `late_us` is that delay, which is not
-            # the cluster's latency.
+            # the cluster's latency. It counts from the broker's response or, if the batch is not known, from the
+            # previous poll, at which the send was still pending.
             waited_until_us = send.producer.polled_us if send.batch is None else send.batch.responded_us
             send.late_us = max(0, send.ended_us - max(send.called_us, waited_until_us))
         if send.is_acknowledged and send.offset >= 0 and send.partition.partition >= 0:
@@ -220,9 +225,10 @@ class Histories:
             notify(send)
 
     def _on_repeated(self, traced: Traced, event: SendRepeated) -> None:
-        """Withdraw a failed send that the application repeats, as after a full queue.
+        """Forget a send that a full queue rejected, because the application is sending the same record again.
 
-        The next one continues its wait.
+        The two calls count as one send, whose wait began with the first. So the time of the rejected call is saved for
+        the producer's next send, and subscribers are told to withdraw the failure.
         """
         for send in reversed(self._recent_failures):
             if (send.producer.name, send.serial) == (traced.node, event.serial):
@@ -249,7 +255,11 @@ class Histories:
             self._deliver(Delivery(consumer, partition, event.offsets, traced.time_us, "polled"))
 
     def _on_processed(self, traced: Traced, event: RecordProcessed) -> None:
-        """Pass on a report of processing. It names no instance, so one client stands for its group and machine."""
+        """Tell the subscribers that an application has reported a record as processed.
+
+        The report names a group and a machine, but no consumer object. So all reports from that group and machine are
+        attributed to one stand-in client.
+        """
         reporter = self._reporters.get((event.group, event.host))
         if reporter is None:
             reporter = Client(

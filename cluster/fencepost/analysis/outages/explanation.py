@@ -110,9 +110,10 @@ class Explanation:
     def problems_of(self, key: TopicPartition) -> list[tuple[Problem, Period]]:
         """Return a partition's interruptions: without a leader, unwritable, or blocked by an open transaction.
 
-        An unwritable period is left out if a period without a leader covers nearly all of it.
+        A partition without a leader is also unwritable. To avoid listing that twice, an unwritable period is left out
+        if one period without a leader covers all but HANDOVER_US of it.
 
-        So is a period that only began while the run was undoing its faults, unless it never ended.
+        A period of any kind is left out if it began only while the run was undoing its faults, unless it never ended.
         """
         offline = self.tracker.cluster.unreadable[key].periods(self.now_us)
         problems: list[tuple[Problem, Period]] = [("unreadable", period) for period in until_deletion(offline)]
@@ -151,7 +152,13 @@ class Explanation:
     # --- the cluster --------------------------------------------------------------------------------
 
     def _of_cluster(self) -> Iterator[Outage]:
-        """Yield the outages of partitions, the controllers and brokers. A broker that a step keeps down has none."""
+        """Yield the outages of partitions, the controllers and brokers that last at least OUTAGE_US.
+
+        A broker's downtime counts only if it was failing by itself for that long: it ran but was fenced or not ready,
+        was in a crash loop, or had exited unasked. So a broker that a scenario's step merely keeps down has no outage.
+
+        An outage that began only while the run was undoing its faults is left out, unless it never ended.
+        """
         cluster, now_us = self.tracker.cluster, self.now_us
         periods: list[tuple[SubjectKind, TopicPartition | str, Problem, Period]] = []
         for key in cluster.unreadable:
@@ -268,8 +275,12 @@ class Explanation:
     ) -> Outage:
         """Return a client's outage with its errors, and with the partitions and nodes that were out at the same time.
 
-        `waits` are its simultaneous waits, the longest first, and `names` are all of its names. `coordinator` is the
-        partition that stores its group or transactional ID, which counts only if one of its errors is about that.
+        `waits` are the client's simultaneous waits, the longest first. `names` are the names under which its errors are
+        recorded, such as those of a group's members.
+
+        The outage's `waited_for` lists each of its partitions that was out for at least HANDOVER_US of that time, with
+        the nodes that the partition lacked. `coordinator` holds the partition that stores the client's group or
+        transactional ID. That is considered too, but only if one of the client's errors is about a coordinator.
         """
         period, keys = waits[0].until_resumed(), self._partitions(waits)
         since_us = period.began_us - OUTAGE_US  # its errors may begin a little before its wait does
@@ -318,7 +329,11 @@ class Explanation:
             yield RelatedEvent(period.began_us, "cluster", text, lasted_us=period.length_us)
 
     def _were_stopped(self, reader: Reader, period: Period) -> bool:
-        """Whether steps kept every member from running, from the start of a stall and for two thirds of it."""
+        """Whether faults kept every member of a group, or a lone consumer, from running for most of a stall.
+
+        A fault must have hit each member no later than a second after the stall began, and the member must not have
+        been restarted or resumed in the first two thirds of the stall.
+        """
         # A user's members are known by the machines that made progress. Progress that only brokers saw has no name.
         members = reader.members if reader.is_built_in else filter(None, reader.progress)
         until_us = period.began_us + period.length_us * 2 // 3
@@ -326,7 +341,7 @@ class Explanation:
         def was_stopped(name: str) -> bool:
             events = self._index.of_process(name, period.began_us, until_us)
             is_from_the_start = bool(events) and events[0].time_us <= period.began_us + OUTAGE_US
-            return is_from_the_start and all(event.kind == "fault" for event in events)  # it was not restarted
+            return is_from_the_start and all(event.kind == "fault" for event in events)
 
         stopped = [was_stopped(name) for name in members]
         return bool(stopped) and all(stopped)

@@ -58,7 +58,11 @@ def obstacles(trace: Sequence[Traced], since_us: int, start_us: int) -> dict[str
 
 
 def _without_coordinator(trace: Sequence[Traced], since_us: int) -> list[str]:
-    """Name the clients that kept looking for a coordinator in a cluster that could not create any internal topic."""
+    """Describe each client whose FindCoordinator requests failed repeatedly, if no internal topic was created.
+
+    Such failures are normal while `__consumer_offsets` or `__transaction_state` is being created. So nothing is
+    returned if the trace shows any topic whose name begins with two underscores.
+    """
     failures = Counter(
         (event.client, event.error)
         for traced in select(trace, RequestFailed)

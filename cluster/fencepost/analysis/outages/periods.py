@@ -98,15 +98,18 @@ def union(periods: Iterable[Period]) -> list[Period]:
 
 
 def simultaneous(periods: Iterable[Period]) -> list[list[Period]]:
-    """Group a client's waits for several partitions. Each group has its longest first, and the rest mostly within it.
+    """Group a client's waits for several partitions, so that those at about the same time become one outage.
 
-    A union would turn short waits that follow each other into one long outage, which no record went through.
+    The first wait of each group is its longest, and covers at least half of each of the others. Waits are not simply
+    joined where they overlap. That would turn a chain of short waits into one long outage, although no record waited
+    for that long.
     """
     groups: list[list[Period]] = []  # in the order in which their longest periods began
     starts_us: list[int] = []
     for period in sorted(periods, key=lambda period: -period.length_us):
         index = bisect_right(starts_us, period.began_us)
-        for neighbor in groups[max(0, index - 1) : index + 1]:
+        groups_just_before_and_after = groups[max(0, index - 1) : index + 1]
+        for neighbor in groups_just_before_and_after:
             covers_half = 2 * neighbor[0].overlap_us(period) >= period.length_us
             if covers_half:
                 neighbor.append(period)

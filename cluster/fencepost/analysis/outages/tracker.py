@@ -78,8 +78,9 @@ class OutageTracker:
     def _on_step(self, traced: Traced, event: StepFired) -> None:
         """Note the clients that a scenario's step creates or stops, and the time of the first fault.
 
-        At that fault, each producer's peak latency is saved for comparison and starts again. A peak of -1 means that no
-        send was measured.
+        The faults are `reconfigure` and the actions of the fault catalogue, apart from `_HARMLESS_STEPS`. At the first
+        fault, each producer's peak latency so far is saved, to be compared with the peak after it. The peak is then
+        reset to -1, which means that no send has been measured.
         """
         if event.action == "produce":
             self.one_time_producers.add(base_step(event.step))
@@ -190,8 +191,9 @@ class OutageTracker:
     def _current_stalls(self, reader: Reader, now_us: int) -> list[Period]:
         """Return a period for each partition in which records still wait for a group or consumer.
 
-        Such a period is open, which means that service never resumed, unless the group or consumer has ended normally.
-        If no built-in member owned the partition, it is open even then, because none was reading it.
+        A period is open if service never resumed. It is closed if the group or consumer has ended normally, since it
+        was not expected to read any more. The exception is a partition that no member of a built-in group or consumer
+        owned: nobody was reading it, so its period stays open.
         """
         end_us, is_open = self.observed_until_us(reader, now_us), reader.ended_us is None or reader.exited_with_problem
         stalls = []
@@ -204,13 +206,16 @@ class OutageTracker:
         return stalls
 
     def _configured_delay_us(self, reader: Reader, stall: Period) -> int:
-        """Return how much of a consumer's wait is due to the linger.ms and the transactions of built-in producers."""
+        """Return how much of a consumer's wait is due to the linger.ms and the transactions of built-in producers.
+
+        Those settings are the upper limit. Within it, two parts of the stall are excused: the time until its first
+        record could be fetched (`ready_us`), and the time in which an open transaction blocked the partition.
+        """
         assert stall.partition is not None
         linger_us = self._linger_us_by_topic.get(stall.partition.topic, 0)
         transaction_us = self._transaction_us_by_topic.get(stall.partition.topic, 0) if reader.reads_committed else 0
         if not self.backlog.is_traced and transaction_us:  # nothing shows how long a transaction was open
             return linger_us + transaction_us
-        # The settings excuse only the time in which the record was not ready yet, or was behind a transaction.
         unready_us = max(0, stall.ready_us - stall.began_us)
         blocked = self.backlog.partitions[stall.partition].blocked.periods(stall.ended_us) if transaction_us else []
         blocked_us = sum(max(0, period.overlap_us(stall)) for period in blocked)
@@ -219,9 +224,11 @@ class OutageTracker:
     def is_starting(self, reader: Reader, period: Period) -> bool:
         """Whether a wait is part of the normal start of a group or consumer.
 
-        That is a wait for its first record, or for the first assignment of one of its first members, which ends within
-        STARTUP_US of that member's start. A member that joins a working group interrupts it, which is an outage like
-        any other.
+        Such a wait begins before the first progress, or before one of the first members gets its first assignment. It
+        ends within STARTUP_US of that member's start.
+
+        The first members are those that started no later than a second (OUTAGE_US) after the first progress. A later
+        member interrupts a working group, which is an outage like any other.
         """
         first_progress_us = min(
             (progress.times_us[0] for progress in reader.progress.values()), default=period.ended_us

@@ -111,10 +111,13 @@ class Assessment:
         return bool(needing_output) and needing_output[-1].output_us is None
 
     def is_consumed(self, entry: TrackedInput, *, needs_commit: bool = True) -> bool:
-        """Whether the service has committed an input or, if it makes no commits, has fetched or acknowledged it.
+        """Whether the service has consumed an input.
 
-        Without `needs_commit`, a fetch is always enough. If the input has no offset, or there is no trace of the
-        brokers (`sees_inside`), it is enough that the input was delivered to its topic or to the service.
+        If the service commits offsets, it must have committed past the input. If it does not, or without
+        `needs_commit`, it must have fetched the input.
+
+        Neither can be seen if the input has no offset, or if there is no trace of the brokers (`sees_inside`). It is
+        then enough that the input was stored in its topic, or that the service acknowledged its direct submission.
         """
         activity = self.activity
         if not entry.offsets or not self.sees_inside:
@@ -138,8 +141,9 @@ class Assessment:
     def fresh_outputs_us(self, since_us: int) -> list[int]:
         """Return the times of the outputs, other than dead letters, for input that was sent after a time.
 
-        Output without an ID cannot be traced to its input. It counts from the first fetch of such an input or, for a
-        service without input, once the service has written again.
+        There are three cases. Normally, each such input contributes the time of its first output. If outputs are not
+        matched to inputs (`has_only_values`), every output counts from the time at which the service first fetched such
+        an input. If the service has no input, every later output counts, provided that it has written since then.
         """
         fresh = [entry for entry in self.tracker.inputs if entry.sent_us > since_us]
         if self.has_only_values:
@@ -156,7 +160,7 @@ class Assessment:
         batches = self.activity.batches
         has_written_since = bool(batches) and batches[-1].appended_us > since_us
         if self.sees_inside and not has_written_since:
-            return []  # the reader is only catching up with older output
+            return []  # the test is only now reading output that the service wrote earlier
         return [time_us for time_us in self.progress_us if time_us > since_us]
 
     def resumed_us(self, since_us: int) -> int | None:
@@ -205,10 +209,12 @@ class Assessment:
     def dropped_for_good(self, healed_us: int) -> tuple[str, list[TrackedInput]]:
         """Return a destination that has got nothing from a partition since the faults, and the inputs that it lacks.
 
-        This matters only under at-most-once, which permits each single loss, but not a service that never resumes. It
-        can be checked only if outputs are counted per input, and it is already known how many each should have.
+        At-most-once permits each single loss, but not a service that never resumes. So this looks for inputs from after
+        the faults that were consumed but lack output, in a partition none of whose inputs since then has output. It
+        tries all destinations together (ANYWHERE) first, and then each one that the contract expects.
 
-        The destination is ANYWHERE if the partition has no output at all. If nothing was dropped, the list is empty.
+        The list is empty if there are no such inputs, or under another guarantee. It is also empty if outputs are not
+        counted per input, or if it is not known yet how many each input should have.
         """
         verify, tracker = self.verify, self.tracker
         if verify.guarantee != "at-most-once" or self.has_only_values or verify.proposes_contract:

@@ -104,7 +104,8 @@ def explain_rejection(activity: Activity, rejected: WriteRejected) -> Cause:
     if batch.acks == 0:
         return explain_no_acks(activity, batch.client, rejected)
     text = f"writes of {client_name(batch.client)} were rejected with {batch.error}"
-    # The rejected write belongs to a neighboring input. The missing records waited behind it in the producer.
+    # Without `has_id`, the rejected batch held the output of a nearby input, and not the missing output itself. That
+    # was presumably queued behind the batch in the producer, and was given up with it.
     if not rejected.has_id:
         text += ", and it gave them up. These records are missing beside those, and never reached a broker."
         return because("delivery-error", text, CHECK_SENDS, rejected)

@@ -80,7 +80,8 @@ class Comparison:
 
     def why_order_is_unchecked(self) -> str:
         """Return why the output cannot show that order was kept, or an empty string."""
-        # For each input key and destination, the partitions that got output: one item per input and partition.
+        # For each input key and destination, the partitions that got output, listed once for each input. So [0, 0] is
+        # two inputs whose order can be compared, [0] is a single input, and [0, 1] has no order.
         streams: dict[Hashable, list[int]] = defaultdict(list)
         for entry in self._tracker.inputs:
             for topic, partition in sorted({(output.topic, output.partition) for output in entry.outputs}):
@@ -92,12 +93,13 @@ class Comparison:
         return ""
 
     def why_main_output_is_untested(self) -> str:
-        """Return why the main output was not tested, as when every input went to a dead-letter topic."""
+        """Return why the main output was not tested, as when every input was dead-lettered, or an empty string."""
         main, tracker = self._verify.main_output, self._tracker
         # `main` is empty if the main output is the rows of a data store. That may hold other runs' rows, so a row
         # without an ID counts only if no output has one.
         matched = [output for entry in tracker.inputs for output in entry.outputs]
-        if any(output.topic == main for output in (tracker.outputs if main else matched or tracker.outputs)):
+        outputs_of_this_run = tracker.outputs if main else matched or tracker.outputs
+        if any(output.topic == main for output in outputs_of_this_run):
             return ""
         problem = f"nothing reached {main}, the first output topic" if main else "the results have no input's ID"
         return f"{problem}. If the service rejects the input, describe it with --template or --sample"
@@ -175,10 +177,10 @@ class Comparison:
             proof = f"the service committed offset {commit.offset}" if commit else "later records were processed"
             if commit and commit.partition != first.source:
                 proof += f" of {commit.partition}, to which it had forwarded the record"
-            # The service may hold the record in an outbox and send it later, if the input has a row in the data store,
-            # whose topic is empty, or if it was submitted directly, so that it has no stages.
-            has_row_only = bool(timeline.topic and first.outputs_to(""))
-            if not timeline.stages or has_row_only:  # only a wait can show that an outbox will not retry
+            # In these two cases the service may hold the record in an outbox, and send it after the run stops waiting.
+            has_row_only = bool(timeline.topic and first.outputs_to(""))  # a row of the data store has an empty topic
+            was_submitted_directly = not timeline.stages
+            if was_submitted_directly or has_row_only:
                 proof += (
                     f". If the service retries after a long delay, raise {self._verify.setting_name('stall-timeout')}"
                 )
@@ -213,9 +215,12 @@ class Comparison:
     def _surplus(self, entry: TrackedInput) -> dict[str, int]:
         """Return the number of duplicates in each destination that has any.
 
-        An input may have its due outputs once for each time that it was stored or submitted. For a join, the input with
-        the most copies among those joined decides. One output where none is due is reported as unexpected, and not
-        here.
+        An input may have its due outputs once for each time that it was stored or submitted. For example, if it was
+        stored twice and 3 outputs are due, a seventh is a duplicate. For a join, the input with the most copies among
+        those joined decides.
+
+        A dead-letter topic, and a destination in which none is due, are treated as if one were due. A first output
+        where none is due is reported by `_unexpected`.
         """
         # Any output for an aborted input is reported as a phantom record.
         if entry.injection == "aborted" or len(entry.outputs) <= 1:
@@ -256,15 +261,15 @@ class Comparison:
         """
         if not self._verify.ordered:
             return
-        earliest: dict[Hashable, int] = {}
+        lowest_later_offsets: dict[Hashable, int] = {}
         late: dict[int, TrackedInput] = {}
-        given = [entry for entry in self._tracker.inputs if entry.copies == 1]
-        for entry in sorted(given, key=lambda entry: (entry.offsets, entry.number), reverse=True):
+        given_once = [entry for entry in self._tracker.inputs if entry.copies == 1]
+        for entry in sorted(given_once, key=lambda entry: (entry.offsets, entry.number), reverse=True):
             key = entry.source, entry.record.key
             first_offsets = {(key, output.topic, output.partition): output.offset for output in reversed(entry.outputs)}
             for stream, offset in first_offsets.items():
-                earliest[stream] = min(earliest.get(stream, offset), offset)
-                if offset > earliest[stream]:
+                lowest_later_offsets[stream] = min(lowest_later_offsets.get(stream, offset), offset)
+                if offset > lowest_later_offsets[stream]:
                     late[entry.number] = entry
         for group in self._by_cause(((late[number], ANYWHERE) for number in sorted(late)), explain_reordering):
             summary = f"{counted(len(group), 'record')} out of order"
@@ -295,9 +300,11 @@ class Comparison:
     def _unexpected(self) -> Iterator[ServiceFinding]:
         """Report output in a destination in which the contract allows none for its input.
 
-        That is a failure if the user stated the contract. If it was inferred from the baseline (the run without
-        faults), it is a warning, because that run may not have shown all that the service does. It still fails if an
-        input was due elsewhere, under a guarantee that forbids processing it twice.
+        That is a failure if the user stated the contract. If the contract was inferred from the baseline (the run
+        without faults), it is a warning, because that run may not have shown all that the service does.
+
+        There is one exception. If such an input should have output in another destination, the extra output is a second
+        outcome for it. That fails under any guarantee other than at-least-once, even with an inferred contract.
         """
         verify, tracker = self._verify, self._tracker
         unexpected_topics = {
@@ -320,10 +327,14 @@ class Comparison:
         alternatives = {
             verify.topic_of(name) for alternative in verify.effective_contract.one_of for name in alternative
         }
-        taken = [name for name in sorted(alternatives) if tracker.due(first).get(name) and first.outputs_to(name)]
+        alternatives_taken = [
+            name for name in sorted(alternatives) if tracker.due(first).get(name) and first.outputs_to(name)
+        ]
         # The contract lets an input go to one of several destinations, and the first input went to two of them.
-        if taken and topic in alternatives:
-            evidence = f"has output in both {taken[0] or RESULTS} and {topic or RESULTS}, which are alternatives"
+        if alternatives_taken and topic in alternatives:
+            evidence = (
+                f"has output in both {alternatives_taken[0] or RESULTS} and {topic or RESULTS}, which are alternatives"
+            )
             group = [_Explained(timeline, explain_second_outcome(timeline)) for timeline, _ in group]
         severity: Severity = "fail" if is_stated or is_forbidden_second_outcome else "warn"
         summary = counted(len(unexpected_topics), "unexpected output")
@@ -346,8 +357,9 @@ class Comparison:
     def _unknown_outputs(self) -> Iterator[ServiceFinding]:
         """Report the output records that carry no input's ID.
 
-        Under a complete contract, only the topics whose outputs it counts are checked, or else the main one. Tombstones
-        and malformed inputs that the test sends may have no ID either, so output that they can explain is left out.
+        Under a complete contract, only the topics whose outputs it counts are checked, or else the main one. An output
+        for a tombstone that the test sent is left out. If the test sends malformed inputs, nothing is reported, because
+        any output without an ID may be for one of them.
         """
         unknown = [output for output in self._tracker.unmatched if output.topic]  # a store may hold other runs' rows
         if (contract := self._verify.contract).is_complete:
@@ -415,7 +427,8 @@ class Comparison:
 def crash_findings(verify: Verify, activity: Activity) -> Iterator[ServiceFinding]:
     """Report exits that the run did not request. A producer that exits with status 0 has simply finished."""
     crashes = [(time_us, event) for time_us, event in activity.exits() if event.status or verify.has_input]
-    # These faults include an error that a client cannot retry, so only an exit before them is a crash.
+    # `may_exit` says that the run injects an error that a client cannot retry. Exiting is a valid response to that, so
+    # only an exit before the first fault is a crash.
     if verify.may_exit and activity.faults:
         crashes = [(time_us, event) for time_us, event in crashes if time_us < activity.faults[0].start_us]
     if crashes:

@@ -54,21 +54,26 @@ def explain_wrong_field(timelines: Timelines, timeline: Timeline) -> Cause:
     if "value" in verify.learned.unexplained:
         return ALSO_WITHOUT_FAULTS
     for outage in timeline.select(DependencyFailed, end_us=entry.arrival_us(timeline.topic) or 0):
-        earlier_problems = [
+        earlier_checks = [
             problem
             for clause in verify.contract.require
             for other, output, problem in _problems(verify, tracker, clause)
             if (other.arrival_us(output.topic) or 0) < outage.time_us
         ]
-        # A correct output has an empty string as its problem.
-        if earlier_problems and not any(earlier_problems):
+        were_earlier_outputs_correct = bool(earlier_checks) and not any(earlier_checks)  # "" is a correct output
+        if were_earlier_outputs_correct:
             text = f"these inputs were processed while {outage.clause}. Earlier outputs have their fields."
             return because("dependency-error", text, "retry the lookup, or exit without committing.", outage)
     return UNKNOWN
 
 
 def _outputs(verify: Verify, tracker: InputTracker, clause: Required) -> Iterator[tuple[TrackedInput, ServiceRecord]]:
-    """Yield the outputs that a `require` clause applies to, each with its input. Those of deletes are exempt."""
+    """Yield the outputs that a `require` clause applies to, each with its input.
+
+    The clause applies to the destination that it names, or else to the main output. If that is one of several
+    alternatives (`tracker.routes`), a clause that names none applies to them all. Outputs are exempt if their input is
+    a tombstone, or a delete according to a `latest` clause.
+    """
     topic = verify.topic_of(clause.in_) if clause.in_ else verify.main_output
     topics = tracker.routes if clause.in_ is None and topic in tracker.routes else [topic]
     for entry in tracker.inputs:
@@ -87,11 +92,13 @@ def _problems(
 ) -> Iterator[tuple[TrackedInput, ServiceRecord, str]]:
     """Yield each input and output that a `require` clause applies to, with the output's problem or an empty string.
 
-    An output's fields are compared with those of the inputs whose IDs it has, and of those that the service joins to
-    them. Inputs are sent in rounds of one for each input topic, and a join combines those of a round.
+    An output's fields are compared with those of the inputs that it was made from. These are the inputs whose IDs it
+    has, and those that the service joined to them. Inputs are sent in rounds of one for each input topic, and a join
+    combines the inputs of a round.
 
-    A topic whose records have outputs of their own may be merged, and not joined. Its record is then only `related`, if
-    it has the same key, or one has the other's ID. An output may have its fields, but need not.
+    Not every service with two input topics joins them. If a topic's records have outputs of their own, the service may
+    just merge the topics, so such a record does not count as joined. It is still `related` if it has the same key as
+    the input, or one has the other's ID. An output may have the fields of a related input, but need not.
     """
     pairs = list(_outputs(verify, tracker, clause))
     topics_with_own_outputs = {entry.record.topic for entry, output in pairs if output not in tracker.shared_outputs}

@@ -38,7 +38,12 @@ class RunFacts:
         return sum(start_us <= time_us for start_us in self._starts_us)
 
     def process(self, time_us: int, node: str = "", connection: int = -1) -> str:
-        """Name the process that sent a request. Where several run at once, only its connection identifies it."""
+        """Name the process of the service that sent a request at a time, on a `connection` to the broker `node`.
+
+        If the processes ran one after another, they are numbered from 1. The sender is the one that was running when
+        the connection was opened or, if that is not known, at `time_us`. If several ran at once, the connection's local
+        port identifies the sender, and without that it is called "The service".
+        """
         opened = [
             connected
             for connected in self._connections
@@ -89,9 +94,9 @@ class RunFacts:
             name, state = change.event.client, change.event.state
             if state in ("started", "resumed"):
                 continue
-            # Every real dependency has a RESPONSES target, which tells it apart if its own name happens to end in
-            # ERRORS.
-            if name.endswith(ERRORS) and name + RESPONSES not in dependencies:
+            # A dependency's own name could end in ERRORS too. Only an own name also exists with the suffix RESPONSES.
+            is_error_target = name.endswith(ERRORS) and name + RESPONSES not in dependencies
+            if is_error_target:
                 clause = f"{name.removesuffix(ERRORS)} was responding with status 503"
             elif name.endswith(RESPONSES):
                 clause = f"responses of {name.removesuffix(RESPONSES)} were being lost"

@@ -46,9 +46,12 @@ def unclear_losses(assessment: Assessment, lost: Sequence[TrackedInput]) -> tupl
 def _unclear_quotations(assessment: Assessment) -> dict[int, ServiceRecord]:
     """Return, by input number, a record that has the input's ID and may be for it, but was not matched to it.
 
-    Such a record has several IDs, of which at most some counted. The rest are in doubt in a dead letter whose ID field
-    was guessed or not found, and in a text that was matched by one position. They are known to be mere mentions if,
-    anywhere in that destination, one of them belongs to an input that has its own record there.
+    A record can have several IDs, as in "order 7 failed after order 6". If it was matched to 7, it may also be for 6,
+    or may only mention it. That is in doubt in a dead letter whose ID field was guessed or that matched no input, and
+    in a text from which one ID was picked by its position.
+
+    If one of these unmatched IDs belongs to an input that has its own record in the same destination, then the service
+    evidently mentions other inputs there. No record of that destination is returned.
     """
     tracker, matcher = assessment.tracker, assessment.matcher
     quotations: dict[tuple[str, int], ServiceRecord] = {}

@@ -27,7 +27,8 @@ def output_window(window: Window, output: ServiceRecord) -> str | None:
     """
     if (time_ms := _time_ms(field_text(output, window.field) or "")) is None:
         return None
-    return iso_time(time_ms if window.start else time_ms - window.size_ms)
+    is_start_time = bool(window.start)  # `window.start` is the name of a field, if the contract gives one
+    return iso_time(time_ms if is_start_time else time_ms - window.size_ms)
 
 
 def closes_at_ms(window: Window, record: ServiceRecord) -> int:
@@ -47,7 +48,8 @@ def inputs_to_close_windows(verify: Verify) -> int:
     spans_us = [window.size + window.closes_after for window in windows if window.closes_after is not None]
     if not spans_us or verify.event_time is None:
         return 0
-    return min(max(spans_us) // verify.event_time + 1, _CLOSING_INPUTS_MAX) * max(1, len(verify.input_topics))
+    rounds = min(max(spans_us) // verify.event_time + 1, _CLOSING_INPUTS_MAX)
+    return rounds * max(1, len(verify.input_topics))
 
 
 def _time_ms(text: str) -> int | None:

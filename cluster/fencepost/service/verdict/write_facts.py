@@ -19,6 +19,7 @@ from fencepost.service.verdict.facts import WriteDropped, WriteFact, WriteReject
 from fencepost.service.verdict.run_facts import RunFacts
 
 _Rejection = tuple[int, ProduceCompleted]
+"""When a rejected batch arrived at the broker, and the broker's response."""
 
 
 def batch_key(event: BatchReceived | ProduceAppended | ProduceCompleted) -> tuple[str, int, int]:
@@ -63,14 +64,15 @@ class WriteFacts:
 
     def of(self, entry: TrackedInput) -> list[WriteFact]:
         """Return what happened to the writes with an input's ID."""
-        # The IDs in a batch may have been unreadable when it arrived. A record that was read back identifies it too.
-        read = [*entry.outputs, *entry.relayed]
-        held = [
+        # The IDs in a batch may have been unreadable when it arrived. So also find the batches by the offsets of the
+        # input's records that the test read back, from output topics and from topics between the service's parts.
+        read_back = [*entry.outputs, *entry.relayed]
+        stored_at = [
             (write, record.offset)
-            for record in read
+            for record in read_back
             if (write := self._activity.batch_at(record.source, record.offset))
         ]
-        places = dict.fromkeys([*self._stored_by_input[entry.number], *held])
+        places = dict.fromkeys([*self._stored_by_input[entry.number], *stored_at])
         return [
             *(fact for write, offset in places for fact in self._outcome(write, offset, has_id=True)),
             *self._merged(self._rejected_by_input[entry.number], has_id=True),
@@ -90,7 +92,10 @@ class WriteFacts:
 
     @cached_property
     def skipped_topics(self) -> set[str]:
-        """The topics in which a consumer started at the latest offset, past a write in which no ID is known."""
+        """The topics in which the service skipped one of its own writes by resetting to the latest offset.
+
+        Only writes in which no input's ID is known count. Such a write may have been for any input.
+        """
         return {
             write.event.topic
             for write in self._activity.batches
@@ -105,20 +110,17 @@ class WriteFacts:
         The caller is explaining a neighboring input, whose ID these writes are not known to have. So `has_id` is false.
         """
         rejections = {
-            rejection: None
+            (arrived_us, rejected): None
             for entry in entries
-            for rejection in self._rejected_by_input[entry.number]
-            if all(write.event.topic != rejection[1].topic for write, _ in self._stored_by_input[entry.number])
+            for arrived_us, rejected in self._rejected_by_input[entry.number]
+            if all(write.event.topic != rejected.topic for write, _ in self._stored_by_input[entry.number])
         }
         return self._merged(sorted(rejections, key=itemgetter(0)), has_id=False)
 
     def _inputs_in(self, event: BatchReceived | ProduceAppended | ProduceCompleted) -> list[int]:
-        """Return the inputs whose IDs a batch has. There are none if it could not be read."""
-        return list(
-            dict.fromkeys(
-                number for record in self._input_numbers_by_batch.get(batch_key(event), ()) for number in record
-            )
-        )
+        """Return the numbers of the inputs whose IDs are in a batch, each once. An unreadable batch has none."""
+        numbers_by_record = self._input_numbers_by_batch.get(batch_key(event), ())
+        return list(dict.fromkeys(number for numbers in numbers_by_record for number in numbers))
 
     def _outcome(self, write: Write, offset: int, *, has_id: bool) -> Iterator[WriteFact]:
         """Yield the fact that a batch was stored, with its outcome, and another if an election then dropped it."""

@@ -88,7 +88,11 @@ class Steps:
                 self._add(Step(number, traced.time_us, node, event, ObservedConnection(node, client, host)))
 
     def _add(self, step: Step) -> None:
-        """Index a step by its partitions or its instance. Also note it if it is an error, or the group's progress."""
+        """Index a step by its partitions or, if it has none, by the producer or consumer object that made the call.
+
+        Three kinds of step are also listed separately: a failed request, a poll that returns a higher offset than its
+        consumer has had in that partition, and a group's first report that it processed a record.
+        """
         event = step.event
         if isinstance(event, _OF_ONE_PARTITION):
             self.by_partition[partition_key(event.topic, event.partition)].append(step)
@@ -167,7 +171,11 @@ class PolledRecords:
                 yield PolledOffset(consumer, poll, offset, timestamp, checksum, client, log, appender, committed_only)
 
     def _read_uncommitted_offsets(self, consumer: Client) -> Ranges:
-        """Return what a consumer may have fetched with read_uncommitted. Another can have the same client ID."""
+        """Return the offsets that a consumer may have fetched with read_uncommitted.
+
+        A fetch is attributed by its client ID and host. Another consumer can share both, so its fetches may be
+        included.
+        """
         if consumer not in self._read_uncommitted:
             fetches = (step.event for step in self._fetches if consumer.may_own(step.connection))
             offsets = (
@@ -187,9 +195,14 @@ class PolledRecords:
     def _match_strength(
         self, holder: tuple[PartitionLog, Leadership], offset: int, timestamp: int, checksum: int, fetch: Step | None
     ) -> tuple[bool, ...]:
-        """Return the evidence that a leader's record is the polled one, strongest first.
+        """Return a sort key for how well a leader's record at `offset` matches the record that a poll returned.
 
-        If a retry has put a lost record back at the same offset, the consumer has received the one in the log.
+        `holder` is a log and one of the leaders that appended at that offset. `timestamp` and `checksum` are from the
+        poll. The key compares the content first, then the timestamp, and last whether `fetch` served this leader's
+        record.
+
+        Content is known only for records that are still on disk. So if a retry has put a lost record back at the same
+        offset, the copy in the log wins over the lost one.
         """
         log, appender = holder
         batch = self._run.ledger.writes.appended_by(appender, offset)
@@ -210,9 +223,12 @@ def work_on(
 ) -> Work:
     """Pair an application's report that it processed a record with the `delivery`, or poll, that it is for.
 
-    A report names only its host. So this also notes whether a neighbor, another consumer on that host, may have made
-    the report or may commit the record. `deliveries` are all polls of this offset, and `latest` has each consumer's
-    last polled record in the partition.
+    A report names only its host, so it could be from a neighbor: another consumer on that host. A neighbor that has
+    polled the partition since `delivery` has taken it over, and may have both made the report and committed the record.
+    A neighbor that polled this same offset may have made the report if it was still running and had not reported the
+    record yet. It may commit the record if it had not ended by the time of `delivery`.
+
+    `deliveries` are all polls of this offset, and `latest` has each consumer's last polled record in the partition.
     """
     consumer = delivery.consumer
 
@@ -238,7 +254,11 @@ def work_on(
 def reported_delivery(deliveries: Sequence[PolledOffset], report: Step) -> PolledOffset | None:
     """Return the poll that a report of processing is for, among those of its offset, or None if the record is unclear.
 
-    If several leaders used the offset, only the checksum identifies the record. It is -1 if the report has none.
+    It prefers polls with the report's checksum, then its timestamp, then its host, then a consumer that had not exited,
+    and then a poll that has no report yet. The last of the remaining polls is chosen.
+
+    If those polls returned the records of different leaders, as after a truncation, the choice stands only if they all
+    have the report's checksum. That is -1 if the report has none.
     """
     event: clients.RecordProcessed = report.event
     # Each line narrows the candidates down, unless it would leave none.

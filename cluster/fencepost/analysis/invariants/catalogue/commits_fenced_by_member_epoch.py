@@ -40,7 +40,7 @@ def _commit_of(event: OffsetCommitAsked | OffsetCommitted) -> _Commit:
 
 
 def _commits_of_members(evidence: Evidence) -> Iterator[tuple[int, int]]:
-    """Yield the commit requests of KIP-848 members, which are the evidence for this invariant."""
+    """Yield (time, 1) for each commit request of a KIP-848 member. Their sum is the number of commits checked."""
     members = set()
     for traced in select(evidence.trace, MemberEpochChanged, OffsetCommitAsked):
         if isinstance(event := traced.event, MemberEpochChanged):
@@ -64,8 +64,12 @@ class _CoordinatorEpochs(Struct):
 def _may_have_owned(coordinator: _CoordinatorEpochs, commit: OffsetCommitAsked, current_epoch: int) -> bool:
     """Whether a member may have owned a partition in every epoch from that of its commit to the current one.
 
-    A member stays in its epoch until it has revoked a partition. So it owns a partition in an epoch only if the last
-    assignment before that epoch has it, or one in that epoch. A new coordinator has not sent the earlier assignments.
+    A member stays in its epoch until it has revoked the partitions that an assignment took away. For example, if its
+    last assignment in epoch 5 takes a partition away, it may own that until the end of epoch 5, but does not begin
+    epoch 6 with it. So in each epoch it may own the partitions of the last assignment before that epoch, and of those
+    during it.
+
+    If no earlier assignment is known, as after a change of coordinator, ownership in that epoch cannot be ruled out.
     """
     if commit.generation > current_epoch:
         return False

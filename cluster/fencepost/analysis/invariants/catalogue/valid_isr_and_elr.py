@@ -127,9 +127,13 @@ class ValidIsrAndElr(Invariant):
         return (not has_elr or predates_elr) and len(view.isr) == 1 and view.leader == NO_NODE
 
     def _check_version(self, traced: Traced, event: PartitionMetadataApplied) -> None:
-        """Check that the ISR has only replicas, and shares none with the ELR.
+        """Check one version of a partition's metadata: the ISR has only replicas, and shares none with the ELR.
 
-        There may be an ELR only while the ISR is below min.insync.replicas.
+        There may be an ELR only while the ISR is below min.insync.replicas. ELR members whose replica a reassignment
+        has removed do not count for that rule.
+
+        If the partition has no leader while the ELR feature is off, this also saves its leader epoch. Its ISR may keep
+        a fenced broker in that epoch, which `_check_fenced` must allow even after the feature is enabled.
         """
         where = TopicPartition(event.topic, event.partition)
         if event.leader == NO_NODE and not self._has_elr.get(traced.node, self.setting.eligible_leader_replicas):

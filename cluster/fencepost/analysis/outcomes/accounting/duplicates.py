@@ -48,9 +48,12 @@ def _compare_contents(evidence: Evidence, batches: Iterable[LedgerBatch]) -> Non
 
 
 def _compare_summaries(evidence: Evidence, batches: Sequence[LedgerBatch]) -> None:
-    """Compare batches whose records are not all on disk by their checksums and first records.
+    """Find duplicates among batches that are no longer fully on disk, by what the trace recorded about them.
 
-    That misses a copy in the middle of a batch, so the check is inconclusive wherever there may be one.
+    The trace has a checksum of each batch and of its first record, which misses a copy in the middle of a batch. So the
+    check is inconclusive in two cases. One is a batch that follows an unacknowledged, unreadable one of the same client
+    and topic, which it may repeat unless the producer was idempotent. The other arises if the replicas' disks were
+    read: an unreadable batch that has several records, or is compressed.
     """
     visible = set(batches)
     # By client and topic: the first batch that is not fully on disk, and that its client may have sent again.

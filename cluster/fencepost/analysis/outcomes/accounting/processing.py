@@ -145,7 +145,11 @@ def reused_offsets(evidence: Evidence, delivered: Mapping[Leadership, Ranges]) -
 
 
 def uncommitted(evidence: Evidence, appender: Leadership, done: Ranges) -> Iterator[tuple[LedgerBatch, range, bool]]:
-    """Yield (batch, offsets, is_aborted) for the records of `done` whose transaction was aborted or is still open."""
+    """Yield (batch, offsets, is_aborted) for finished records whose transaction was aborted or is still open.
+
+    `done` has the offsets that a group has finished, such as those it reported as processed, among the records that the
+    leader `appender` wrote.
+    """
     transactions = evidence.ledger.transactions
     for batch in evidence.ledger.writes.transactional(appender):
         offsets = done.within(batch.offsets.start, batch.offsets.stop)

@@ -76,7 +76,12 @@ def group_deliveries(
 
 
 def _skipped(versions: KeyVersions, deliveries: Mapping[int, _Delivery]) -> list[tuple[int, _Delivery]]:
-    """Return the offsets between a group's first and last that no member received, each with the next delivery."""
+    """Return the offsets that a group skipped in one partition, each with the delivery at which it resumed.
+
+    `deliveries` has what its members received, by offset. For example, if they received offsets 3 and 6, then 4 and 5
+    are returned, each with the delivery of 6. An offset is left out if the group received its value at another offset,
+    or if that value is not certain to be in the log.
+    """
     processed_values = {delivery.value for delivery in deliveries.values()}
     # After a loss, offsets are reused: having processed the old record at an offset proves nothing about the new one.
     last_offset = max(versions.final_read_at, default=max(deliveries))
