@@ -54,10 +54,11 @@ class ObservedCauses(ConsumerCauses):
         return former_owner or self._returned(finding, cursor, change)
 
     def _processed_twice_by_successor(self, finding: Finding, cursor: ReadCursor) -> PermittedAnomaly | None:
-        """Describe a repeat that only resembles a redelivery: the first consumer had closed without processing it.
+        """Return an unknown cause for a repeat that looks like a redelivery, but may be the work of one consumer.
 
-        If both reports came after the last fetch, and the earlier consumers had closed by then, the last consumer may
-        have made both. So the cause is unknown.
+        The application reports each record that it processes, and has reported this one twice. Suppose that both
+        reports came after the last fetch of the record, and that the consumers that fetched it earlier had disconnected
+        by then. Those may never have processed it, and the last consumer may have processed it twice.
         """
         first_report = self.events.earlier_report(cursor, finding.offset, finding.time_us)
         if first_report is None:
@@ -166,11 +167,12 @@ class ObservedCauses(ConsumerCauses):
         A user's consumer may seek freely. Fencepost's built-in ones do not, so their jump needs a deleted or lost
         record at the old position. `change.lookup` is the timestamp of the ListOffsets request behind the jump, if any.
         """
-        # aiokafka treats an OffsetFetch error as a missing offset, so even a built-in consumer may look one up.
-        may_have_sought = not self._reads.is_built_in(cursor) or (cursor.group and change.lookup in ENDS)
+        # aiokafka treats an OffsetFetch error as a missing offset. So even a built-in member of a group may jump to the
+        # start or the end of the log, although its position was valid.
+        end = None if change.lookup is None else ENDS.get(change.lookup)  # "earliest", "latest" or None
+        may_have_sought = not self._reads.is_built_in(cursor) or (cursor.group and end is not None)
         if not may_have_sought:
             return self._invalidated(replace(finding, time_us=change.time_us), change.previous)
-        end = ENDS.get(change.lookup or 0)
         lookups = [lookup for lookup in self.events.lookups(cursor, change) if lookup.end == end]
         return contract.SEEK.because(*lookups[-1:], self.events.positioned(cursor, change))
 
@@ -181,11 +183,16 @@ class ObservedCauses(ConsumerCauses):
     def _committed_ahead(
         self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit, commit: facts.Committed | None
     ) -> PermittedAnomaly | None:
-        """Explain a record that the group's own commit has passed."""
+        """Explain a record that a group skipped because it committed an offset beyond that record.
+
+        `event` is that commit, or the position change of a consumer that resumed at it. `commit` is the fact that cites
+        the commit in the explanation, if it was found in the trace.
+        """
         if self._reads.is_built_in(cursor):
             return self._committed_before_processing(finding, cursor, commit)
 
-        # Empty fetches are not traced, so a seek that appears just after the commit may have preceded it.
+        # Brokers notice a seek only at the next fetch that returns records, because empty fetches are not traced. So a
+        # seek that appears just after the commit may have preceded it.
         seek = seek_after_commit(self._reads.changes(cursor), event)
         if seek is not None and seek.previous <= finding.offset < seek.offset:
             return self._sought(finding, cursor, seek)
@@ -222,23 +229,25 @@ class ObservedCauses(ConsumerCauses):
     def _withheld_by_log(self, finding: Finding, cursor: ReadCursor, offset: int) -> PermittedAnomaly | None:
         """Explain why the log did not give a consumer the record at an offset: it was deleted, lost or hidden.
 
-        The loss of an earlier record at that offset is no explanation if the consumer fetched the new one.
+        Several batches may have held the offset in turn, because it is reused after a truncation, or when a topic is
+        created again. The loss of an earlier one is no explanation if the consumer fetched the newest.
         """
         batches = self._writes.at(finding.partition, offset)
         appended_by_then = [batch for batch in batches if batch.appended_us <= finding.time_us]
         was_reused_later = len(appended_by_then) < len(batches)
         are_aborted = (self._transactions.decision(batch) is False for batch in appended_by_then)
         if was_reused_later and all(are_aborted):
-            # The consumer passed a marker or an aborted record, whose offset was reused later.
+            # When the consumer passed the offset, it held only a transaction marker or an aborted record. The skipped
+            # record was written there later, so the cause is whatever freed the offset for reuse.
             return self._losses.rewritten(finding.partition, offset, batches[-1].appended_us)
         if len(batches) > 1:  # the offset was reused
-            batch = batches[-1]
-            fetches = (fetch for fetch in cursor.deliveries if fetch.appender is batch.leader)
+            newest = batches[-1]
+            fetches = (fetch for fetch in cursor.deliveries if fetch.appender is newest.leader)
             was_fetched = any(offset in fetch.offsets and fetch.time_us <= finding.time_us for fetch in fetches)
             # If the consumer fetched the new record, only what happened to that record counts.
-            if batch.appended_us <= finding.time_us and was_fetched:
-                deleted = self._losses.deleted(batch, offset, finding.time_us)
-                return deleted or self._losses.dropped(batch.log, batch.leader, offset, batch.event.acks)
+            if newest.appended_us <= finding.time_us and was_fetched:
+                deleted = self._losses.deleted(newest, offset, finding.time_us)
+                return deleted or self._losses.dropped(newest.log, newest.leader, offset, newest.event.acks)
         return self._unavailable(finding, offset) or self._commit_marker_lost(finding, offset)
 
     def _commit_marker_lost(self, finding: Finding, offset: int) -> PermittedAnomaly | None:

@@ -81,12 +81,14 @@ class ProducerCauses:
     def duplicated_by_user(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain a stored copy of a record of a user's client.
 
-        The finding says whether the client library retried it (`retry`), or the application sent it again (`resend`).
-        If neither is known, the cause is unknown.
+        The finding has the client and the time of the copy's append, by which the copy's batch is found. Its
+        `repetition` has the original, and says whether the client library retried it (`retry`), or the application sent
+        it again (`resend`). If that is not known, the result is `SENT_AGAIN`, whose cause is unknown.
         """
         repetition = finding.repetition
         is_in_same_log = finding.again_at >= 0  # or else the finding has neither the copy's partition nor its offset
-        copy = self._batches_by_arrival.get((finding.process, finding.time_us, finding.key if is_in_same_log else ""))
+        partition_of_copy = finding.key if is_in_same_log else ""  # an empty name matches any partition
+        copy = self._batches_by_arrival.get((finding.process, finding.time_us, partition_of_copy))
         if repetition is None or copy is None or not isinstance(original := repetition.earlier, LedgerBatch):
             return contract.SENT_AGAIN
         if original.log is copy.log and _has_same_sequence(original, copy):
@@ -195,9 +197,11 @@ class ProducerCauses:
         return None
 
     def _first_batch_overtaken(self, in_old_epoch: LedgerBatch, in_new_epoch: LedgerBatch) -> PermittedAnomaly | None:
-        """Explain a producer's new epoch: its first stored batch was a later one, so an earlier one was rejected.
+        """Explain why a producer began a new epoch, if the cause is that its first batch in a log was overtaken.
 
-        Kafka checks no sequence number for a producer that it does not know (`ProducerAppendInfo.checkSequence`).
+        Kafka accepts any sequence number from a producer that it does not know (`ProducerAppendInfo.checkSequence`). So
+        if the batch with sequence 5 arrives before the one with sequence 0, it is stored. The broker then rejects
+        sequence 0 as out of order, and the producer begins a new epoch to send its batches again.
         """
         if (
             in_old_epoch.log is not in_new_epoch.log
@@ -294,17 +298,18 @@ class ProducerCauses:
     ) -> PermittedAnomaly | None:
         """Explain a record that is stored after one that was sent later, by the calls that its producer recorded.
 
-        The record is at `offset` in `late`, and `overtaker` has the other. `send` is the call that gives the record its
-        place in the order of sending. `senders` are the calls that the stored record can come from.
+        The late record is at `offset` in the batch `late`, and the record that overtook it is in `overtaker`. `send` is
+        the call by which the late record counts as sent first. The application may have repeated that call with the
+        same record, so the stored record need not come from it.
         """
         appended, failure = self.appended("it", late, offset), None
         if send.has_failed:
             when = self._losses.at(send.ended_us, SendEnded, node=send.producer.name, serial=send.serial)
             failure = facts.SendFailed(when, late.event.client, send.error)
-        senders = self._evidence.sent.senders(late, offset)
-        if send not in senders:  # the stored record comes from a later call
+        possible_calls = self._evidence.sent.senders(late, offset)
+        if send not in possible_calls:  # the stored record comes from a later call
             return contract.SENT_LATE.because(failure, appended)
-        if len(senders) > 1:  # it may come from either call
+        if len(possible_calls) > 1:  # it may come from either call
             return contract.SENT_AGAIN.because(failure, appended)
 
         # The application sent it once, so the library or the network delayed it.
@@ -315,7 +320,8 @@ class ProducerCauses:
         if _is_idempotent(late):
             is_out_of_sequence = late.event.base_sequence < overtaker.event.base_sequence  # a broker must reject that
             return None if is_out_of_sequence else contract.ARRIVED_LATE.because(first_attempt, appended)
-        # Without idempotence, it is taken for a retry unless it has neither an earlier attempt nor a known batch.
+        # Without idempotence, a library's retry can reorder records. That is assumed if brokers saw an earlier attempt,
+        # or if the call was acknowledged for a known batch (`send.batch`). With neither, the cause is unknown.
         if not is_retry and send.batch is None:
             return contract.ARRIVED_LATE.because(failure, appended)
         return contract.RETRIES.because(first_attempt, appended)

@@ -102,10 +102,11 @@ def _acknowledged(evidence: Evidence, only_acks_all: bool = False) -> Iterator[t
 
 
 def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int, int]]:
-    """Yield the times and numbers of the records that are known to be stored. `only_keyed` requires a key.
+    """Yield pairs of a time and a number of records that are known to be stored.
 
     A built-in producer's record counts once a consumer has received it, at the time of its send. A record of a user's
-    client counts if a read_committed consumer can get its batch, at the time of its append.
+    client counts if a read_committed consumer can get its batch, at the time of its append. With `only_keyed`, records
+    without a key do not count.
     """
     sent_us_by_value = {
         sent.event.value: sent.time_us
@@ -135,9 +136,11 @@ def _consumed(evidence: Evidence) -> Iterator[tuple[int, int]]:
 
 
 def spread(total: int, times_us: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
-    """Yield times and numbers of records that add up to `total`, to tell how many fall into a time window.
+    """Distribute `total` records over the times of some fetches, so that a time window can count its share.
 
-    `times_us` has the time and size of each fetch. Each takes up to its size, and the last takes all that remain.
+    `times_us` has the time and size of each fetch. The sizes need not add up to `total`, as when records were fetched
+    twice. So each fetch gets at most its size, and the last gets all that remain. For example, 5 records over three
+    fetches of 3 records each become 3, 2 and 0.
     """
     *earlier, (last_us, _) = times_us
     remaining = total

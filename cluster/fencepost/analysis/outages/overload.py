@@ -44,15 +44,17 @@ class Overloads:
     def waits(self, names: Collection[str], period: Period) -> Iterator[RelatedEvent]:
         """Yield an event for each resource that one of these clients or followers waited for in a period.
 
-        A resource is a broker's request handlers or network card. Short waits within one measurement are ignored, and
-        the rest must add up to half a second.
+        A resource is a broker's request handlers or network card. Brokers report the waits for it once per measurement
+        interval. An interval with less than `DEGRADED_LATENCY_US` of waiting is ignored, and the others must add up to
+        half a second.
         """
         for name in names:
             by_resource: defaultdict[tuple[str, str], list[_Sample]] = defaultdict(list)
             for sample in self._samples.get(name, ()):
-                # Of a measurement at either end, count only the wait that must have been within the period.
-                waited_us = sample.waited_us - (sample.period.length_us - sample.period.overlap_us(period))
-                if waited_us >= DEGRADED_LATENCY_US:  # quick retries do not prolong an overload
+                # An interval may lie partly outside the period. Assume that as much of its wait as possible did too.
+                outside_period_us = sample.period.length_us - sample.period.overlap_us(period)
+                waited_us = sample.waited_us - outside_period_us
+                if waited_us >= DEGRADED_LATENCY_US:  # or else quick retries would make an overload look longer
                     by_resource[sample.broker, sample.resource].append(sample._replace(waited_us=waited_us))
             for samples in by_resource.values():
                 if (total_us := sum(sample.waited_us for sample in samples)) >= _TOTAL_US_MIN:

@@ -170,16 +170,18 @@ class ProducerWaits:
     def _ended_without_acknowledgement(self, send: Send, now_us: int) -> None:
         """Measure a send that failed, or that the end of the run cut off.
 
-        Both have waited, but only the first is an error. A send that was not waiting for brokers, as in a paused
-        client, adds to no outage.
+        Both count as a delay, and extend their partition's run of failures. Only a failed send is also listed among its
+        `failures`. A send that was not waiting for brokers, as in a paused client, has no `waiting_us`, and is left out
+        of the run and the list.
         """
         self.delays.add(send.called_us, now_us)
         if send.is_cut_off:
             self._add_without_outcome(send, now_us)
         if send.waiting_us is None:
             return
-        is_for_metadata = send.stage == "blocked"  # it never got a partition
-        key = partition_key(send.partition.topic, ANY_PARTITION) if is_for_metadata else send.partition
+        # A call of `send` that never returned is taken to have waited for the topic's metadata, not for a partition.
+        has_never_returned = send.stage == "blocked"
+        key = partition_key(send.partition.topic, ANY_PARTITION) if has_never_returned else send.partition
         self._extend_failure_run(key, send.waiting_us, now_us)
         if not send.is_cut_off:
             insort(self.partitions[key].failures, Failure(send.waiting_us, now_us, send.is_rejected), key=_ended_us)
@@ -212,9 +214,9 @@ class ProducerWaits:
     def interrupted(self, interruption: Interruption, *, is_at_end: bool) -> None:
         """End the current waits, because the producer was closed or paused, or its process exited.
 
-        Closing a producer fails its pending sends. In the other cases, each long wait becomes an outage. If the run is
-        ending (`is_at_end`), that outage stays open, which means that service never resumed, unless the producer has
-        recovered. Earlier in the run, it is marked as interrupted by a fault.
+        Closing a producer fails its pending sends. After a pause or an exit, each long wait becomes an outage. During
+        the faults, that outage is marked as interrupted. If the run is ending (`is_at_end`), it stays open instead,
+        which means that the producer was never served again.
         """
         self._unreported_us = self.unreported_us(interruption.time_us)
         now_us = self.client.known_until_us(interruption.time_us)
@@ -223,8 +225,8 @@ class ProducerWaits:
         if interruption.cause == "closed":  # the application runs on, so its outage lasts until a successor succeeds
             self._count_as_failed(interruption.sends, now_us)
             return
-        # `finished` means that a built-in producer exited and reported no problem. If it was in a blocking call then
-        # (`sends`), that call was not stuck.
+        # A built-in producer may exit during a blocking call (`sends`), and yet report no problem (`finished`). That
+        # call was not stuck, so its outage does not stay open.
         has_recovered = interruption.cause == "finished" and bool(interruption.sends)
         for wait in self.current(now_us):
             if wait.partition is not None and wait.length_us >= self.shortest_outage_us:
@@ -272,13 +274,15 @@ class ProducerWaits:
     def unreported_us(self, now_us: int) -> int:
         """Return for how long a send may have waited beyond its measured wait, because the producer was not polled.
 
-        This concerns libraries that report outcomes only when polled. It is the longest such time among the finished
-        sends and the oldest pending one.
+        Some libraries report outcomes only when the application polls them. A pending send is then measured only up to
+        the last poll, although it may have waited ever since. The result is the longest such unmeasured time, of the
+        oldest pending send or of any finished one.
         """
         if not self.client.defers_reports or not self.client.pending:
             return self._unreported_us
-        called_us = next(iter(self.client.pending.values())).called_us
-        return max(self._unreported_us, now_us - max(called_us, self.client.known_until_us(now_us)))
+        oldest_called_us = next(iter(self.client.pending.values())).called_us
+        measured_until_us = max(oldest_called_us, self.client.known_until_us(now_us))
+        return max(self._unreported_us, now_us - measured_until_us)
 
     def current(self, now_us: int) -> list[Period]:
         """Return the wait in progress in each partition, however short.
@@ -477,9 +481,10 @@ class ProducerOutages:
             if waits is None:
                 waits = ProducerWaits(client, self._origin_us)
                 peers.append(waits)
-                # If a successor took over this instance's waits although it is still in use, its name is taken.
-                is_revived = client.name in self.producers
-                self.producers[f"{client.name}/{len(self.producers)}" if is_revived else client.name] = waits
+                # An instance that seemed to have given up may send again after a successor took over its waits. Those
+                # are still stored under its name, so its new waits need another key.
+                is_name_taken = client.name in self.producers
+                self.producers[f"{client.name}/{len(self.producers)}" if is_name_taken else client.name] = waits
             self._by_client.pop(waits.client, None)
             self._by_client[client], waits.client = waits, client
             waits.names |= client.names

@@ -64,7 +64,8 @@ def _downtime(explanation: Explanation, outages: Sequence[_OfPartition], end_us:
         else:
             ending, _ = explanation.ending(period, [key])
             until_healed |= ending != "itself"
-        # An instantaneous step, or one that is still active, counts as lasting to the end.
+        # Find the part of the outage after the last of its scenario steps had ended. There is no such part if it had no
+        # step, or if one has no end, because it was instantaneous or is still active.
         step_ends_us = (None if step.is_instantaneous else step.ended_us for step in explanation.active_steps(period))
         healed_us = max((ended_us or end_us for ended_us in step_ends_us), default=end_us)
         after_steps.append(Period(max(healed_us, period.began_us), period.ended_us))

@@ -88,10 +88,13 @@ class _Evaluation:
         self._stall = self._final_stall()
 
     def _choose_contract(self) -> tuple[Contract, str]:
-        """Return the contract to check, and why the run does not fit it if it is only the nearest proposal.
+        """Return the contract to check, and why no contract fits the run, or an empty string.
 
         If the user has not stated what correct output is, the baseline (the run without faults) proposes a contract
-        from its own output. While a retry topic may still hold some of that, it proposes only the dead-letter topics.
+        from its own output. If none describes that output, the nearest one is returned, with the reason.
+
+        Nothing is inferred about the number of outputs while a retry topic may still hold some of them. The contract is
+        then what the user did state, with the unused output topics added as dead-letter topics.
         """
         verify, ending = self._verify, self._ending
         if verify.contract.is_complete or not verify.is_baseline or not verify.has_input:
@@ -121,10 +124,12 @@ class _Evaluation:
         return missing
 
     def _final_stall(self) -> ServiceFinding | None:
-        """Return the finding for a final wait that timed out, unless something else than a stall explains that.
+        """Return the finding for a timeout of the wait for output after the faults, or None if there is no stall.
 
-        The wait also times out for a service that works, if it dead-letters its input, or if the awaited records are
-        lost or filtered. `_why_no_contract_fits` is set if it is not known which inputs should have output.
+        A service that works can also let that wait time out, if the awaited records were lost or filtered. That is no
+        stall. If it still dead-letters or drops its input, the finding is that it did not recover.
+
+        `_why_no_contract_fits` is set if it is not known which inputs should have output.
         """
         assessment, stall, healed_us = self._assessment, self._ending.stall, self._ending.healed_us
         if stall is None:
@@ -134,6 +139,7 @@ class _Evaluation:
             return None if may_be_normal else dead_letters.not_recovered(assessment, self._still_dead_lettered, stall)
         if not self._counts_outputs_per_input:
             return stall
+        # If a service never commits, the lack of new commits does not show that it has stopped consuming.
         may_be_working = not self._activity.commits or assessment.is_consuming(self._ending.progress_us)
         if self._why_no_contract_fits and may_be_working:  # without a contract, it may have nothing to output
             return None
@@ -145,7 +151,8 @@ class _Evaluation:
         is_drained = assessment.total is None or assessment.is_drained(self._recording.stopped_us, needs_commit=False)
         has_resumed = bool(assessment.fresh_outputs_us(healed_us)) and is_drained
         if self._why_no_contract_fits or has_resumed:
-            # Unless some output never resumed, the wait was for records that are lost, filtered or in a retry topic.
+            # No input is waiting, so the wait was for records that are lost, filtered or in a retry topic. That leaves
+            # only the case that the service keeps dropping its input.
             return self._not_recovered_finding(stall) if self._is_still_dropping_input() else None
         return stall
 
@@ -218,9 +225,10 @@ class _Evaluation:
         healed_us, records = self._ending.healed_us, assessment.records
         found: list[ServiceFinding] = []
         if not verify.has_input:
-            # A stalled producer may yet retry any rejected write, so none of them counts as given up.
-            until_us = 0 if self._ending.stall else healed_us
-            found += producer_findings(verify, tracker.outputs, activity, records.id_text, until_us)
+            # A write that was rejected after the faults may yet be retried, so it does not count as given up. If the
+            # producer has stalled, that holds for every rejected write since time 0.
+            may_retry_after_us = 0 if self._ending.stall else healed_us
+            found += producer_findings(verify, tracker.outputs, activity, records.id_text, may_retry_after_us)
         elif self._why_no_contract_fits:  # without a contract, no number of outputs is too high
             counted_findings = assessment.comparison.findings(self._missing.lost)
             found += [finding for finding in counted_findings if finding.kind == "lost"]
@@ -276,14 +284,16 @@ class _Evaluation:
     def _why_partition_may_be_stuck(self) -> str:
         """Name a partition that the service may be stuck in since the faults, or return an empty string.
 
-        None of its later inputs is consumed or has output. The checks of final values accept any outcome for such
-        input, so they would pass. This applies only if the run gave the service time to finish all input.
+        In such a partition, no input that was sent after the faults is consumed or has output. The checks of final
+        values would not notice, because they allow unconsumed input to have had no effect. The partition is suspect
+        only if the run gave the service time to finish all input (`has_awaited_state`).
         """
         contract, unconsumed = self._verify.contract, self._assessment.untouched(self._ending.healed_us)
         if not unconsumed or not self._ending.has_awaited_state:
             return ""
+        # Check the final values again as if those inputs were consumed. If that passes, only their commit is missing.
         if (contract.latest or contract.totals) and not check_state(self._assessment, applied=unconsumed).findings:
-            return ""  # they took effect, and only their commit is missing
+            return ""
         return f"the service committed no input of {unconsumed[0].source} after the faults, and shows no output for it"
 
     def _process_findings(self) -> list[ServiceFinding]:
@@ -292,12 +302,12 @@ class _Evaluation:
         The stall is that of the final wait, or else an earlier one, which made the run end its faults early.
         """
         ending = self._ending
-        # A stall with no fault active ends the run, so it is both the earlier and the final one. If it was dismissed as
-        # the final one, because no contract fits or the input went to dead letters, it must not return as the earlier.
-        is_explained = (
-            self._why_no_contract_fits or self._still_dead_lettered
-        ) and ending.earlier_stall == ending.stall
-        earlier = None if is_explained else ending.earlier_stall
+        # A stall with no fault active ends the run, so it is recorded as both the earlier and the final stall.
+        # `_final_stall` may have dismissed it, because no contract fits or the input went to dead letters. It must then
+        # not be reported as the earlier stall either.
+        may_be_dismissed = self._why_no_contract_fits or self._still_dead_lettered
+        is_same_stall = ending.earlier_stall == ending.stall
+        earlier = None if may_be_dismissed and is_same_stall else ending.earlier_stall
         stalls = filter(None, [self._stall or earlier])
         return [*stalls, *ending.hangs, *crash_findings(self._verify, self._activity)]
 
@@ -386,7 +396,7 @@ class _Evaluation:
             capabilities = [name for name in profile.capabilities if name not in ("commits", "no-commits")]
             profile = replace(profile, capabilities=(*capabilities, "commits"))
         profile = like_baseline.with_values(profile, assessment, is_counted=self._counts_outputs_per_input)
-        closed = causes.closed_connections(self._activity, 0, self._ending.ended_us)
+        closed = causes.closed_connections(self._activity, start_us=0, end_us=self._ending.ended_us)
         outputs_per_input = [tracker.expected(entry.number) for entry in tracker.inputs]
         return replace(
             profile,

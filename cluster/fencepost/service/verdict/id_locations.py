@@ -243,8 +243,9 @@ class OutputMatcher:
     def _correct_times(self, now_us: int) -> None:
         """Correct when each input's first output was seen, now that the locations have changed what counts as one.
 
-        The time of a mere mention is forgotten, or the input's output would seem to have disappeared. An input that has
-        only now been matched gets `now_us`.
+        Before a location was chosen, any record that mentioned an input's ID counted as its output. If the input has no
+        output now, that time is cleared, or else its output would seem to have appeared and then disappeared. The same
+        is done for its time in each destination (`arrivals_us`). An input that has only now got output gets `now_us`.
         """
         for record in self._tracker.outputs:
             for entry in (self._tracker.inputs[number] for number in self.mentioned(record)):
@@ -265,9 +266,14 @@ class OutputMatcher:
         """Try each candidate for the location of a route's IDs, and use the one under which the contract fits best.
 
         `records` has the ID fields of each output. Normally the best of `locations` is the one that leaves the fewest
-        awaited inputs without output (`overdue`). The candidate with the fewest mismatches of all takes its place if it
-        is a part of the same text, or one of the `guesses`, which take several IDs for a batch. A choice that rests on
-        a guess, or that has an equally good rival, is noted for a warning.
+        awaited inputs without output (`overdue`). The `closest` candidate is the one with the fewest missing and
+        surplus outputs together. It takes the place of the best in two cases:
+
+        - It is another part of the same field, such as only the first ID of a text instead of all its IDs. The first
+          or the last item of a JSON list does not qualify.
+        - It is one of the `guesses`, which take an output for a batch of all the inputs that it names.
+
+        A choice that rests on a guess, or that has an equally good rival, is noted for a warning.
         """
         # In this comparison, only a dead letter may fall back on another field. Otherwise, a location that few outputs
         # have would get the credit for all those that other fields match.
@@ -280,7 +286,7 @@ class OutputMatcher:
         # guess must win by the total, which includes that surplus.
         closest = min(misfits, key=lambda location: misfits[location].total)
         best = min(locations, key=lambda location: (misfits[location].overdue, misfits[location].total))
-        is_part_of_best = closest.field == best.field and closest.part not in _ITEMS  # the text is no list after all
+        is_part_of_best = closest.field == best.field and closest.part not in _ITEMS
         if closest in guesses or is_part_of_best:
             best = closest
         self.rivals.pop(route, None)
@@ -319,9 +325,10 @@ class OutputMatcher:
     def _try(
         self, route: Route, location: Location, records: Sequence[Sequence[IdField]], *, matches_otherwise: bool
     ) -> Misfit:
-        """Match all outputs with a location, and return how far they then are from the contract.
+        """Match all outputs to inputs by one candidate location, and return how far they then are from the contract.
 
-        With `matches_otherwise`, a record without an ID in that location may be matched by another field.
+        The route and the tracker keep this matching until the caller sets another. With `matches_otherwise`, a record
+        without an ID in that location may be matched by another field.
         """
         self._use(route, location, records)
         self._tracker.match_again(self.numbers if matches_otherwise else self.located)
@@ -409,13 +416,14 @@ class OutputMatcher:
                 continue
             due, count = tracker.due(entry), tracker.count(entry, destination)
             is_dead_lettered = bool(tracker.dead_letters(entry))
-            if is_dead_letter_topic:
+            # Find how many outputs the input may have in this destination, and whether it lacks any.
+            if is_dead_letter_topic:  # one dead letter is plausible, unless the input was processed successfully
                 may_have_failed = bool(tracker.incomplete(entry)) or not tracker.outputs_of(entry, ANYWHERE)
                 allowed = 1 if may_have_failed else 0
                 is_lacking = tracker.lacks_output(entry)
             elif destination in due:
                 allowed, is_lacking = due[destination], tracker.lacks_output(entry)
-            else:  # the contract does not count the outputs in this destination alone
+            else:  # the contract gives no number for this destination, so assume one output per input
                 allowed, is_lacking = 1, not count and not is_dead_lettered
             if is_lacking:
                 lacking.append(entry.number)

@@ -47,11 +47,14 @@ def lost_or_late(
 ) -> MissingOutput:
     """Classify those of `inputs` that lack output as lost or late.
 
-    An input is lost if the service has moved past it, its destinations were waited for, and neither an open transaction
-    nor a retry topic may still hold its output. Output that has disappeared is lost too, unless the service stalled.
+    An input is lost if the service has moved past it, the run waited long enough for its output, and neither an open
+    transaction nor a retry topic may still hold that. The wait was long enough if every destination had its full time
+    (`has_waited_fully`), or if each one that lacks the output has output for a later input. An input whose output was
+    seen and has disappeared is lost too, unless the service stalled.
 
-    The wait ended at `ended_us`. Later output counts, but later commits do not: a stalled service may commit on
-    shutdown. If the wait timed out, `stalled_us` is the time of the last progress.
+    The faults ended at `healed_us`, and the wait at `ended_us`. Later output counts, but later commits do not: a
+    stalled service may commit on shutdown. If the wait timed out, `stalled_us` is the time of the last progress, and
+    the result also lists the inputs that the service left waiting.
     """
     has_open_transaction = activity.has_open_transaction(healed_us, ended_us)
 
@@ -66,7 +69,8 @@ def lost_or_late(
     retry_topic = ""
     if passed:
         # A topic that the service writes and is assigned, but has never committed in, may be a changelog or a retry
-        # topic. Until the wait is over, all of them count. After that, only those that look like retry topics do.
+        # topic. Until the wait is over, any of them may still hold the output. After that, only those that look like
+        # retry topics may.
         uncommitted = unstarted_retry_topics(tracker, activity) if has_waited_fully else uncommitted_topics(activity)
         retry_topic = activity.unconsumed_topic(max(passed.values()), ended_us, uncommitted)
     lost: list[TrackedInput] = []

@@ -50,9 +50,11 @@ class Repetitions:
 
     @staticmethod
     def of_late_record(found: Repetition, late: LedgerBatch) -> Repetition:
-        """Return who sent a record again whose first attempt had failed. `found` is what its timestamp shows.
+        """Return who sent a record again after its first attempt had failed: the library or the application.
 
-        A new timestamp proves a resend only with idempotence, or after an error that no library retries.
+        `found` is a first answer, which takes a new timestamp for the application's resend. But without idempotence,
+        some libraries give a retry a new timestamp too. The answer is then unknown, unless the first attempt got an
+        error that no library retries.
         """
         first = found.earlier
         is_final = isinstance(first, Rejection) and is_final_error(first)
@@ -91,9 +93,11 @@ class Repetitions:
         """
         if may_be_retry(overtaker, late) or late.attempts:
             return True
-        # A request that waited behind another on a connection that broke was never traced.
-        predates_connection = late.created_us < max(late.connection.opened_us, late.leader.began_us)
-        if predates_connection and self.had_fault(late, since_us=0):
+        # Brokers may have missed the first attempt: a request is not traced if its connection breaks while it waits
+        # behind another. That is possible if the batch is older than its connection or its leader, and a fault was
+        # injected at any time before its append.
+        predates_connection_or_leader = late.created_us < max(late.connection.opened_us, late.leader.began_us)
+        if predates_connection_or_leader and self.had_fault(late, since_us=0):
             return True
         # A rejection of any earlier batch of this client and partition may have caused a retry too.
         client_and_partition = late.event.client, late.event.topic, late.event.partition
@@ -105,7 +109,9 @@ class Repetitions:
     def _may_lack_response(self, original: LedgerBatch, copy: LedgerBatch) -> bool:
         """Whether the process that sent a copy may still have waited for the response to the original.
 
-        A restarted client has nothing to retry, and a response that was sent can only be lost through a fault.
+        It did not if the client was terminated between the original's append and the opening of the copy's connection,
+        because the copy then comes from a new process. Otherwise it may have, if the broker never acknowledged the
+        original, or if a fault may have lost that response.
         """
         between = range(original.appended_us, copy.connection.opened_us + 1)
         if any(fault.fired_us in between and self._terminates_client(fault, copy) for fault in self._faults()):

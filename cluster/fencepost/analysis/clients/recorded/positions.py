@@ -98,7 +98,8 @@ class Positions:
     def _is_confirmed_by_commit(self, change: PositionChange) -> bool:
         """Whether the group committed the target of a forward seek without polling the records that it passed.
 
-        If no record follows a seek to the end of the log, only that commit shows where the seek has led.
+        If no record follows a seek to the end of the log, only that commit shows where the seek has led. A consumer
+        that polled the records in between may have reached the same offset by reading, so its commit proves nothing.
         """
         is_forward_seek = change.cause == "seek" and 0 <= change.previous < change.offset
         if not is_forward_seek:
@@ -107,9 +108,11 @@ class Positions:
         commit = next((commit for commit in by_members if commit.offset == change.offset), None)
         if commit is None:
             return False
-        # If the commit follows the seek, only polls since the seek can be another explanation of it. Otherwise any can.
+        # A commit after the seek is in doubt only if those records were polled since the seek. A commit before the seek
+        # is in doubt if they were ever polled.
         since_us = change.time_us if commit.time_us >= change.time_us else 0
-        return all(self._polled_us.get(offset, -1) < since_us for offset in range(change.previous, change.offset))
+        passed_offsets = range(change.previous, change.offset)
+        return not any(offset in self._polled_us and self._polled_us[offset] >= since_us for offset in passed_offsets)
 
     def follow(self, step: Step) -> None:
         """Apply an event other than a poll that may move a member's position, or make it look up a new one.
@@ -141,10 +144,12 @@ class Positions:
     def polled(self, delivery: PolledOffset) -> None:
         """Apply a polled record: find the jump from which its consumer has been reading, and set `delivery.change`.
 
-        A jump is a possible change of position: a seek, or an offset that OffsetFetch or ListOffsets returned. It
-        `is_expected` if the application called seek, or the library had to make it. Those are tried first. `other_end`
-        is a ListOffsets response with the opposite end of the log for the same reset, which the consumer then did not
-        follow.
+        A jump is a possible change of position: a seek, or an offset that OffsetFetch or ListOffsets returned. The
+        explanations are tried in this order:
+
+        - an expected jump since the consumer's last poll, which is a seek or one that the library had to make;
+        - no jump, because the record is the next after the consumer's previous one;
+        - any other jump.
         """
         consumer = delivery.consumer
         self._polled_us[delivery.offset] = delivery.poll.time_us
@@ -159,6 +164,7 @@ class Positions:
         else:
             followed = followed or self._unexpected_jump(delivery, previous, since_last_poll)
             delivery.change, followed.is_followed = followed.change, True
+            # If a reset looked up both ends of the log, the consumer went to this one and not to the other.
             if followed.other_end is not None:
                 followed.other_end.is_expected = False
             self._without_position.discard(consumer)
@@ -265,9 +271,11 @@ class Positions:
         return self._jumps[-1]
 
     def _on_seek(self, step: Step, consumer: Client, offset: int) -> None:
-        """Add the jump of a seek.
+        """Add the jump of a seek, or wait for the ListOffsets response that tells where the seek leads.
 
-        A negative offset stands for an end of the log, which the library has yet to look up.
+        A seek to the start or the end of the log has a negative `offset`, which is the timestamp that ListOffsets takes
+        for that end. On real brokers, the response may have been traced before the seek. So the latest such response is
+        added as a possible jump, which counts only if a poll or a commit confirms it.
         """
         self._without_position.discard(consumer)
         self._pending_resets.pop(consumer, None)
@@ -279,17 +287,19 @@ class Positions:
         self._pending_resets[consumer] = _PendingReset(
             "seek", step.time_us, ends=(offset,), is_certain=consumer.is_simulated
         )
-        if not consumer.is_simulated and offset in self._latest_listings:  # its lookup may have been traced first
+        if not consumer.is_simulated and offset in self._latest_listings:
             change = replace(change, offset=self._latest_listings[offset].event.offset, lookup=offset)
             self._add_jump(step, change, [consumer], is_expected=False)
 
     def _on_offset_fetched(self, step: Step, event: OffsetFetched) -> None:
         """Add a jump to the committed offset, or note that a reset must follow if there is none.
 
-        That is certain only for a consumer without a position. Any other may only inspect the group's offset.
+        A consumer that has no position yet must act on the response, so its jump or reset is certain. A consumer that
+        has one may only be inspecting the group's offset.
         """
-        explanations = self._observed.commits.explanations
-        cause, cause_us = explanations.get((step.time_us, event.offset), ("committed-offset", step.time_us))
+        # Why the coordinator returned this offset, such as that an operator had reset it, or that it had expired.
+        causes_by_response = self._observed.commits.explanations
+        cause, cause_us = causes_by_response.get((step.time_us, event.offset), ("committed-offset", step.time_us))
         senders = self._senders(step)
         without_position = [sender for sender in senders if sender in self._without_position]
         for consumer in without_position:
@@ -316,9 +326,11 @@ class Positions:
     def _on_listed(self, step: Step, event: OffsetListed) -> None:
         """Add the jump that a ListOffsets response leads to, if a consumer had to look up that end of the log.
 
-        A consumer has a pending reset if it lacks a valid position, or has sought to an end. That has the `ends` that
-        the consumer may go to, and the `jump` of its first ListOffsets request. Only that first jump can be expected,
-        that is, assumed without a poll that confirms it. A later request may only measure the lag.
+        A consumer has a pending reset if it lacks a valid position, or has sought to the start or the end of the log.
+        The reset lists the `ends` that the consumer may go to, and remembers the `jump` of the first matching response.
+
+        If the reset is certain, the consumer is assumed to follow that first response (`is_expected`). A later response
+        needs confirmation, because the application may only have been measuring its lag.
         """
         self._latest_listings[event.timestamp] = step
         resetting = [member for member in self._senders(step) if member in self._pending_resets]
@@ -330,7 +342,9 @@ class Positions:
         reset = max(resets, key=lambda reset: (reset.jump is None, reset.is_certain, reset.cause_us))
         first_jump = reset.jump
         if first_jump is not None and first_jump.change.lookup == LATEST and event.timestamp == EARLIEST:
-            first_jump.is_expected = False  # its policy is not known, so only a poll can show which end it went to
+            # Both ends match only if `auto.offset.reset` is not known. The lookup of the latest offset may then have
+            # measured the lag, so it is no longer assumed that the consumer went there.
+            first_jump.is_expected = False
 
         previous = self._position if first_jump is None else first_jump.change.previous
         change = PositionChange(

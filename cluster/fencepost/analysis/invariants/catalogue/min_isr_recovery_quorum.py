@@ -34,21 +34,24 @@ class MinIsrRecoveryQuorum(Invariant):
     def _on_event(
         self, traced: Traced, event: BrokerConfigApplied | PartitionMetadataApplied | TopicConfigApplied
     ) -> None:
-        """Report metadata without an ISR, an ELR or a last known leader.
+        """Report metadata that has no ISR, no eligible leader replicas (ELR) and no last known leader.
 
-        A partition is exempt for the rest of its leader epoch if it went offline before ELR was enabled, or if a change
-        of configs in the same metadata batch has cleared its ELR.
+        A partition is exempt for the rest of its leader epoch in two cases. It may have gone offline before ELR was
+        enabled, so that no last leader was recorded. Or a change of min.insync.replicas may have cleared its ELR and
+        its last leader. Any change of configs at the same metadata offset is taken for that.
         """
         if isinstance(event, BrokerConfigApplied | TopicConfigApplied):
             self._config_offsets.add(event.metadata_offset)
             return
         assert isinstance(event, PartitionMetadataApplied)
         key = (event.topic, event.partition, event.leader_epoch)
-        if event.leader == NO_NODE and event.isr:  # only without ELR does an offline partition have an ISR
+        is_offline = event.leader == NO_NODE
+        if is_offline and event.isr:  # an offline partition keeps its ISR only while ELR is disabled
             self._exempt.add(key)
-        if event.isr or event.elr or (event.leader == NO_NODE and event.last_known_elr):
+        names_last_leader = is_offline and bool(event.last_known_elr)  # Kafka keeps the last leader in that field
+        if event.isr or event.elr or names_last_leader:
             return
-        if event.leader == NO_NODE and event.metadata_offset in self._config_offsets:  # a change of configs cleared it
+        if is_offline and event.metadata_offset in self._config_offsets:
             self._exempt.add(key)
         if key not in self._exempt:
             where = TopicPartition(event.topic, event.partition)

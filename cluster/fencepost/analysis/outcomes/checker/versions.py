@@ -91,9 +91,9 @@ class KeyVersions:
     def may_skip(self, start: int, end: int) -> bool:
         """Whether a consumer may skip all records with ranks from `start` to `end`, exclusive. False if there are none.
 
-        It may skip:
+        A rank is an offset's position among all the offsets that clients saw. A consumer may skip:
 
-        - lost values that no consumer received, which are checked against their sender's guarantee instead;
+        - values that no consumer received. If such a value was lost, that is checked against its sender's guarantee;
         - values that were not committed, which only read_uncommitted consumers receive;
         - values that compaction may have removed.
         """
@@ -187,7 +187,11 @@ class _Compaction:
                 self._last_offsets[record_key] = max(last_offset, self._last_offsets.get(record_key, -1))
 
     def may_remove(self, value: Value, offset: int) -> bool:
-        """Whether compaction reached a record, and that is an old tombstone or may have a successor with its key."""
+        """Whether compaction may have removed the record with this value at this offset.
+
+        Compaction removes a record that a later one with the same key supersedes, and a tombstone that is older than
+        `delete.retention.ms`. If it is known how far compaction ran, the record must also be below that offset.
+        """
         record_key = self._record_keys.get(value)
         if record_key is None or (self._compacted_below is not None and offset >= self._compacted_below):
             return False

@@ -60,9 +60,12 @@ def content_findings(
 ) -> list[ServiceFinding]:
     """Compare each input's last output with the one that it had in the baseline, which is the run without faults.
 
-    Output may vary for harmless reasons. So a difference is reported only for a join, or for numbers that show a
-    repeated input. It is only a warning if it affects the first input or lasts beyond the faults, because the faults
-    may then not be its cause. So it is if the number may be a row version, which at-least-once delivery lets grow.
+    Output may vary for harmless reasons. So a difference is reported only for a join, or for numbers that show that an
+    input was counted again. In two cases, it is only a warning:
+
+    - It is not known to be temporary. It is temporary if the first input and those after the faults have the
+      baseline's output. Otherwise, the faults may not be its cause.
+    - The number may be a row's version and not a count. At-least-once delivery lets a version grow.
     """
     baseline_outputs = verify.learned.contents
     if not baseline_outputs or not verify.compares("outputs"):
@@ -77,7 +80,8 @@ def content_findings(
     wrong = [
         entry for entry in different if is_join or _was_counted_again(activity, entry, expected[entry], actual[entry])
     ]
-    if not wrong or len(different) == len(expected):  # then it varies from run to run, as a process ID does
+    varies_between_runs = len(different) == len(expected)  # every output differs, as it would with a process ID
+    if not wrong or varies_between_runs:
         return []
     baseline_values, run_values = (
         {f"ID {tracker.first_id + entry.number}": texts[entry] for entry in wrong} for texts in (expected, actual)
@@ -111,8 +115,9 @@ def _was_counted_again(activity: Activity, entry: TrackedInput, expected: str, a
 
     For example, `count=2 sum=10` in place of `count=1 sum=5` shows that the input was counted twice.
     """
-    # A write to a data store may be repeated without a second fetch. Among other fields, though, a number that grows
-    # without one is more likely to count attempts.
+    # A larger number may also be harmless, such as a number of attempts. So the input must have been fetched again,
+    # unless the output has nothing but numbers and IDs. Such an output is taken for a count in any case, because a
+    # service may repeat a write to a data store without a second fetch.
     was_fetched_again = bool(entry.offsets) and len(activity.deliveries(entry.source, entry.offsets[0])) > 1
     has_only_numbers = not any(character.isalpha() for character in expected.replace(MASK, ""))
     is_same_text = without_numbers(expected) == without_numbers(actual)
