@@ -103,7 +103,11 @@ def summarize(explained: Iterable[tuple[Finding, PermittedAnomaly | None]]) -> t
 
 
 def _summary(findings: list[Finding], cause: PermittedAnomaly | None) -> AnomalySummary:
-    """Return the summary of findings with one reason. `cause` is that of the first, which serves as the example."""
+    """Return the summary of findings with one reason. `cause` is that of the first, which serves as the example.
+
+    `count` is how often the anomaly happened. Some anomalies can happen to one record several times, and for those
+    `records` is the number of different records. A record that is stored three times has a count of 2, and 1 record.
+    """
     first = findings[0]
     explanation = cause or PermittedAnomaly("unknown", NOT_PERMITTED, "")
     return AnomalySummary(

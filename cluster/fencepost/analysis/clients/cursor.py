@@ -106,11 +106,14 @@ class RecordRange(Struct):
 
     @property
     def follows_rewind(self) -> bool:
-        """Whether the group went back to these records. Otherwise they may be another reader's, with the same ID.
+        """Whether these records were fetched because the group's own consumer went back to them.
 
-        `change` is the latest jump of the position before these records. It must have gone back over the first of them.
-        But a seek or a repeated fetch by another instance than the last, without a new assignment, may be such a
-        reader.
+        `change` is the latest jump of the position before these records. It must have gone back over the first of them:
+        a jump from 10 to 5 explains a range that begins at 5 to 9.
+
+        A Fetch request names no group, so an apparent jump may really be an unrelated consumer with the same client ID.
+        That is suspected if the jump looks like a seek or a repeated fetch, and came from another instance than the
+        previous fetch, although the partition has no new owner.
         """
         change = self.change
         if change is None or not change.offset <= self.first < change.previous:
@@ -271,9 +274,10 @@ class ReadCursor(Struct, eq=False):
         return self.connection is not None and self.connection.is_other_instance(connection)
 
     def mark(self) -> None:
-        """Begin a new test at the current position or the committed offset, whichever is higher.
+        """Begin a new test on a shared cluster, and forget what was fetched and processed in earlier ones.
 
-        Everything that was fetched and processed before is forgotten. The position is -1 if there is none yet.
+        The group's `start` becomes its current position or its committed offset, whichever is higher. If it has neither
+        (a position of -1 means none), `start` stays as it is.
         """
         if self.position >= 0 or self.commits.latest is not None:
             self.start = max(self.position, 0 if self.commits.latest is None else self.commits.latest.offset)
@@ -313,17 +317,19 @@ class ReadCursor(Struct, eq=False):
         return None
 
     def unprocessed_predecessor(self, fetch: RecordRange, offset: int) -> RecordRange | None:
-        """Return the delivery of an unprocessed record that another leader had appended at an offset of a fetch.
+        """Return the fetch of another record that had the same `offset` as one in `fetch`, and is still unprocessed.
 
         After a truncation, the group may have received both the lost record and its replacement at one offset. An
-        application's report of processing names only the offset, so it may be for the lost record.
+        application's report of processing names only the offset, so it may be for the lost record. The two records are
+        told apart by the leaders that appended them.
         """
         other_leaders = [
             leader for leader, offsets in self.delivered.items() if leader is not fetch.appender and offset in offsets
         ]
         if not other_leaders:
             return None
-        # Two fetches of the newer record explain two reports, unless the first may have been for the lost record.
+        # If the record in `fetch` was fetched twice, a second report is taken to be for that record again. The
+        # exception is an offset in `possible_skips`, whose first report may already have been for the lost record.
         is_fetched_again = any(
             again.appender is fetch.appender and offset in again.offsets for again in self.redeliveries
         )
@@ -364,8 +370,9 @@ class ReadCursor(Struct, eq=False):
     def continue_with(self, other: ReadCursor) -> None:
         """Add the fetches of a client that has been identified as another consumer of this group.
 
-        `other` has the fetches that were collected while that client's group was unknown. The client counts as the
-        successor of the previous consumer from its first fetch on, and may be on any host.
+        `other` has the fetches that were collected while that client's group was unknown. The client counts as having
+        replaced the previous consumer at its first fetch. It may run on another machine, so the known `hosts` are
+        cleared, and `may_be_member` then accepts any connection.
         """
         self.changes = sorted((*self.changes, *other.changes), key=lambda change: change.time_us)
         for run in other.deliveries:
@@ -386,7 +393,10 @@ def offsets_of(runs: Iterable[RecordRange], appender: Leadership, offsets: range
 
 
 def _extend(runs: list[RecordRange], run: RecordRange) -> None:
-    """Append a range, or merge it into the last one if it continues that with the same leader, client and cause."""
+    """Append a range, or merge it into the last one if it directly follows that and has the same origin.
+
+    The origin is the leader, the client, the isolation level, and the latest jump of the position (`change`).
+    """
     last = runs[-1] if runs else None
     if (
         last

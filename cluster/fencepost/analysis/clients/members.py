@@ -26,7 +26,7 @@ def _set_owner(cursor: ReadCursor, owner: Owner) -> None:
     if previous is None:
         ownership.first_assigned_us = owner.since_us
     else:
-        # A static member keeps its ID when it restarts, so only its connections show that.
+        # A static member is named by its group.instance.id, so only its connections show that it has restarted.
         has_closed = cursor.connection is not None and cursor.connection.is_closed_by_client
         is_restarted = previous.connection is not owner.connection and has_closed
         if previous.member != owner.member or is_restarted:
@@ -87,10 +87,11 @@ class Members:
         return any(time_us >= since_us and name in names for time_us, name in self._interruptions)
 
     def is_running(self, cursor: ReadCursor) -> bool:
-        """Whether the instance that fetched last may still work on its records.
+        """Whether the consumer instance that fetched last may still be working on the records that it received.
 
-        It does not if it has closed its connection, unless the partition's owner is still in the group, or the end of
-        the run made it close.
+        It cannot if it was killed, stopped or replaced since that fetch. It also counts as ended if it has closed the
+        connection of that fetch, and the partition's owner has left the group. A connection that was closed only once
+        the run began to stop its clients, at `end_us`, counts as open.
         """
         connection = cursor.connection
         if connection is None or self.was_interrupted(cursor, cursor.fetched_us):
@@ -102,7 +103,8 @@ class Members:
     def has_owner(self, cursor: ReadCursor) -> bool:
         """Whether the member that the partition was last assigned to is still in the group.
 
-        A static member is not listed under the ID of its assignment, so any member of the group counts for it.
+        An assignment names a static member by its group.instance.id, but the group lists only member IDs. So a static
+        owner cannot be looked up, and counts as present for as long as the group has any member.
         """
         group, owner = self._timeline.model.groups.get(cursor.group), cursor.ownership.owner
         if group is None or owner is None:
@@ -114,7 +116,7 @@ class Members:
         now_us, group = traced.time_us, event.group
         connection = self._connections.get(traced.node, event.connection, event.client)
         members = self._timeline.model.group(group).members
-        # A static member is not listed in its group under the ID of its assignment.
+        # The event names a static member by its group.instance.id, which is not among the group's member IDs.
         is_static = isinstance(event, GroupAssigned) and event.member not in members
         owner = Owner(event.member, connection, is_static, now_us)
         if not event.partitions and not self._assigned[group]:  # the group has joined, and waits for a partition

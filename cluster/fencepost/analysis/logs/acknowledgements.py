@@ -147,8 +147,10 @@ class Acknowledgements:
     def held_by(self, key: TopicPartition, replica: EpochRuns, first: int) -> int:
         """Count the acknowledged records that a replica has from an offset on.
 
-        It is 0 unless one of Fencepost's built-in producers has written to the partition. A running cluster reports its
-        followers' appends late, so the records of any other client would seem to have a single copy.
+        The web UI and the report show this for the records that only one replica has. The result is 0 unless one of
+        Fencepost's built-in producers has written to the partition. Other clients may be writing to a live cluster,
+        which reports its followers' appends late. Their acknowledged records would then wrongly seem to exist only on
+        the leader.
         """
         log = self._timeline.current(key)
         acked = None if log is None else self._by_log.get(log)
@@ -175,10 +177,12 @@ class Acknowledgements:
             acked.aborted.clear()
             acked.aborted_offsets.clear()
             for leader, offsets in acked.acknowledged.items():
-                # Beyond the limit, forget the older ranges, except for lost records and tracked transactions.
+                # Keep the newest `_RANGES_KEPT` ranges. Of the older ones, forget only what is still in the log, so
+                # that lost records stay counted. Also keep the batches in `transactional`, which are still tracked.
                 if newest_beyond_limit := next(islice(reversed(offsets), _RANGES_KEPT, None), None):
                     needed = Ranges(*(batch.offsets for batch in acked.transactional if batch.leader is leader))
-                    acked.acknowledged[leader] -= log.surviving(leader).below(newest_beyond_limit.stop) - needed
+                    old_and_still_stored = log.surviving(leader).below(newest_beyond_limit.stop)
+                    acked.acknowledged[leader] -= old_and_still_stored - needed
         self._writes.compact([batch for acked in self._by_log.values() for batch in acked.transactional])
         self._timeline.compact()
 
@@ -214,12 +218,15 @@ class Acknowledgements:
         self._timeline.model.observed[batch.event.client].aborted += count
 
     def _on_response(self, batch: LedgerBatch) -> None:
-        """Count a batch whose acknowledgement was sent or confirmed, or stop counting one that was withdrawn.
+        """Count a batch as acknowledged, or stop counting it if the acknowledgement did not reach its client.
 
-        An acknowledgement is confirmed or withdrawn when later evidence shows whether it reached the client. The
-        offsets of a built-in producer's batch are not added here, because that producer reports each record itself. A
-        batch `is_discarded` if its leader mistook it for a retry and never appended it, so its offsets are another
-        batch's.
+        This is called when a broker sends the response, or when later evidence shows whether the client got it. The
+        offsets are added only for a user's client, because a built-in producer reports each record itself. A batch in a
+        transaction is also tracked until that transaction has ended.
+
+        A batch `is_discarded` if its leader mistook it for a retry, and acknowledged it without appending it. Its
+        offsets belong to another batch, so they are not added. If it is from a user's client, it is still tracked with
+        its transaction, so that `_lost` can report it.
         """
         event, log = batch.event, batch.log
         client = self._timeline.model.observed[event.client]
@@ -235,13 +242,17 @@ class Acknowledgements:
             acked = self._by_log[log]
             acked.transactional.append(batch)
             acked.unsettled.setdefault(event.producer_id, []).append(batch)
-            if self._transactions.marker(batch) is not None:  # the response was late
+            if self._transactions.marker(batch) is not None:  # its transaction has ended already
                 self._settle(acked, event.producer_id)
         if batch.leader is not log.leaders[-1]:  # a former leader's records may be lost already
             self.changed[log.key] = None
 
     def _withdraw(self, batch: LedgerBatch) -> None:
-        """Stop counting an acknowledgement that did not reach its client."""
+        """Stop counting an acknowledgement that did not reach its client.
+
+        Its records can then no longer count as lost. They are also added to the client's `resent` count, which is
+        subtracted from its total of acknowledged records.
+        """
         acked = self._by_log.get(batch.log)
         if acked is None or batch.event.base_offset not in acked.acknowledged[batch.leader]:
             return  # it was never counted, or belongs to an earlier test
@@ -259,7 +270,8 @@ class Acknowledgements:
             return
         acked, leader = self._by_log[log], appenders[-1]
         if len(appenders) > 1:
-            # The offset was reused, so take the latest leader whose acknowledgement is not counted yet.
+            # After a truncation, several leaders have appended a record at this offset. Choose the latest one that has
+            # acknowledged its record and is not counted for it yet. If there is none, keep the latest of all.
             not_yet_counted = [appender for appender in appenders if offset not in acked.acknowledged[appender]]
             batches = filter(
                 None, (self._writes.appended_by(appender, offset) for appender in reversed(not_yet_counted))
@@ -290,8 +302,9 @@ class Acknowledgements:
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged | TransactionAcknowledged) -> None:
         """Evaluate a producer's open batches again after its coordinator has acted on their transaction.
 
-        That matters only in a log that has changed its leader, and so may have lost them. Elsewhere, the marker
-        decides. `unsettled` has the acknowledged batches that are not yet known to be committed or aborted.
+        These are the batches in `unsettled`: acknowledged, but not yet known to be committed or aborted. Only a log
+        that has changed its leader needs this, because it may have lost them. In any other log they are still stored,
+        and `_on_marker` evaluates them when the commit or abort marker is written.
         """
         for log, acked in self._by_log.items():
             if event.producer_id in acked.unsettled and len(log.leaders) > 1:
@@ -299,7 +312,10 @@ class Acknowledgements:
                 self.changed[log.key] = None
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
-        """Evaluate the open transactions again, because they can no longer commit once the clients have stopped."""
+        """Evaluate the open transactions again when the run enters a new phase, or forget everything for a new test.
+
+        In the phases `read-back` and `end`, the clients have stopped, so an open transaction can no longer commit.
+        """
         self._is_final = event.phase in ("read-back", "end")
         self.changed |= {log.key: None for log in self._by_log}
         if event.phase == "test":  # tests share a cluster, and one must not be blamed for the records of another

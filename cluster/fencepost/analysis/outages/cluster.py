@@ -119,9 +119,10 @@ class ClusterOutages:
         """
         known = self._unwritable[key].periods(now_us)
         waits = [*self._past_commit_waits.get(key, ()), *self._commit_wait_as_outage(key, now_us, is_open=True)]
-        # A wait for the high watermark adds nothing if a known state covers nearly all of it.
+        # A wait for the high watermark is left out if one known period covers all of it, apart from a short remainder.
+        remainder_us = OUTAGE_US / 2  # half of the shortest time that counts as an outage
         unexplained = [
-            wait for wait in waits if all(wait.overlap_us(outage) < wait.length_us - OUTAGE_US / 2 for outage in known)
+            wait for wait in waits if all(wait.overlap_us(outage) < wait.length_us - remainder_us for outage in known)
         ]
         return union(known + unexplained)
 

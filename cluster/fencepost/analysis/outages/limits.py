@@ -145,11 +145,13 @@ def _unknown_send_times(tracker: OutageTracker, readers: Sequence[Reader]) -> st
 
 
 def _failed_sends(tracker: OutageTracker, producers: Sequence[ProducerWaits], readers: Sequence[Reader]) -> str:
-    """Return why records may have waited on after their sends had failed or were cancelled, or an empty string.
+    """Return why failed sends make a measured delay uncertain, or an empty string if none has failed.
 
-    The library may still deliver such a record, or the application may send it again. A consumer's wait would then
-    count only from the arrival or from the later call. So this concerns the given producers, and the users' recorded
-    producers that write to the topics of `readers`. A built-in producer never sends a record again.
+    After a send has failed or was cancelled, the library may still deliver the record, or the application may send it
+    again. The measured delay then begins only at its arrival or at the second call, and so is too short.
+
+    For a producer's delay, its own failures count. For a consumer's (`readers`), the failures in its topics count, if
+    they are of a user's producer whose calls are recorded. A built-in producer never sends a record again.
     """
     topics = {topic for reader in readers for topic in reader.topics}
     recorded = (producer for producer in tracker.sends.producers.values() if producer.client.source == "history")
@@ -162,9 +164,10 @@ def _failed_sends(tracker: OutageTracker, producers: Sequence[ProducerWaits], re
 
 
 def _with_late_reports(longest: Longest, name: str, producers: Sequence[ProducerWaits], now_us: int) -> Longest:
-    """Add an uncertainty if a producer learns its outcomes only when polled, and was not polled for a while.
+    """Mark a result as uncertain if a producer reports its outcomes only in poll(), and was not polled for a while.
 
-    Its sends may have waited for that time too, so the worst case is the measured wait plus that time.
+    While the application does not call poll(), nothing shows whether its sends are still waiting. So `worst_us`, the
+    upper bound of the true wait, is the longest measured wait plus the longest such time.
     """
     unreported_us = max((producer.unreported_us(now_us) for producer in producers), default=0)
     if not unreported_us:

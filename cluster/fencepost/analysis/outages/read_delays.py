@@ -118,12 +118,13 @@ class ReadDelays:
             del self._past_read_ends[kept:], self._advance_times_us[kept:]
 
     def correct(self, offset: int, called_us: int) -> tuple[int, int] | None:
-        """Lengthen the wait of a record that was finished before its producer learned its offset.
+        """Measure a record's wait again, if the consumer finished it before its producer learned its offset.
 
-        The wait now counts from the call of send, at `called_us`, instead of from the append.
+        Without the offset, the record could not be matched with its send, so its wait was counted from the append. It
+        now counts from the call of send, at `called_us`.
 
-        Returns when the consumer last advanced before it finished the record, and when it finished it. Returns None if
-        the record is before its first offset, or has not been passed yet.
+        Returns two times: the consumer's last advance before it passed the record, and the advance that passed it.
+        Returns None if the record is below the offset at which the consumer started, or has not been passed yet.
         """
         index = bisect_right(self._past_read_ends, offset)
         if offset < self._start or index == len(self._past_read_ends):
@@ -135,9 +136,10 @@ class ReadDelays:
     def pending(self, *, committed_only: bool, intact_from: int) -> tuple[int, int]:
         """Return how many records still wait, and since when the oldest has.
 
-        A record that the consumer has passed without finishing it still waits, with two exceptions. Below the offset
-        `intact_from`, it may have been deleted or compacted. Among the offsets that existed when measuring began, it
-        may have been a transaction marker or an aborted record.
+        These are the records from the consumer's position on, and those that it has passed without finishing them. A
+        passed offset is left out if it may have had no record to finish. Below `intact_from`, the record may have been
+        deleted or compacted. Below `existing_end`, the log's end when measuring began, the offset may have held a
+        transaction marker or an aborted record.
         """
         if not self.is_start_known:
             return 0, NO_RECORD

@@ -127,7 +127,11 @@ class EventIndex:
         return next((step.fired_us for step in stops if started_us <= step.fired_us <= exited_us), exited_us)
 
     def _index_errors(self, trace: Sequence[Traced]) -> None:
-        """Index every error that a client reported or was sent, by client. This only lists them, and counts no send."""
+        """Index every error that a client reported or that a broker sent to it, by client.
+
+        They are indexed so that an outage can list them. A producer's failed sends are counted elsewhere, by
+        `ProducerWaits`.
+        """
         reported = waits.WorkloadBlocked, waits.WorkloadFailed, histories.CallFailed, histories.CommitEnded
         outcomes = events.RecordFailed, events.RecordUnknown, histories.SendEnded
         failures = clients.RequestFailed, clients.LoginFailed, waits.ConnectionFailed
@@ -243,13 +247,14 @@ def _merged(related: Iterable[RelatedEvent]) -> Iterator[RelatedEvent]:
 
 
 def collapsed(related: Iterable[RelatedEvent]) -> list[RelatedEvent]:
-    """Sort events, and replace repeats with a count on the first.
+    """Sort events by time, and replace those with the same text by the first one, with a count such as `(3 times)`.
 
-    Events repeat if they have the same text. At equal times, faults come first.
+    At equal times, faults come first. Processes that changed to the same state together are joined into one event.
     """
     by_text: dict[str, dict[tuple[int, int], RelatedEvent]] = {}
     for event in sorted(_merged(related), key=lambda event: (event.time_us, event.kind != "fault")):
-        # One event may be listed under several names. Only a client can get two equal ones at the same time.
+        # `related` may have the same event more than once, so equal texts at the same time count as one. But a client
+        # can really get two equal errors at once, so those are told apart by the trace events that they come from.
         identity = event.time_us, id(event.source) if event.kind == "client" else 0
         by_text.setdefault(event.text, {})[identity] = event
     counted = []

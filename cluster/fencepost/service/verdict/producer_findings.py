@@ -49,8 +49,10 @@ def _never_stored(
 ) -> Iterator[ServiceFinding]:
     """Report the batches that a broker rejected, and whose first record never reached the output afterwards.
 
-    That is normally a warning. It is a loss only if the process ended before it could write again, and the service's
-    otherwise consecutive IDs have a gap at the restart. The first such batch supplies the cause for all of them.
+    That is normally a warning, because the service may have passed the error on to its own caller. It is a loss only if
+    the process ended before it could write again, and the IDs in the service's records show that some are missing: they
+    are consecutive numbers, except for a gap at the restart. There is one finding for all such batches, and the first
+    batch supplies its cause.
     """
     checksums = {zlib.crc32((output.key or b"") + (output.value or b"")) for output in outputs}
     # `first_record` is the checksum of a batch's first record, so the retries of a batch share one entry. It is
@@ -102,7 +104,12 @@ def _never_stored(
 
 
 def _gap_at_restart(stored: Sequence[StoredOutput]) -> range | None:
-    """Return the IDs that were skipped after the first process, or None unless all others are consecutive numbers."""
+    """Return the record IDs that are missing between the service's first process and the later ones.
+
+    For example, if the first process wrote `order-1` to `order-5`, and its successors `order-9` to `order-12`, the
+    result is 6 to 8. It is an empty range if nothing is missing. It is None if the IDs cannot show a gap: each must
+    contain one number, both sets must be consecutive and not empty, and the later set must be the higher one.
+    """
     serials = [(int(found[1]), output.process) for output in stored if (found := _SERIAL.fullmatch(output.id))]
     earlier = {number for number, process in serials if process == stored[0].process}
     later = {number for number, _ in serials} - earlier

@@ -68,9 +68,11 @@ class _Connections:
             self._newest_timestamps[batch.connection] = max(newest, batch.event.first_timestamp)
 
     def may_be_abandoned(self, connection: ObservedConnection, ahead: LedgerBatch) -> bool:
-        """Whether the producer of a batch may have given up on a connection before it sent that batch.
+        """Whether the producer of `ahead` may have used `connection` earlier, and given up on it before that batch.
 
-        That takes an older connection to a broker that had led the partition, which has carried no newer records.
+        Three things must hold. It is another connection, which had been opened by the time that `ahead` arrived. It
+        goes to a broker that had led the partition by then, since a producer writes only to leaders. And none of its
+        batches is newer than `ahead`, which would show that it was still in use.
         """
         is_older = connection.opened_us <= ahead.arrived_us and connection is not ahead.connection
         had_led = any(
@@ -176,14 +178,15 @@ def _has_untraced_records(failed: Attempt, copy: StoredCopy | None) -> bool:
 def _failed_after_reconnection(
     failed: Iterable[Attempt], stored: Sequence[LedgerBatch], first_used_us: Mapping[ObservedConnection, int]
 ) -> set[Attempt]:
-    """Return the failed attempts that came over a later connection, before any of its batches was stored.
+    """Return the attempts that failed just after their client had reconnected.
 
-    While its producer was disconnected, other records may have failed without reaching any broker. The trace lacks
-    those, so the order of the resends that follow such an attempt is uncertain.
+    Such an attempt came over a connection other than the client's first, and no later than the first stored batch of
+    that connection. While the producer was disconnected, other records may have failed without reaching any broker. The
+    trace lacks those, so the order of the resends that follow such an attempt is uncertain.
     """
-    began_us = min(first_used_us.values())
-    first_stored_us = {batch.connection: batch.arrived_us for batch in reversed(stored)}
-    over_later_connections = (attempt for attempt in failed if first_used_us[attempt.connection] > began_us)
+    first_connection_us = min(first_used_us.values())
+    first_stored_us = {batch.connection: batch.arrived_us for batch in reversed(stored)}  # the earliest one wins
+    over_later_connections = (attempt for attempt in failed if first_used_us[attempt.connection] > first_connection_us)
     return {
         attempt
         for attempt in over_later_connections
@@ -233,14 +236,16 @@ def _sources(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> di
 
 
 def _stored_positions(batches: Sequence[LedgerBatch], copy: StoredCopy) -> Iterator[tuple[LedgerBatch, int]]:
-    """Yield the batch and offset of each record of a failed attempt, assuming that they follow the `copy` of its first.
+    """Yield the batch and offset at which each record of a failed attempt was probably stored later.
 
-    A retry may have split them over several batches, but those share a connection.
+    Only the attempt's first record can be recognized. `copy` says where that one is: at `copy.offset`, in the batch
+    with the index `copy.number`. The others are assumed to follow it directly. A retry may have split them over several
+    batches, so this goes on through the next batches for as long as they came over the same connection.
     """
     failed = copy.repetition.earlier.event
     connection = batches[copy.number].connection
     remaining = failed.count
-    for batch in batches[copy.number : copy.number + remaining]:
+    for batch in batches[copy.number : copy.number + remaining]:  # each batch has at least one record
         if batch.connection is not connection:
             return
         first = max(batch.event.base_offset, copy.offset)
@@ -300,9 +305,11 @@ def _has_kept_sequence(part: _BatchSlice) -> bool:
 def _overtaken_if_one_producer(
     late: _BatchSlice, ahead: _BatchSlice, connections: _Connections, *, may_be_resend: bool
 ) -> Iterator[Overtaken]:
-    """Yield a pair of slices that is out of order, unless two producers sent them. Order holds only within one.
+    """Yield that `ahead` has overtaken `late`, unless different producers sent them.
 
-    A shared connection proves that it is one producer. Without one, the pair is uncertain at most.
+    Order is guaranteed only within one producer, but several producers may use one client ID. If both slices used the
+    same connection, it is one producer. Otherwise nothing proves that, so the result is uncertain or is left out. With
+    `may_be_resend`, `ahead` may itself repeat an even older record, which also makes it uncertain.
     """
     overtaken = Overtaken(late.batch, late.offsets, ahead.batch, ahead.offsets, repetition=late.repetition)
     place = f"{late.batch.log.key}@{late.offsets[0]}"
@@ -310,7 +317,8 @@ def _overtaken_if_one_producer(
         reason = f"{place} was overtaken by @{ahead.offsets[0]}, unless that was resent from an earlier failed batch"
         overtaken = replace(overtaken, uncertainty=reason)
 
-    # A resend on another connection may come from a successor, which starts again from an earlier record.
+    # A retry comes from the same producer as the failed attempt, so both of their connections count. A resend may
+    # come from a restarted application that begins again at an earlier record, so only the attempt's connection does.
     late_connections = (
         {late.first_attempt.connection} if late.is_resend else {late.first_attempt.connection, late.batch.connection}
     )
@@ -344,13 +352,15 @@ def _overtaken_by_timestamp(
     if len(first_used_us) < 2:
         return
     second_connection_us = sorted(first_used_us.values())[1]
-    # The two newest parts of each connection. Listing every pair would take quadratic time.
+    # Compare each part only with the two newest of each connection, because listing every pair would take quadratic
+    # time. One of them is reported as the overtaker, and the other shows whether there are more.
     newest: defaultdict[ObservedConnection, list[_BatchSlice]] = defaultdict(list)
     latest_timestamp = -1
     for part in _distinct_without_idempotence(parts):
         batch, timestamp = part.batch, part.batch.event.first_timestamp
         if timestamp <= latest_timestamp and second_connection_us <= batch.arrived_us:
-            # Only a fault holds up a request for so long that its producer moves to another connection.
+            # Only a fault holds up a request for so long that its producer moves to another connection. Without a
+            # fault, the batch is therefore compared only with those of its own connection.
             had_fault = repetitions.had_fault(batch, batch.connection.opened_us)
             candidates_by_connection = newest.values() if had_fault else [newest[batch.connection]]
             for candidates in candidates_by_connection:
@@ -381,7 +391,11 @@ def _distinct_without_idempotence(parts: Sequence[_BatchSlice]) -> Iterator[_Bat
 
 
 def _possibly_delayed(late: _BatchSlice, newer: Sequence[_BatchSlice]) -> Overtaken:
-    """Return a slice as uncertainly overtaken by the last of some newer ones."""
+    """Return that `late` may have been overtaken, because the request that carried it may have been lost or delayed.
+
+    `newer` are the slices that are stored before it, but may have been sent after it. The result names only the last of
+    them, and notes whether there are others.
+    """
     place, ahead = f"{late.batch.log.key}@{late.offsets[0]}", newer[-1]
     reason = f"{place} may have been sent before @{ahead.offsets[0]}, in a lost or delayed request"
     return Overtaken(
@@ -392,9 +406,10 @@ def _possibly_delayed(late: _BatchSlice, newer: Sequence[_BatchSlice]) -> Overta
 def _may_be_newer(ahead: LedgerBatch, late: LedgerBatch, connections: _Connections) -> bool:
     """Whether `ahead`, which is stored before `late`, may have been sent after it by the same producer.
 
-    That takes a newer timestamp, or a connection of `late` that the producer may have abandoned by then.
+    That is so if `ahead` has the newer timestamp. Whatever the timestamps, it is also so if `late` came over a
+    connection that the producer may have abandoned before it sent `ahead`.
     """
     if ahead.log is not late.log or connections.is_other_producer(late.connection, ahead.connection, ahead):
         return False
-    is_older = late.event.first_timestamp < ahead.event.first_timestamp
-    return is_older or connections.may_be_abandoned(late.connection, ahead)
+    has_newer_timestamp = late.event.first_timestamp < ahead.event.first_timestamp
+    return has_newer_timestamp or connections.may_be_abandoned(late.connection, ahead)

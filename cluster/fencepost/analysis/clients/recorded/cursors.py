@@ -59,7 +59,8 @@ class _Replay(NamedTuple):
 def repeating_change(earlier: Work, later: Work) -> PositionChange | None:
     """Return the position change that made a group receive a record twice, or None if both reports are of one poll.
 
-    Each poll has the change from which its consumer was reading. The more recent of the two caused the repeat.
+    `earlier` and `later` are two reports that the record was processed, each with the poll that returned it. A poll's
+    `change` is its consumer's last jump before it, such as a seek. The more recent of the two jumps caused the repeat.
     """
     if earlier.delivery is later.delivery:
         return None
@@ -132,7 +133,9 @@ class RecordedCursors:
     def _offsets_left_behind(self, polls: Mapping[int, Sequence[PolledOffset]]) -> Ranges:
         """Return the polled offsets that no consumer will process any more.
 
-        They are below the seek from which the group read last, and all consumers that polled them had ended by then.
+        For example, a consumer polls offsets 0 to 9 and is killed. Its successor seeks to 10 and reads on, which leaves
+        0 to 9 behind. This applies only if the group's latest poll follows a seek, and only to the offsets below that
+        seek's target whose consumers had all ended by the time of the seek.
         """
         latest_of_each_offset = (of_offset[-1] for of_offset in polls.values())
         last = max(latest_of_each_offset, key=lambda polled: polled.poll.number, default=None)
@@ -161,15 +164,16 @@ class RecordedCursors:
     def _without_monitors(
         self, observed: ReadCursor, members: Mapping[str, Client], steps: Sequence[Step]
     ) -> dict[str, Client]:
-        """Leave out the consumers that only sought, as one does to measure the lag. They moved no one else.
+        """Return the members without the monitors, which are consumers that only seek, as one does to measure the lag.
 
-        Such a consumer has received no record, has called no commit, and is not known to have joined the group.
+        A monitor has called seek, but has received no record, has called no commit, and is not known to have joined the
+        group. Its seeks do not change the group's position. If no member has received a record, all are kept.
         """
         polls, commit_and_transaction_steps = self._steps.polls, self._steps.by_instance
-        has_reader = any(polls[name] for name in members)
+        has_any_received = any(polls[name] for name in members)
         seekers = {step.node for step in steps if isinstance(step.event, SeekCalled)}
         monitors = {name for name in seekers if not polls[name] and not commit_and_transaction_steps[name]}
-        if not has_reader or not monitors:
+        if not has_any_received or not monitors:
             return dict(members)
         for step in _assignments(observed, steps):
             running = (
@@ -178,7 +182,8 @@ class RecordedCursors:
                 if member.opened_us <= step.time_us and not member.has_ended(step.time_us)
             )
             owners = {member.name for member in running if member.may_own(step.connection)}
-            if owners <= monitors:  # only one of these can have been assigned the partition, so it has joined
+            # If only supposed monitors can have received this assignment, one of them has joined. Keep them all.
+            if owners <= monitors:
                 monitors -= owners
         return {name: member for name, member in members.items() if name not in monitors}
 
@@ -229,7 +234,8 @@ class RecordedCursors:
         self, cursor: RecordedCursor, changes: Sequence[tuple[int, PositionChange]], polled: Sequence[PolledOffset]
     ) -> None:
         """Apply operators' resets, members' position changes and polled records to a cursor, in order of time."""
-        # The sort key is the time, then the step number, and then the offset.
+        # The sort key is the time, then the step number, and then the offset. An operator's reset has only a time,
+        # so it sorts before the members' events of the same time.
         events: list[tuple[tuple[int, ...], PositionChange | PolledOffset]] = []
         for commit in cursor.commits.since_mark:
             if commit.is_by_operator:
@@ -276,12 +282,14 @@ class RecordedCursors:
             earlier.append(work)
 
     def _reports_that_count(self, cursor: RecordedCursor, record: RecordId, reports: Sequence[Work]) -> Sequence[Work]:
-        """Return the reports of one record that still count after the transactions that did not commit.
+        """Return the reports that one record was processed, without those that an aborted transaction undid.
 
-        If the record's outcome depends on a report that may or may not have been undone, the check is inconclusive.
+        If the record's outcome depends on a report that may or may not have been undone, the check is inconclusive. If
+        all reports were certainly undone, the cursor records that the record was rolled back.
 
-        A rollback of the kind `later` is a transaction that began after the report, and `possible` one that may have
-        included the work. An aborted transaction is `rewritten` if later ones committed the same output.
+        A rollback links a report to a transaction that did not commit. Its kind is `undone` if the work was part of
+        that transaction, `possible` if it may have been, and `later` if the transaction began only after the report.
+        `rewritten` has the later transactions that committed the same output as the failed one.
         """
         rollbacks = [(work, self._transactions.rollback(work, cursor)) for work in reports]
         kept = [work for work, rollback in rollbacks if rollback is None or rollback.kind == "later"]
@@ -312,16 +320,21 @@ class RecordedCursors:
         return kept or [work]
 
     def _is_same_work(self, work: Work, aborted: Transaction, rewritten: Sequence[Transaction]) -> bool:
-        """Whether the transactions that committed the output of an aborted one repeated its work.
+        """Whether the input of an aborted transaction was processed again in the later ones that committed its output.
 
-        `work` is a report of processing whose transaction was `aborted`, and `rewritten` later committed equal records.
-        Other input can have equal output. So if the consumer has moved on or ended since, those commits must have more
-        records than the aborted one, and no two equal ones.
+        `work` is a report of processing whose transaction was `aborted`. The `rewritten` transactions later committed
+        records with the same content. If the consumer neither got nor reported a new record in between, and had not
+        ended, they count as coming from the same input.
+
+        Otherwise, different input may have produced equal output. The commits then count only if they have all the
+        aborted records and more, and no two equal ones. For example, after A was aborted, a commit of A and B counts. A
+        commit of A alone does not, and neither does one of A, B and B.
         """
         consumer = work.delivery.consumer
         rewritten_end = max(transaction.end for transaction in rewritten)
 
         def has_step_in_between(numbers: Sequence[int]) -> bool:
+            """Whether one of some sorted step numbers lies between the abort and the last of the commits."""
             return bisect_left(numbers, aborted.end) < bisect_left(numbers, rewritten_end)
 
         has_polled_more = has_step_in_between(self._steps.polls[consumer.name])

@@ -217,18 +217,22 @@ class CompactionKeepsTheLatest(Invariant):
                 f"{traced.node} compacted {partition} up to @{event.end_offset}, "
                 f"above its high watermark, {high_watermark}"
             )
-            self._violated(traced.time_us, message, partition, event.end_offset, "")
+            self._violated(traced.time_us, message, partition, event.end_offset, value="")
         if event.end_offset > event.active_offset:
             message = (
                 f"{traced.node} compacted {partition} up to @{event.end_offset}, "
                 f"and writes to the segment that begins at @{event.active_offset}"
             )
-            self._violated(traced.time_us, message, partition, event.end_offset, "")
+            self._violated(traced.time_us, message, partition, event.end_offset, value="")
 
     def _compare_replicas(
         self, evidence: Evidence, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]
     ) -> None:
-        """Check that every replica has each key's last acknowledged record, and that the replicas agree."""
+        """Check that every replica has each key's last acknowledged record, and that the replicas agree.
+
+        Only the records below the high watermark count. `latest` has, for each node, the offset and value of the last
+        record of each key. The replicas agree if each has the same last records as the first of them.
+        """
         end = evidence.high_watermarks.get(partition, 0)
         latest = {node: _last_records(evidence, partition, replica, end) for node, replica in sorted(by_node.items())}
         for record in self._records.last_records(partition):
@@ -241,7 +245,7 @@ class CompactionKeepsTheLatest(Invariant):
                         )
                         message = f"{_at(partition, record.last_offset)}: {message}"
                         self._violated(evidence.time_us, message, partition, record.last_offset, record.value)
-        (first, reference), *others = latest.items() or [("", {})]
+        (first, reference), *others = latest.items() or [("", {})]  # without replicas, there is nothing to compare
         for node, found in others:
             for key in dict.fromkeys((*reference, *found)):
                 # One replica may have removed a tombstone that another still has.

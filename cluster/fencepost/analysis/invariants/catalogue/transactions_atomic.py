@@ -117,6 +117,7 @@ class TransactionsAtomic(Invariant):
             if event.error == "INVALID_TXN_STATE" and not event.injected:
                 own = [batch for batch in last_batches if batch.event.client == event.client]
                 before = [batch for batch in own if batch.appended_us <= traced.time_us]
+                # `decision` is True for a commit, False for an abort, and None while the transaction is open.
                 follows_commit = before and evidence.ledger.transactions.decision(before[-1])
                 if follows_commit:
                     cause = "a delayed EndTxn request may have committed a part of its transaction"

@@ -254,9 +254,12 @@ class _GroupAccounting:
         self._add_skip_findings(log, appender, outcomes.skipped, outcomes.done)
 
     def _check_unknown_records(self, log: PartitionLog, outcomes: Outcomes) -> None:
-        """Be inconclusive about each kind of record that the group may or may not have skipped."""
+        """Add an inconclusive reason for each kind of record that the group may or may not have skipped.
+
+        `is_pending` marks the reasons that may go away if the group is given more time.
+        """
         cursor = self._cursor
-        if outcomes.overtaken:
+        if outcomes.overtaken:  # they precede a processed record, but may still be in the application's queue
             first = outcomes.overtaken.first
             is_consumer_known = cursor.ownership.owner or cursor.commits.latest or cursor.is_recorded
             remedy = remedies.CATCH_UP if is_consumer_known else _NAME_GROUP
@@ -285,6 +288,7 @@ class _GroupAccounting:
         if outcomes.ambiguous:
             client = shown(next(iter(cursor.clients)))
             reason = f"shares the client ID {client} with another reader of {cursor.key}: give each its own"
+            # Later fetches would be just as ambiguous, so waiting helps only if the group reports its processing.
             self._add_inconclusive(reason, is_pending=self._progress.is_reported)
 
     def _may_have_subscribed_earlier(self, log: PartitionLog) -> bool:

@@ -94,7 +94,8 @@ def inconsistent_offsets(versions: Versions, findings: Findings) -> None:
                     continue  # the run itself wrote this record after its clients had stopped, so none was misled
                 first = known.value_at[offset]
                 message = f"{partition}@{offset} was {first}, and {process} was shown {value}"
-                # Attribute the anomaly to the sender of the value that was overwritten.
+                # Attribute the anomaly to the sender of the value that was overwritten. That is the first value if the
+                # final read found the other, and otherwise the other. Without a sender, use the client of the message.
                 gone = first if value in known.values_in_final_read else value
                 sender = known.senders.get(gone)
                 owner, time_us = (process, 0) if sender is None else (sender.process, sender.ended_us)
