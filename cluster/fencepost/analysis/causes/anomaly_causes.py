@@ -226,7 +226,8 @@ class Causes:
         is_visible = self._transactions.is_visible(batch)  # to read_committed consumers; None if no marker follows it
         is_committed = self._transactions.decision(batch)
         lacks_commit_marker = is_committed and not is_visible
-        # Without its commit marker, a record is lost whether or not it was deleted later.
+        # A committed record without its commit marker was unreadable anyway, so a later deletion does not explain that
+        # it is missing. The exception is the anomaly "removed", which is about the deletion itself.
         if finding.anomaly == "removed" or not lacks_commit_marker:
             deleted = self._losses.deleted(batch, offset, self._evidence.time_us)
             if found := deleted or self._compacted_without_key(batch, offset):
@@ -235,7 +236,8 @@ class Causes:
         # If a read_committed consumer could have read it, nothing explains that it is missing.
         if is_visible and not is_behind_open_transaction:
             return None
-        # A transaction that began before this batch may be at fault, so older losses of state count too.
+        # Normally the coordinator's loss of its state matters only if it came after the append. But if an older
+        # transaction may be at fault, a loss at any time does.
         may_be_due_to_earlier_loss = is_behind_open_transaction or self._transactions.missed_commit_marker(batch)
         return self._broken_transaction(finding, since_us=0 if may_be_due_to_earlier_loss else batch.appended_us)
 
@@ -324,11 +326,15 @@ class Causes:
         marker, log = self._transactions.marker(batch), batch.log
         if marker is None or not batch.survives or log.survives(marker.leader, marker.event.offset):
             return None
-        is_committed = log.was_committed(marker.leader, marker.event.offset)
-        return self._losses.dropped(log, marker.leader, marker.event.offset) if is_committed else None
+        was_marker_replicated = log.was_committed(marker.leader, marker.event.offset)
+        return self._losses.dropped(log, marker.leader, marker.event.offset) if was_marker_replicated else None
 
     def _find_missed_marker(self, batch: LedgerBatch) -> PermittedAnomaly | None:
-        """Explain a transaction whose marker was compacted while a later leader had only its records."""
+        """Explain a transaction whose marker never reached a replica that later became the leader.
+
+        The replica copied the transaction's records, and then fell behind. By the time that it caught up, compaction
+        had removed the marker from the log that it copied from.
+        """
         marker, log = self._transactions.marker(batch), batch.log
         if marker is None or not log.survives(marker.leader, marker.event.offset):
             return None
@@ -341,14 +347,14 @@ class Causes:
         if not removed_us:
             return None
 
-        # Find a leader that, as a follower, copied the marker's offset from a `source` that had compacted it away.
+        # `source` is the node that led the partition when this leader, still a follower, passed the marker's offset.
         for leader in log.leaders:
             had_batch_us = self._copied_us(leader, log.key, batch.event.base_offset)
             passed_marker_us = self._copied_us(leader, log.key, offset)
             leaders_by_then = [earlier for earlier in log.leaders if earlier.began_us <= passed_marker_us]
             source = leaders_by_then[-1].node if leaders_by_then else ""
             missed_marker = source in removed_us and 0 <= had_batch_us < removed_us[source] < passed_marker_us
-            if missed_marker:  # it had the records, and caught up only after its source had removed the marker
+            if missed_marker:
                 when = self._losses.at(removed_us[source], MarkersCompacted, node=source, **log.key._asdict())
                 removed = facts.MarkerRemoved(when, log.key, offset, leader.node)
                 return contract.MARKER_EXPIRED.because(removed, self._losses.took_over(log.key, leader, offset))
@@ -371,7 +377,8 @@ class Causes:
 
         Such a batch arrived late, and belongs to a transaction that is already over.
         """
-        created_us = batch.created_us - 1000  # its age is rounded down
+        # The trace rounds a batch's age down to whole milliseconds, so it may have been created up to 1 ms earlier.
+        created_us = batch.created_us - 1000
         return any(
             isinstance(traced.event, TransactionStateChanged)
             and traced.event.producer_id == batch.event.producer_id
@@ -385,6 +392,7 @@ class Causes:
         marker = self._transactions.marker(batch)
         if marker is None or marker.event.is_commit:
             return None
+        # A marker `is_replayed` if it was written although no coordinator had begun to end the transaction.
         is_from_coordinator_decision = not marker.is_replayed
         if is_from_coordinator_decision:
             return None

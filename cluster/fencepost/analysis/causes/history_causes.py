@@ -27,10 +27,11 @@ def explain_in_history(
 ) -> PermittedAnomaly | None:
     """Return why the configuration permits a finding, or None.
 
-    The settings that cannot have applied to this record are first replaced by strict ones, so that they permit nothing.
+    A setting that cannot have affected this record must not excuse it. So it is first replaced by its safe value: for
+    example, acks=1 becomes acks=all if there was no election.
     """
     client, topic = setting.client(finding.process), setting.topic_of(finding.key)
-    has_retention = topic.is_deleted
+    has_retention = topic.is_deleted  # this means that retention may delete its records
     may_have_expired = (
         finding.anomaly in contract.MISSING and has_retention and _may_have_expired(finding, report, topic)
     )
@@ -83,7 +84,9 @@ class PolledCauses:
     def explain(self, finding: Finding) -> PermittedAnomaly | None:
         """Return why a finding is permitted, or None, for a cluster whose brokers are not traced.
 
-        Only its metadata and the run's own steps are known, so the configuration decides, narrowed by those.
+        What happened inside the brokers is not known, so a finding is permitted if the configuration allows it. The
+        cluster's metadata and the run's own steps rule out some causes. For example, acks=1 explains no loss in a
+        partition that never had an election.
         """
         if finding.anomaly == "blocked" and self._evidence.blocked[finding.partition].is_transaction_ongoing:
             return contract.OPEN_TRANSACTION
@@ -101,7 +104,8 @@ class PolledCauses:
         # The time of a loss is not known, so assume the moment with the most unrepaired disk faults.
         faults_by_moment = [timeline.unrepaired(log, fault.time_us) for log in logs for fault in timeline.disk_events]
         faults = timeline.count(max(faults_by_moment, key=len, default=[]), self._evidence.time_us)
-        # Earlier elections count too, because an isolated leader still accepts records after it was replaced.
+        # An election from before the send counts too, because an isolated leader still accepts records after it was
+        # replaced. If the partition's metadata is not known, assume that there was one.
         had_election = not logs or any(version.state.leader_epoch > 0 for log in logs for version in log.versions)
         return (
             self._by_operator(finding)

@@ -101,11 +101,12 @@ class ShareCursor(Struct, eq=False):
     def passed_us(self, offset: int, appended_us: int) -> int | None:
         """Return when the group's start offset was first beyond a record, or None if it never was.
 
-        If the offset was reused, the start offset may have been beyond it already. The result is then the append's
-        time.
+        After a truncation, a record can be appended at an offset that the start offset has already passed. The result
+        is then the time of the append.
         """
-        first = max(bisect_left(self.starts, appended_us, key=lambda start: start.time_us) - 1, 0)
-        return next((max(start.time_us, appended_us) for start in self.starts[first:] if start.offset > offset), None)
+        index_at_append = max(bisect_left(self.starts, appended_us, key=lambda start: start.time_us) - 1, 0)
+        starts = self.starts[index_at_append:]  # the start offset that applied at the append, and all later ones
+        return next((max(start.time_us, appended_us) for start in starts if start.offset > offset), None)
 
 
 class LedgerShares:
@@ -158,14 +159,15 @@ class LedgerShares:
         ]
 
     def process(self, group: str, event: RecordProcessed | ShareRecordProcessed, time_us: int) -> None:
-        """Record that a member has finished its latest delivery of an offset.
+        """Record an application's report that it has processed the record at an offset.
 
-        A report of an offset that no member has acquired is noted as `undelivered_report`, unless the group may have
+        If no member has acquired that offset, the report is noted as `undelivered_report`, unless the group may have
         acquired it before this test.
 
-        If a truncation let the offset be reused, the report is for the latest record that the group acquired there. A
-        second report goes to an earlier record that was delivered and never reported, and is noted as a
-        `possible_repeat`, because it may be for the same record after all.
+        After a truncation, the group may have acquired two records at one offset: a lost one, and its replacement. A
+        report names only the offset, so the first one is attributed to the replacement. A second one is attributed to
+        the lost record, if that was delivered and never reported. It is also noted as a `possible_repeat`, because the
+        replacement may have been processed twice instead.
         """
         self.reporting.add(group)
         self.active.add(group)
@@ -213,7 +215,8 @@ class LedgerShares:
         if cursor is None or leading is None:
             return
         log, leader = leading
-        # The event has no epoch of its records. The last one is inherited, or else this leader's own.
+        # `by_appender` needs the leader epoch of the last record, which the event does not state. Look it up in the log
+        # that this leader inherited at its election. If the record is not there (-1), use the leader's own epoch.
         inherited_epoch = (
             leader.inherited.epoch_at(event.last_offset) if event.last_offset < leader.inherited.end else -1
         )
@@ -228,16 +231,16 @@ class LedgerShares:
             self.subscribed_us.setdefault((event.group, partition.rpartition("-")[0]), traced.time_us)
 
     def _on_loaded(self, traced: Traced, event: SharePartitionLoaded) -> None:
-        """Drop all locks when a new leader loads the group's state of a partition.
+        """Drop all locks and record the start offset, when a new leader loads the group's state of a partition.
 
-        A record is in `last_attempt` if its latest delivery was the last that the limit allows. `first_start` is the
-        lowest start offset that the group has had. An event with an older epoch is from a former leader, and is
-        ignored.
+        Kafka stores neither a lock nor the delivery attempt that it is for. So a record that was still locked for the
+        last attempt that the limit allows gets that attempt again. An event with an older epoch is from a former
+        leader, and is ignored.
         """
         cursor = self._active_cursor(traced, event)
         if cursor is None or event.leader_epoch < cursor.leader_epoch:
             return
-        for offset, lock in cursor.locks.items():  # locks are not stored, and neither is the attempt that they are for
+        for offset, lock in cursor.locks.items():
             if lock.until_us > traced.time_us:
                 cursor.records[lock.appender].last_attempt.remove(offset, offset + 1)
         cursor.locks.clear()
@@ -251,6 +254,7 @@ class LedgerShares:
         if cursor is None or event.leader_epoch < cursor.leader_epoch:
             return
         cursor.leader_epoch = event.leader_epoch
+        # Keep the lowest start offset. If no load of the state was traced, the group began before the trace, so use 0.
         cursor.first_start = min(cursor.first_start or 0, event.start_offset)
         if not self._keeps_details:
             cursor.starts.clear()
@@ -328,7 +332,8 @@ class LedgerShares:
         self.reporting.clear()
         self.active.clear()
         for cursor in self.cursors.values():
-            # The mark is this moment. A group with a start offset may still report records that it acquired before.
+            # The "mark" is the beginning of this phase. A group that already has a start offset was consuming before
+            # it, and may yet report records whose acquisition is forgotten here.
             cursor.has_begun_before_mark = cursor.first_start is not None
             cursor.records.clear()
             cursor.starts, cursor.deliveries_us, cursor.undelivered_report = cursor.starts[-1:], [], None

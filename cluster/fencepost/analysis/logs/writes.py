@@ -131,7 +131,11 @@ class Writes:
         self.on_acknowledgement(batch)
 
     def unconfirmed(self, topic: str) -> Iterable[LedgerBatch]:
-        """Return each leader's latest batches of a topic that count as acknowledged on a broker's word alone."""
+        """Return a topic's recent batches that a broker has acknowledged, but whose producer has not confirmed that.
+
+        A producer confirms a response by recording it in its history. Until then, the response may have been lost on
+        its way. Only the last `RETRYABLE_BATCHES_MAX` batches of each leader are examined.
+        """
         logs = (logs[-1] for key, logs in self._timeline.logs.items() if key.topic == topic)
         latest = (
             batch
@@ -142,9 +146,11 @@ class Writes:
         return (batch for batch in latest if batch.acknowledged_us is not None and not batch.is_confirmed)
 
     def compact(self, kept: Iterable[LedgerBatch]) -> None:
-        """Release what is known about old batches, except for those in `kept` and those that await a response.
+        """Forget old batches, to bound the memory of a cluster that keeps running.
 
-        The batches of each log's last two leaders stay too. Reads cannot be analyzed without the released ones.
+        The batches of each log's last two leaders stay, and so do those that await a response. What is known about
+        transactions stays for these batches, and for those in `kept`. The index that `consumable` uses is cleared, so
+        consumers' reads of earlier records can no longer be analyzed.
         """
         recent = {leader for logs in self._timeline.logs.values() for leader in logs[-1].leaders[-2:]}
         for leader in self._batches_by_leader.keys() - recent:
@@ -247,7 +253,11 @@ class Writes:
         return None
 
     def _on_rejected(self, traced: Traced, event: ProduceCompleted) -> None:
-        """Record a batch that was not appended. It may still show that the response to an earlier attempt was lost."""
+        """Record a batch that was not appended, and link it to the earlier attempts that it retries.
+
+        If it repeats an acknowledged batch, it may show that the client never got that acknowledgement. Without
+        `keeps_details`, that is the only kind of rejection that matters.
+        """
         if not self._keeps_details and not self._attempts.repeats_acknowledged(event):
             return
         connection = self._connections.get(traced.node, event.connection, event.client)

@@ -196,9 +196,13 @@ class GroupProgress:
     def _compacted(
         self, log: PartitionLog, unfinished: Ranges, delivered: Ranges, committed: int, compaction: Compaction
     ) -> tuple[Ranges, Ranges]:
-        """Return the unfinished records that compaction has replaced, and those for which that is not known."""
+        """Return the unfinished records that compaction has replaced, and those for which that is not known.
+
+        The group is not expected to process a record that was replaced. But if it received the record before the
+        compaction and then committed past it, it has skipped the record, which is therefore left out of both results.
+        """
         candidates = unfinished.below(log.compacted_below)
-        if candidates:  # a later compaction does not excuse a record that the group received and committed
+        if candidates:
             received_before_compaction = delivered - self._cursor.fetched_compacted
             candidates -= received_before_compaction.below(committed)
         if candidates and not log.removal:
@@ -221,10 +225,11 @@ class GroupProgress:
 
         A consumer may still process what it has received, even if its position has moved on or the log has deleted it.
         """
-        still_with_consumer = delivered - self._cursor.abandoned  # abandoned: it ended, and a successor sought past
+        # Records are `abandoned` if the consumer that received them has ended, and its successor has sought past them.
+        still_with_consumer = delivered - self._cursor.abandoned
         behind_position = (unfinished - still_with_consumer).below(passed(appender, self._position(log)))
         # If a member sought past records and then ended, its successor may still get them.
-        by_abandoned_seek = behind_position.within(self._abandoned_seek_start())
+        by_abandoned_seek = behind_position.within(self._abandoned_seek_start(), END_OF_LOG)
         # A reset of the position also drops what the consumer had received.
         by_position = (behind_position - by_abandoned_seek) | unfinished.below(self._reset_offset(appender))
         by_position -= self._undeleted_offsets(log)
@@ -241,14 +246,16 @@ class GroupProgress:
         )
 
     def _skipped_and_overtaken(self, unfinished: Ranges, skipped: Ranges, done_end: int) -> tuple[Ranges, Ranges]:
-        """Classify the unfinished records that precede a finished one, and return all skipped and overtaken ones.
+        """Return the skipped records, and those that are only overtaken: the group has finished a later record first.
 
-        Such a record is only overtaken, and not skipped, if it may still be in the application's queue.
+        `done_end` is the offset after the highest finished record. An unfinished record below it that is not in
+        `skipped` may still be in the application's queue, so it is only overtaken. There are two exceptions, below.
         """
         overtaken = (unfinished - skipped).below(done_end)
-        if self.is_built_in:  # a workload processes its records in order
+        if self.is_built_in:  # Fencepost's own consumers process records in order, so they have skipped these
             return skipped | overtaken, Ranges()
-        if not self.is_running and self._cursor.commits.latest is not None:  # the next member fetches them again
+        next_member_fetches_them = not self.is_running and self._cursor.commits.latest is not None
+        if next_member_fetches_them:  # it starts at the committed offset, so they are neither skipped nor overtaken
             return skipped, Ranges()
         return skipped, overtaken
 
@@ -262,11 +269,13 @@ class GroupProgress:
         done: Ranges,
         committed: int,
     ) -> Ranges:
-        """Return the records whose outcome rests on fetches that another reader with the same client ID may have made.
+        """Return the records whose outcome rests on fetches that another consumer with this client ID may have made.
 
-        A Fetch request names no group. Only the application's reports of processing (`is_reported`), commits and
-        deletions are sure to concern this one. The two readers' fetches are either mixed in this group's cursor, or are
-        in separate cursors that may have been swapped.
+        A Fetch request names no group, so such a consumer can be confused with the group's. That does not affect what
+        is known from commits, from deletions, or from the application's reports of processing (`is_reported`).
+
+        There are two cases. If the fetches of both consumers are mixed in this group's cursor, every outcome that only
+        a fetch shows is ambiguous. If each has a cursor of its own, the wrong one may have been taken for the group's.
         """
         has_fetches_of_two_readers = self._cursor.ambiguity.is_shared
         if has_fetches_of_two_readers:
@@ -283,9 +292,11 @@ class GroupProgress:
     def _in_scope(self, log: PartitionLog, appender: Leadership, offsets: range, done: Ranges) -> Ranges:
         """Return the committed records that one leader appended at some offsets, and that the current test covers.
 
-        Tests may share a cluster, and the mark is the start of the current one. It covers the records written since
-        then, the older ones from the group's position at that time on, and any older ones that the group has finished
-        (`done`).
+        Tests may share a cluster, and the *mark* is the time at which the current one began. The test covers:
+
+        - The records that were written since the mark.
+        - The older records that the group had yet to read at the mark.
+        - Any other older records that the group has finished since (`done`).
         """
         writes, end_at_mark = self._ledger.writes, appender.end_before(self._since_us)
         records = writes.consumable(log, appender, offsets)
@@ -293,7 +304,8 @@ class GroupProgress:
         partition = self._ledger.timeline.model.partitions.get(log.key)
         has_no_transactions = partition is not None and not partition.markers and not partition.transactions.unstable
         if has_no_transactions:
-            # The batches from before a mark may be forgotten. Without transactions, each offset is a record.
+            # `writes` may have forgotten the batches from before the mark, and the trace of an old release has no
+            # batches at all. Without transactions, they are not needed, because each offset holds a record.
             records |= surviving.below(end_at_mark if writes.is_traced else appender.end)
         elif not writes.is_traced:  # an old trace has no batches, so only what the group finished is surely a record
             records |= done & surviving
@@ -301,7 +313,7 @@ class GroupProgress:
         group_start = self._cursor.start
         if group_start is None:
             group_start = self.changes[0].offset if self.changes else end_at_mark
-        written_since_mark = records.within(end_at_mark)
+        written_since_mark = records.within(end_at_mark, END_OF_LOG)
         older_and_unread_at_mark = records.within(group_start, end_at_mark)
         older_and_done = done.below(end_at_mark) & log.surviving(appender)
         return written_since_mark | older_and_unread_at_mark | older_and_done
@@ -314,9 +326,11 @@ class GroupProgress:
         return -1
 
     def _subscribed_us(self, log: PartitionLog) -> int:
-        """Return from when on the group is responsible for a log's records. Usually that is its first position.
+        """Return the time from which the group is responsible for a log's records.
 
-        It is earlier if the group already had the topic, and this partition was created or assigned later.
+        Usually that is when it took its first position in the partition. But a group that was already consuming the
+        topic is also responsible for what was written to this partition before it got there. That applies if the
+        partition was created after the group had joined, or was assigned later than the topic's first partition.
         """
         cursor, members = self._cursor, self._ledger.reads.members
         subscription = cursor.group, cursor.key.topic
@@ -345,11 +359,14 @@ class GroupProgress:
         if first_change is None and not self._ledger.writes.is_traced and any(processed):  # an old trace has no fetches
             return min(offsets.first for offsets in processed if offsets)
 
-        # If a user's application begins by seeking to an offset that no ListOffsets gave it, it skips those below.
-        # That counts only if it reports its processing. Otherwise any late start makes the check inconclusive.
-        is_seek = first_change is not None and first_change.cause == "seek" and not self._was_listed(first_change)
-        is_skip = is_seek and self.is_reported and not self.is_built_in
-        if first_change is None or is_skip:  # only the records that were already deleted are excused
+        # An application that begins with a seek to an offset of its own, and not to one that ListOffsets returned, has
+        # chosen to skip the records below. That is held against it only if it reports its processing. Otherwise any
+        # late start makes the check inconclusive.
+        began_with_own_seek = (
+            first_change is not None and first_change.cause == "seek" and not self._was_listed(first_change)
+        )
+        chose_to_skip = began_with_own_seek and self.is_reported and not self.is_built_in
+        if first_change is None or chose_to_skip:  # only the records that were already deleted are excused
             start = max((deletion.below for deletion in log.deletions if deletion.time_us <= subscribed_us), default=0)
         else:
             start = first_change.offset
@@ -366,22 +383,28 @@ class GroupProgress:
     def _committed_offset(self, log: PartitionLog, appender: Leadership) -> int:
         """Return the offset below which the group's commit covers a leader's records.
 
-        Usually a commit covers only the records that existed when it was made.
+        Usually a commit covers only the records that existed when it was made (`passed`). The exception is an offset
+        that was committed beyond the log end, by a member that has since ended. If the log has grown to that offset and
+        the commit has not been removed, the next member starts there, and so passes the newer records too.
         """
         commit = self._cursor.commits.by_log.get(log)
         if commit is None or self._cursor.commits.latest is None or self.is_running:
             return passed(appender, commit)
-        # An offset that was committed beyond the log end is valid once the log has grown, and the next member uses it.
         was_made_under_current_leader = appender is log.leaders[-1] and appender.began_us <= commit.time_us
         is_valid_by_now = was_made_under_current_leader and commit.offset <= appender.end
         return commit.offset if is_valid_by_now else passed(appender, commit)
 
     def _outdated_commit(self, log: PartitionLog) -> int:
-        """Return the offset below which an invalid commit leaves records undecided, or 0 if the commit is valid.
+        """Return the offset below which the outcome of records is unknown because the commit is outdated, or else 0.
 
-        If it is from before a truncation, the next member skips the records below it, unless it detects that (KIP-320).
-        If it is below the log's start, all records depend on that member's auto.offset.reset. While a member is
-        running, the commit matters only if that member may not have noticed the truncation yet.
+        A commit can be outdated in two ways:
+
+        - The log was truncated below it. The next member skips the new records below the committed offset, unless it
+          detects the truncation (KIP-320). The result is the committed offset.
+        - The log's start has moved past it. Where the next member begins then depends on its auto.offset.reset, so the
+          result is END_OF_LOG.
+
+        While a member is running, only a truncation matters, and only if that member may not have noticed it yet.
         """
         commits = self._cursor.commits
         commit = commits.by_log.get(log)
@@ -390,7 +413,7 @@ class GroupProgress:
         is_truncated = log.was_truncated(commit.offset - 1)
         if self.is_running:
             return commit.offset if is_truncated and self._is_unaware_of_leader(log) else 0
-        # `loaded` is the offset that a new coordinator found in its log, or -1 if it found none.
+        # `loaded` is None unless a new coordinator has read the offset from its log. It is -1 if that found no offset.
         next_start = commit.offset if commits.loaded is None else commits.loaded
         is_below_log_start = any(0 <= next_start < self._removed_below(log, leader) for leader in log.leaders)
         if is_below_log_start:
@@ -424,16 +447,18 @@ class GroupProgress:
             if latest.time_us >= leader.began_us and latest.offset > leader.end:
                 return Ranges(range(latest.offset))  # it moved beyond the log end, so its next fetch will be rejected
             if any(change.cause in ("offset-lost", "offset-expired") for change in since_commit):
-                return Ranges(range(min(change.offset for change in since_commit), committed))  # it went back for these
+                # A member has already resumed without the commit, and may get the records from there on again.
+                resumed_at = min(change.offset for change in since_commit)
+                return Ranges(range(resumed_at, committed))
 
         is_beyond_end = log.was_truncated(commit.offset - 1) and commit.offset > leader.end
-        # `loaded` is the offset that a new coordinator found in its log, or None if none has loaded it since the
-        # commit.
+        # `loaded` is None unless a new coordinator has read the offset from its log since the commit.
         has_coordinator_lost_it = commits.loaded is not None and commits.loaded != commit.offset
         if self.is_running:
             if is_beyond_end and not since_commit:  # its member has yet to reset it
                 return Ranges(range(committed))
-            # A lost offset counts even now if the cursor comes from the members' recorded calls, and not from fetches.
+            # A running member does not need the commit. But if the cursor was built from the members' recorded calls,
+            # a commit that the coordinator has lost is treated as if the member had ended.
             continues_from_own_position = not (has_coordinator_lost_it and self._cursor.is_recorded)
             if continues_from_own_position:
                 return Ranges()
@@ -452,10 +477,13 @@ class GroupProgress:
         return Ranges(range(max(0, low), high))
 
     def _abandoned_seek_start(self) -> int:
-        """Return the offset from which a member that has since ended made its last seeks, or else END_OF_LOG.
+        """Return the lowest position from which a member made its last seeks, if it has ended, or else END_OF_LOG.
 
-        Its successor starts at the committed offset, and may yet get the records that those seeks passed. This does not
-        apply to Fencepost's own (built-in) consumers. A first position has no `previous` offset, and does not count.
+        For example, a member seeks from 10 to 20 and then to 30, and is killed. The result is 10. Its successor starts
+        at the committed offset, and may yet get the records from 10 on.
+
+        This does not apply to Fencepost's own (built-in) consumers. A seek that set the group's first position has a
+        `previous` offset of -1, and does not count.
         """
         newest_first = (change for change in reversed(self.changes) if change.cause != "refetch")
         last_seeks = takewhile(lambda change: change.cause == "seek", newest_first)
@@ -466,7 +494,10 @@ class GroupProgress:
         return min(sought_from) if was_interrupted else END_OF_LOG
 
     def _position(self, log: PartitionLog) -> TimedOffset | None:
-        """Return the group's position in a log: that of its latest fetch, or of a position change that followed it."""
+        """Return the group's position in a log: that of its latest fetch, or of a position change that followed it.
+
+        A position change names no log. It is taken to be in the current one, and never in that of a deleted topic.
+        """
         position = self._cursor.positions.get(log)
         if log.removal is None and self.changes:
             change = self.changes[-1]
@@ -475,13 +506,13 @@ class GroupProgress:
         return position
 
     def _reset_offset(self, appender: Leadership) -> int:
-        """Return the offset to which the latest position change has reset the group, or 0 if it was no reset.
+        """Return the offset below which a reset of the position has passed a leader's records, or else 0.
 
-        A reset abandons the records that had been fetched and not processed.
+        In a reset, a consumer without a valid offset asks ListOffsets where to continue (auto.offset.reset). It
+        abandons the records that it had fetched and not processed. Only the latest position change counts.
         """
         for change in reversed(self.changes):
-            # A reset takes its offset from a ListOffsets lookup. Fetching the same records again does not undo it.
-            if change.cause != "refetch":
+            if change.cause != "refetch":  # fetching the same records again does not undo a reset
                 is_reset = change.lookup is not None and change.cause != "seek"
                 return passed(appender, TimedOffset(change.offset, change.time_us)) if is_reset else 0
         return 0
@@ -516,13 +547,15 @@ class GroupProgress:
         assigned_us = cursor.ownership.first_assigned_us or 0
         first_commit_us = cursor.commits.first_request_us or END_OF_LOG
         for other in self.same_id_readers:
-            # A record that seems skipped was not, if the other reader is the group's and fetched it at any time.
+            # The other reader may be the group's real consumer. A record that it fetched was then not skipped. It may
+            # have fetched the record in this test, or in an earlier one if the record is below its starting position.
             fetched_by_other, first_fetch = other.delivered.get(appender, Ranges()), other.deliveries[0]
             end_fetched_in_earlier_tests = min(other.start or 0, appender.end_before(self._since_us))
             ambiguous |= (skipped & fetched_by_other) | skipped.below(end_fetched_in_earlier_tests)
 
-            # If the other reader began when and where the group did, the two may be swapped. The group then committed
-            # the records that the other did not fetch without ever getting them.
+            # The other reader fits the group just as well if it began at one of the group's positions, between the
+            # assignment and the first commit. If it is the real consumer, the group committed past the records that
+            # this reader did not fetch, and never got them.
             began_at_same_time = assigned_us <= first_fetch.time_us <= first_commit_us
             if began_at_same_time and any(change.offset == first_fetch.first for change in self.changes):
                 ambiguous |= committed - fetched_by_other

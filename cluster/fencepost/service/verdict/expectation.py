@@ -110,9 +110,11 @@ class Expectation:
 def _first_of(with_same_key: Sequence[TrackedInput]) -> TrackedInput:
     """Return which of the inputs with one key is the first, and so the only one that should have output.
 
-    Partitions have no common order, so the first of any partition will do if it has output. So will an input before it
-    that the service did not acknowledge, because it may have received that one. If none of these has output, it is the
-    first input that the service is known to have been given.
+    Partitions have no common order, so the service may have seen the first input of any partition first. The result is
+    such an input that has output. If there is none, it is the first input that the service was given.
+
+    An input without `copies` was never acknowledged, so the service may or may not have received it. It can be the
+    first if it has output. Otherwise the next input of its partition still can.
     """
     partitions_past_first = set()
     for entry in with_same_key:

@@ -105,18 +105,18 @@ class _RouteCheck:
         )
 
     def _warn_of_guessed_batches(self) -> ServiceFinding | None:
-        """Warn if an output counts for several inputs by a guess, because their IDs are not in one list.
+        """Warn if outputs that name several inputs were only guessed to be batches, which count for all of them.
 
-        The output may be a batch, or be for one input and merely mention the others. The match is uncertain if counting
-        them all leaves surplus outputs, as mentions would. Otherwise it is an assumption, and needs no warning if the
-        text enumerates its IDs, as in `1 and 2 and 3`.
+        Such an output may instead be for one input, and merely mention the others. If counting every ID leaves more
+        outputs than the contract needs (`surplus`), that suggests mentions, and the match is uncertain. Otherwise the
+        match is reported as an assumption, unless a text clearly enumerates its IDs, as in `1 and 2 and 3`.
         """
         mismatches_of_guess = self._matcher.guesses.get(self._route)  # None if there was no guess
         fields = (field for record in self._records for field in self._fields(record))
-        is_list = any(field.name == self._location.field and field.text.is_enumeration for field in fields)
-        if mismatches_of_guess is None or (is_list and not mismatches_of_guess.surplus):
+        has_enumeration = any(field.name == self._location.field and field.text.is_enumeration for field in fields)
+        if mismatches_of_guess is None or (has_enumeration and not mismatches_of_guess.surplus):
             return None
-        batch = next((record for record in self._records if self._matched(record)[1:]), self._records[0])
+        batch = next((record for record in self._records if len(self._matched(record)) > 1), self._records[0])
         evidence = f"Outputs in {self._name} have several IDs that are not in one list, as in {quoted(batch)}"
         if mismatches_of_guess.surplus:
             return _uncertain(f"{evidence}. Each was counted, but some are in several outputs.", self._any_field_fix())
@@ -141,16 +141,20 @@ class _RouteCheck:
         located_counts = {
             entry: len(outputs[entry]) - len(matched_otherwise[entry]) for entry in outputs if outputs[entry]
         }
-        # If every input has two kinds of output, such as a debit and a credit, none has fewer than usual.
-        usual = max(counts := Counter(located_counts.values()), key=counts.__getitem__, default=1)
-        # How many outputs each input would lack if only the location counted.
-        shortages = {entry: max(1, min(usual, self._due(entry))) - count for entry, count in located_counts.items()}
-        relying_on_others = [
+        # The most common number of an input's outputs that have its ID in the usual field. This may be less than is
+        # due. If each input has a debit with that field and a credit without it, one is usual, and no input is short.
+        usual_count = max(counts := Counter(located_counts.values()), key=counts.__getitem__, default=1)
+        # How many outputs each input would lack if only the usual field counted. Each needs at least one.
+        shortages = {
+            entry: max(1, min(usual_count, self._due(entry))) - count for entry, count in located_counts.items()
+        }
+        relying_on_other_fields = [
             entry for entry, shortage in shortages.items() if shortage > 0 and matched_otherwise[entry]
         ]
-        if not relying_on_others:
+        if not relying_on_other_fields:
             return None
-        # A field holds mentions if it names an input that has enough outputs without it.
+        # A field evidently holds mere mentions if it names an input that has enough outputs in the usual field. An
+        # input that the service got twice does not show that, because its extra record may be a second output.
         mention_fields = {
             field.name
             for entry, shortage in shortages.items()
@@ -161,25 +165,26 @@ class _RouteCheck:
         }
 
         def is_only_for(entry: TrackedInput, record: ServiceRecord) -> bool:
+            """Whether a record counts for this input alone, and names it in a field that is not used for mentions."""
             names = {field.name for field in self._fields(record) if entry.number in field.numbers}
             return self._matched(record) == [entry] and not names <= mention_fields
 
         # The inputs whose shortage is not made up by records that are clearly their own.
         unproven = [
             entry
-            for entry in relying_on_others
+            for entry in relying_on_other_fields
             if sum(is_only_for(entry, record) for record in matched_otherwise[entry])
             < min(shortages[entry], len(matched_otherwise[entry]))
         ]
         suspects = [matched_otherwise[entry][0] for entry in unproven] or list(
             filter(self._names_later_input, self._records)
         )
-        evidence = f"The outputs in {self._name} for {counted(len(relying_on_others), 'input')} have no ID in"
+        evidence = f"The outputs in {self._name} for {counted(len(relying_on_other_fields), 'input')} have no ID in"
         evidence += f" {shown(str(self._location))}"
         if suspects:
             evidence += f", and this may be a mere notice: {quoted(suspects[0])}"
             return _uncertain(evidence, self._any_field_fix())
-        evidence += f", as in {quoted(matched_otherwise[relying_on_others[0]][0])}"
+        evidence += f", as in {quoted(matched_otherwise[relying_on_other_fields[0]][0])}"
         return _assumed(
             evidence, "such a record is an output of another kind, and no mere notice.", self._any_field_fix()
         )
@@ -187,9 +192,11 @@ class _RouteCheck:
     def _warn_of_notices(self) -> ServiceFinding | None:
         """Warn if outputs that were matched by one of the IDs in a text may be notices of skipped inputs.
 
-        For example, `skipped 1, continuing with 2` counts as the output of input 1. The sign is that it also names a
-        later input, which has a record with no other ID. There is a warning only if every text with several IDs is like
-        that, or names inputs whose order is unknown.
+        For example, `skipped 1, continuing with 2` counts as the output of input 1. It looks like a notice because it
+        also names a later input, 2, and that input has an output that names no other, such as `processed 2`.
+
+        There is no warning if some text with several IDs does not look like a notice, although the order of its inputs
+        is known. The service then evidently writes several IDs in its normal output.
         """
         if not self._location.is_part_of_text:
             return None
@@ -197,8 +204,8 @@ class _RouteCheck:
 
         def is_notice(record: ServiceRecord) -> bool:
             later = (other for other in self._quoted_inputs(record) if self._came_after_inputs_of(other, record))
-            outputs = (output for other in later for output in other.outputs_to(record.topic))
-            return not all(map(self._quoted_inputs, outputs))
+            outputs_of_later = (output for other in later for output in other.outputs_to(record.topic))
+            return any(not self._quoted_inputs(output) for output in outputs_of_later)
 
         def has_unknown_order(record: ServiceRecord) -> bool:
             pairs = [(other, entry) for other in self._quoted_inputs(record) for entry in self._matched(record)]
@@ -238,17 +245,24 @@ class _RouteCheck:
     # --- dead letters ------------------------------------------------------------------------------
 
     def dead_letter_warning(self) -> ServiceFinding | None:
-        """Warn if the dead letters also name inputs that have their output, because they may be about those.
+        """Warn if dead letters may have been matched to the wrong inputs, because they name other inputs too.
 
-        The input that a dead letter was matched to would then be lost. There is no doubt if the user has stated where
-        the ID is, or if it is in the input's own key or copy. A dead letter that names a later input makes the match
-        uncertain. One that is known to name an earlier input is taken to be about the last one, and needs no warning.
+        Suppose that `failed 4, near 5` was matched to input 4, and that input 5 is *settled*: it has its output. If the
+        dead letter is really about 5, then 4 was lost. The result depends on the order of the two inputs:
+
+        - If a dead letter names a later input, as here, it may be a notice about a gap. The match is uncertain.
+        - Otherwise, if one names an earlier input, dead letters are taken to be about the last input that they name.
+          There is no warning.
+        - If the order is not known, the match is reported as an assumption.
+
+        There is no doubt if the user has stated where the ID is, or if it is in the dead letter's key or in its copy of
+        the input.
         """
         location = self._location
         if self._verify.effective_contract.dead_letter_id is not None or location.is_inputs_own:
             return None
-        # The ID was taken from the end or the middle of a text. Another input in that text then counts as settled even
-        # if it has only a dead letter. Otherwise it needs normal output.
+        # If the matched ID is at the end or in the middle of a text, another input in that text is settled by any
+        # output, even a dead letter. With any other location, it needs normal output.
         is_after_other_id = location.part in ("last", "labeled")
 
         def is_settled(entry: TrackedInput) -> bool:
@@ -256,7 +270,8 @@ class _RouteCheck:
 
         letters = filter(self._matched, self._records)
         settled_inputs_by_letter = {letter: list(filter(is_settled, self._quoted_inputs(letter))) for letter in letters}
-        # A dead letter that names no such input shows where the ID is. In a text, its only ID is also the first one.
+        # A dead letter that names no settled input must be about the one that it was matched to, which confirms the
+        # location. It cannot confirm a location such as "the last ID", because a text's only ID is also its first.
         is_location_shown = not all(settled_inputs_by_letter.values()) and not is_after_other_id
         if is_location_shown or not any(settled_inputs_by_letter.values()):
             return None

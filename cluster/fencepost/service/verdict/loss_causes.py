@@ -72,9 +72,10 @@ def explain_loss(timelines: Timelines, timeline: Timeline) -> Cause:
 def explain_lost_update(timelines: Timelines, entry: TrackedInput, topic: str) -> tuple[Timeline, Cause]:
     """Explain an input that left its key's value unchanged, and return its timeline with the cause.
 
-    A cause is sought among the faults from the input's sending until the service moved past it. Normally a later
-    input's output marks that end, but final values may carry no IDs. So the end is the commit that follows the one past
-    the input, or that one itself if it was the last.
+    The cause is sought among the faults in a period that begins when the input was sent. For other losses, that period
+    ends when a later input's output arrives. A key's value may name no input, so commits are used here instead: the
+    period ends at the next commit after the one that covered the input. If there is no next one, it ends at the
+    covering commit.
     """
     timeline = timelines.of(entry, topic)
     # The last stage is the last topic from which the service was to read the input.
@@ -276,10 +277,10 @@ class _Loss:
         return None
 
     def _dropped_without_ids(self) -> Cause | None:
-        """Return the cause if an election dropped writes whose IDs are not known, and they match the loss in size.
+        """Return the cause if an election dropped writes whose inputs are not known, and they match the loss in size.
 
-        They must have held exactly as many records as all inputs together lack in this destination. If the numbers
-        differ, the writes are named, but the cause is unknown. Without such writes, the result is None.
+        The dropped writes must have held exactly as many records as all inputs together lack in this destination. If
+        the numbers differ, the writes are named, but the cause is unknown. Without such writes, the result is None.
         """
         dropped = next(
             (failure for failure in self._failures_without_ids if isinstance(failure, facts.WriteDropped)), None
@@ -293,12 +294,13 @@ class _Loss:
         )
         batches = (failure.lost.write.event for failure in failures if isinstance(failure, facts.WriteDropped))
         dropped_record_count = sum(batch.count for batch in batches if batch.topic in self._topics_on_way)
-        lacking = (
-            entry for entry in tracker.inputs[: tracker.required] if entry.copies and tracker.lacks_output(entry)
-        )
-        if dropped_record_count == sum(
+        # Output is due only for the inputs that the run waited for, and that the service was given (`copies`).
+        awaited = tracker.inputs[: tracker.required]
+        lacking = (entry for entry in awaited if entry.copies and tracker.lacks_output(entry))
+        missing_output_count = sum(
             max(0, tracker.due(entry).get(topic, 0) - tracker.count(entry, topic)) for entry in lacking
-        ):
+        )
+        if dropped_record_count == missing_output_count:
             return causes.explain_lost_batch(self._activity, dropped.lost, dropped)
         return causes.unproven(dropped)
 
@@ -321,8 +323,11 @@ class _Loss:
     def _skipped_on_redelivery(self) -> Cause | None:
         """The service took a redelivered input for a duplicate, although its first attempt had not finished.
 
-        The first attempt must have ended in a failed write or an exit. After the last fetch there must be neither a new
-        attempt, nor another fault that could explain why none is seen.
+        For example, it marks the input as handled, fails to write the output, fetches the input again, and commits it.
+
+        The first attempt must have ended in a failed write or request, or in an exit. The service must not have tried
+        again after its last fetch. If only an exit shows the first attempt, there must also be no other fault that
+        could have hidden a second attempt.
         """
         attempts = self.failed_attempts
         exits = self._timeline.select(facts.ProcessEnded, self._first_fetch_us, self._last_fetch_us)
@@ -331,9 +336,10 @@ class _Loss:
         ]
         was_redelivered_unfinished = self._is_redelivered() and bool(exits or attempts)
         was_tried_again = any(time_us > self._last_fetch_us for time_us in attempts_us)
-        # A new write may be among the failed ones with unknown IDs, or have expired in the producer behind another.
+        # A second write may be among the failed writes whose inputs are not known. It may also have expired inside the
+        # producer while it waited behind a rejected write.
         may_have_hidden_write = self._failures_without_ids or self._rejections_it_waited_behind()
-        # Without an earlier attempt that shows how the service writes, the second one may have failed unseen.
+        # If the first attempt's failure was recorded, that of a second one would be expected to show too.
         may_have_failed_unseen = not attempts and bool(
             self._exit_while_pending() or self._dependency_outage() or may_have_hidden_write
         )
@@ -464,8 +470,10 @@ class _Loss:
     def _exit_while_pending(self) -> facts.ProcessEnded | None:
         """Return the end of a process that may have taken the input's unwritten output with it, or None.
 
-        It must follow the input's commit (or else its last fetch) and its rejected writes, and precede the arrival of a
-        later input's output (`passed_us`). Of several, the first that the run requested is preferred to a crash.
+        The process must have ended after the input's commit or, without a commit, after its last fetch. It must also
+        have ended after the input's rejected writes, and before a later input's output arrived (`passed_us`). If
+        several ended in that period, the first that the test stopped or killed is preferred to one that ended by
+        itself.
         """
         accepted_us = self._commit.time_us if self._commit else self._last_fetch_us
         start_us = max([accepted_us, *(rejection.time_us for rejection in self._rejected_writes)])
@@ -473,19 +481,25 @@ class _Loss:
         return min(exits, key=lambda ended: not ended.event.requested, default=None)
 
     def _dependency_outage(self) -> facts.DependencyFailed | None:
-        """Return the first failure of a dependency that may have affected the attempt.
+        """Return the first failure of a dependency, such as a database, that may have affected the input's processing.
 
-        One that ended before the attempt still counts, because a client notices a broken connection only at its next
-        use. It stops counting once an input in between has output, or if this input was redelivered. Nor does it count
-        if the destination has no output at all, which could show whether the service had resumed.
+        The failure must have begun before the service moved on from the input. It counts even if it ended before the
+        input's last fetch, because a client notices a broken connection only at its next use. But such an earlier
+        failure is disregarded in three cases:
+
+        - The service had resumed: an earlier input of this partition, sent after the failure, has output.
+        - The destination has no output at all, so nothing could show whether the service had resumed.
+        - This input was redelivered.
         """
         inputs, topic = self._timelines.tracker.inputs, self._timeline.topic
         for outage in self._timelines.run.outages:
-            between = (entry for entry in inputs[: self._entry.number] if entry.sent_us > outage.end_us)
-            has_resumed = any(entry.arrival_us(topic) for entry in between if entry.source == self._entry.source)
-            shows_progress = any(entry.arrival_us(topic) for entry in inputs)
+            sent_since_outage = (entry for entry in inputs[: self._entry.number] if entry.sent_us > outage.end_us)
+            has_resumed = any(
+                entry.arrival_us(topic) for entry in sent_since_outage if entry.source == self._entry.source
+            )
+            has_any_output = any(entry.arrival_us(topic) for entry in inputs)
             ended_before_attempt = outage.end_us < self._last_fetch_us
-            is_over = ended_before_attempt and (has_resumed or not shows_progress or self._is_redelivered())
+            is_over = ended_before_attempt and (has_resumed or not has_any_output or self._is_redelivered())
             if outage.time_us <= self._moved_on_us and not is_over:
                 return outage
         return None
@@ -533,10 +547,11 @@ class _Loss:
         ]
 
     def _rejections_it_waited_behind(self) -> list[facts.WriteRejected]:
-        """Return the rejected writes behind which the input's record waited, if it has no write of its own.
+        """Return the rejected writes that may have held up the input's output, if it has no failed write of its own.
 
-        A record that expires inside a producer reaches no broker. What held it up shows in the writes of the adjacent
-        inputs that also lack output: those between the nearest ones before and after it that have theirs.
+        A record that expires inside a producer reaches no broker, so only the writes of its neighbors show what held it
+        up. For example, if inputs 3 and 7 have output and 4 to 6 have none, the result for input 6 is the rejected
+        writes of inputs 4 and 5.
         """
         before, after = self._neighbors_with_output
         others = self._timelines.tracker.inputs[before.number + 1 if before else 0 : after.number if after else None]
@@ -558,12 +573,17 @@ class _Loss:
         return bool(self._entry.outputs_to("")) and self._timeline.topic not in ("", ANYWHERE)
 
     def _commits_periodically(self, commit: facts.Committed) -> bool:
-        """Whether the commits may come from a timer. Brokers cannot see a client's settings, but can rule it out."""
+        """Whether the commits in a partition are far enough apart to come from a timer, as automatic commits do.
+
+        Brokers cannot see whether a client has enable.auto.commit. But a service whose commits usually follow each
+        other within `_TIMER_INTERVAL_US` is taken to commit after each batch.
+        """
         activity = self._activity
         # The intervals run from the first fetch of the partition to the first commit, and then between commits.
-        fetches_us = (run.time_us for cursor in activity.cursors(commit.partition) for run in cursor.deliveries[:1])
+        cursors = activity.cursors(commit.partition)
+        first_fetches_us = (fetch.time_us for cursor in cursors for fetch in cursor.deliveries[:1])
         times_us = [
-            min(fetches_us, default=self._first_fetch_us),
+            min(first_fetches_us, default=self._first_fetch_us),
             *(committed.time_us for committed in activity.commits[commit.partition]),
         ]
         gaps_us = sorted(end - start for start, end in pairwise(times_us))

@@ -55,10 +55,10 @@ def explain_change(
     *,
     was_rejected: bool,
 ) -> PositionChange:
-    """Return a change with its cause. It stays a seek if nothing else explains it.
+    """Return a jump of a consumer's position with its cause. It stays a seek if nothing else explains it.
 
     `response` is the client's OffsetFetch response, and `listing` its ListOffsets response with the new offset.
-    `was_rejected`: the client got OFFSET_OUT_OF_RANGE since its last fetch.
+    `was_rejected` is whether the client got OFFSET_OUT_OF_RANGE since its last fetch.
     """
     if response is not None and response.leads_to(change.offset):  # it resumed where its coordinator said
         lookup = next((reset.timestamp for reset in response.resets if reset.offset == change.offset), None)
@@ -66,9 +66,11 @@ def explain_change(
     if listing is not None and was_rejected and listing.timestamp in (EARLIEST, LATEST):  # it reset an invalid position
         invalid_offset = response.offset if response is not None and response.offset >= 0 else change.previous
         return replace(change, cause="out-of-range", previous=invalid_offset, lookup=listing.timestamp)
-    if change.offset < change.previous and is_truncated(cursor, log):  # the log lost what it had just read
+    # It went back because the log has lost the last record that it had received.
+    if change.offset < change.previous and is_truncated(cursor, log):
         return replace(change, cause="truncation")
-    if response is not None and diverges_at(log, change.offset, response.offset):  # or what it had committed
+    # The log was truncated below its committed offset, and it resumed at the point of that truncation.
+    if response is not None and diverges_at(log, change.offset, response.offset):
         return replace(change, cause="truncation", previous=response.offset)
     if listing is not None:  # it sought to an end of the log, or to a time
         return replace(change, lookup=listing.timestamp)

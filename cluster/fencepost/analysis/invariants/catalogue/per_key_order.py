@@ -171,7 +171,7 @@ class PerKeyOrder(Invariant):
                 continue
             if record.key not in overtakers_by_key and not late.has_other_overtakers:
                 continue
-            if late.uncertainty:
+            if late.uncertainty:  # always set with `has_other_overtakers`, so below, the key has a known overtaker
                 self.inconclusive.append(inconclusive)
             elif (batch, record.offset) not in self._reported_offsets:
                 self._reported_offsets.add((batch, record.offset))

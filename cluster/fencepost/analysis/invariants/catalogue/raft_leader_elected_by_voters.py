@@ -31,7 +31,7 @@ class RaftLeaderElectedByVoters(Invariant):
     def _on_event(self, traced: Traced, event: NodeConfigured | RaftRoleChanged | RaftVoted) -> None:
         """Collect votes, and check a node that goes straight from candidate to leader.
 
-        If the trace does not show a leader as a candidate first, it may also lack the votes.
+        A leader whose candidacy is not in the trace is not checked, because its votes may be missing from it too.
         """
         if isinstance(event, RaftVoted):
             election = self.model.name(event.candidate), event.term
