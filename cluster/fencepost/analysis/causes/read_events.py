@@ -99,9 +99,12 @@ class ReadEvents:
     def positioned(self, cursor: ReadCursor, change: PositionChange) -> facts.Positioned:
         """Return the fact that a consumer's position jumped.
 
-        A reset is dated at its ListOffsets lookup, if that is in the trace. Any other jump has the time at which it was
-        noticed.
+        If the consumer reset its position, the fact has the time of the ListOffsets request that returned the new
+        offset, if that is in the trace. `change.lookup` is the timestamp that this request asked for. Any other jump
+        has the time at which it was noticed. A repeated fetch and a jump with an unknown cause are described as seeks,
+        because no response from a broker is known to have led to them.
         """
+        # The fact refers to the events at its time that can show a jump.
         kinds = RecordsFetched, OffsetFetched, OffsetListed, OffsetCommitted, OffsetsReset, RecordsPolled, SeekCalled
         time_us = change.time_us
         if change.lookup is not None and change.cause != "seek":
@@ -162,7 +165,10 @@ class ReadEvents:
         ]
 
     def fetches_by_members(self, cursor: ReadCursor, offset: int, until_us: int) -> list[Fetch]:
-        """Return the responses in which a group got an offset. A reader on another host may share its client ID."""
+        """Return the fetch responses, up to a time, in which a group's members got an offset.
+
+        Fetches from hosts without a member are left out, because another consumer may have the same client ID.
+        """
         return [
             fetch
             for fetch in self.fetches(cursor.key, offset, cursor.clients, until_us)
@@ -222,7 +228,11 @@ class ReadEvents:
         return found
 
     def reassignment(self, cursor: ReadCursor, clients: Collection[str], until_us: int) -> facts.Assigned | None:
-        """Return the last assignment by a time that moved a partition from one of some clients' members to another."""
+        """Return the last assignment, up to a time, that moved a group's partition from one member to another.
+
+        Only members with one of the client IDs in `clients` are considered. Two members differ if their member IDs,
+        client IDs or hosts do.
+        """
         found: facts.Assigned | None = None
         owner: tuple[str, str, str] | None = None
         for traced in select(self._trace, GroupAssigned, ConsumerAssigned):
@@ -333,11 +343,16 @@ class ReadEvents:
         )
 
     def stale_offset(self, cursor: ReadCursor, change: PositionChange) -> facts.StaleOffsetReturned | None:
-        """Return the response behind a position change, if its coordinator was catching up or had been replaced."""
+        """Return the OffsetFetch response behind a position change, if it came from an outdated coordinator.
+
+        The group's last commit was made at `change.cause_us`. A coordinator is outdated if it responded with a lower
+        epoch than that of the commits up to then: it was still catching up, or had been replaced.
+        """
         commits = self._events_in(OffsetCommitted, cursor.key, change.cause_us)
         # Each new coordinator of a group has a higher epoch.
         commit_epoch = max((event.epoch for _, event in commits if event.group == cursor.group), default=0)
-        returned_offset = change.offset if change.lookup is None else -1  # without an offset, it made a lookup
+        # If the consumer looked its position up with ListOffsets, the coordinator had returned no offset (-1).
+        returned_offset = change.offset if change.lookup is None else -1
         responses = [
             (traced, event)
             for traced, event in self._events_in(OffsetFetched, cursor.key, change.time_us)

@@ -110,7 +110,11 @@ class RecordedCauses(ConsumerCauses):
         return None
 
     def _sought(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly:
-        """Explain a jump that no broker asked for: by a call of seek, or by a lookup of the offset that failed."""
+        """Explain a jump of a consumer's position that the consumer made by itself.
+
+        Either the application called seek, or an OffsetFetch request failed and the library reset the position as if
+        the group had no committed offset. For any other such jump, the cause is unknown.
+        """
         positioned = self.events.positioned(cursor, change)
         if change.cause == "seek":
             when = self._losses.at(change.cause_us, SeekCalled, **cursor.key._asdict())
@@ -130,7 +134,12 @@ class RecordedCauses(ConsumerCauses):
     def _committed_ahead(
         self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit, commit: facts.Committed | None
     ) -> PermittedAnomaly:
-        """Explain a record that the group's own commit has passed, by whether a member polled it or sought past it."""
+        """Explain a skipped record that the group's own commit has passed.
+
+        `event` is that commit, or the position change with which a consumer resumed at it. The commit is the cause if a
+        member had polled the record, or if the application chose the offset to commit. If no member polled the record
+        and one sought past it, the seek is the cause.
+        """
         assert isinstance(cursor, RecordedCursor)
         if finding.offset in cursor.polls:
             return contract.UNPROCESSED_COMMIT.because(commit)
@@ -140,7 +149,8 @@ class RecordedCauses(ConsumerCauses):
             return self._sought(finding, cursor, seek)
         if self._was_committed_explicitly(cursor.key, event.offset):
             return contract.UNPROCESSED_COMMIT.because(commit)
-        return contract.UNEXPLAINED_MOVE.because(commit)  # a library commits its position, so that had jumped
+        # The library committed the consumer's position, so the position must have jumped over the record unseen.
+        return contract.UNEXPLAINED_MOVE.because(commit)
 
     def _was_committed_explicitly(self, partition: TopicPartition, offset: int) -> bool:
         """Whether an application asked to commit a certain offset, rather than its consumer's position."""
@@ -161,17 +171,26 @@ class RecordedCauses(ConsumerCauses):
 
 
 def _is_seek_past_held_record(change: PositionChange, finding: Finding, cursor: RecordedCursor) -> bool:
-    """Whether a change is a seek past a record that the application already has. Such a seek does not take it away."""
+    """Whether a change is a seek past a skipped record that the application had polled, and could still process.
+
+    Such a seek is not the cause of the skip. For example, after a poll has returned offsets 0 to 9, a seek to 10 does
+    not keep the application from processing offset 5. The exception is an `abandoned` offset: the consumers that polled
+    it have ended, so their successor's seek past it does skip it.
+    """
     if change.cause != "seek" or change.offset <= finding.offset:
         return False
     polls = cursor.polls.get(finding.offset, ())
     holders = (polled.consumer for polled in polls if polled.appender is finding.appender)
-    # An offset is abandoned if the consumers that polled it have ended, and a successor has sought past it.
     return any(finding.offset not in cursor.abandoned or not holder.has_ended(change.time_us) for holder in holders)
 
 
 def _other_causes(cursor: RecordedCursor, first: Work, second: Work) -> set[str]:
-    """Return the causes that a repeat has if one of its reports was for another poll of the record."""
+    """Return the causes that a repeat would have if one of its two reports were paired with another poll.
+
+    `first` and `second` each pair a report that the record was processed with the poll that is assumed to have returned
+    it. This tries each other possible poll for one report at a time, and collects the causes of the position changes
+    that would then have led to the repeat.
+    """
     pairs = [
         *((other, second) for other in _other_polls(cursor, first) if other.delivery is not second.delivery),
         *((first, other) for other in _other_polls(cursor, second) if other.delivery is not first.delivery),
@@ -180,10 +199,12 @@ def _other_causes(cursor: RecordedCursor, first: Work, second: Work) -> set[str]
 
 
 def _other_polls(cursor: RecordedCursor, work: Work) -> Iterator[Work]:
-    """Yield copies of some work, each paired with another poll of the record that its report can be for.
+    """Yield the report of `work`, paired in turn with each other poll of its record that it may be for.
 
-    A report of processing names its host, but not its consumer or poll. So any earlier poll fits whose consumer was
-    still running on that host, and had yet to report the record.
+    A report of processing names its host, but not its consumer or poll. So any poll before the report fits if its
+    consumer was still running on that host, and had yet to report the record. A `number` is a position in the trace.
+    Polls are of the same record only if they have the same offset and `appender` (the leader that wrote it), because an
+    offset is used again after a truncation.
     """
     own, report = work.delivery, work.report
     reported_later = {

@@ -122,25 +122,28 @@ class ShareCauses:
         return contract.UNPROCESSED.because(moved) if self._may_lack_decisions(finding) else None
 
     def _reused_offset(self, finding: Finding, passing: Traced) -> PermittedAnomaly | None:
-        """Explain a record that took the offset of a lost one, which the group had passed or finished.
+        """Explain a skipped record that was appended at the offset of an earlier record, which the log had lost.
 
-        `passing` is the event that set the group's start offset beyond the record.
+        The group took that offset as done. This is considered if its start offset was beyond the record even before the
+        append, or if the group had received a record at that offset by then. `passing` is the event that set the start
+        offset beyond the record.
         """
         if finding.batch is None:
             return None
         appended_us = finding.batch.appended_us
         events_at_offset = self._events_of(finding).records.get(finding.offset, [])
         had_earlier_record = bool(events_at_offset) and events_at_offset[0].time_us < appended_us
-        if passing.time_us >= appended_us and not had_earlier_record:
+        was_passed_before_append = passing.time_us < appended_us
+        if not was_passed_before_append and not had_earlier_record:
             return None
         found = self._losses.rewritten(finding.partition, finding.offset, appended_us)
         return found and replace(found, code="truncation")
 
     def _may_lack_decisions(self, finding: Finding) -> bool:
-        """Whether the trace may lack one of a leader's decisions, so that an unexplained skip need not be a bug.
+        """Whether the trace may not show why a leader moved past a record, so that the skip need not be a bug.
 
-        That is so while the cluster is running, and after a change of leader or a topic deletion in this partition or
-        in the share coordinators' topic.
+        That is so while the cluster is still running. It is also so if the leader has changed or the topic was deleted,
+        either for the record's partition or for a partition of the topic in which share coordinators store their state.
         """
         logs = self._evidence.ledger.timeline.logs
         concerned = (log for key in logs if key == finding.partition or key.topic == _SHARE_STATE for log in logs[key])
@@ -154,9 +157,11 @@ class ShareCauses:
     # --- records that were processed again ---------------------------------------------------------
 
     def _repeated(self, finding: Finding) -> PermittedAnomaly:
-        """Explain why a record was delivered again, after the earlier of the two deliveries that were processed.
+        """Explain why a share group processed a record twice, by what ended the lock of the earlier delivery.
 
-        A report names no delivery. If those that it can be for ended in different ways, the cause is unknown.
+        A completion is the application's report that it processed the record or, if there are no reports, a member's
+        acceptance. It does not say which delivery it is for. So this tries every pair of deliveries that the first two
+        completions may be for. The cause is unknown unless all pairs give the same one.
         """
         completions = self._reports(finding) or self._acknowledgements(finding, "accept")
         deliveries = [
@@ -166,7 +171,7 @@ class ShareCauses:
         if len(deliveries) < 2 or len(completions) < 2:
             return contract.PROCESSED_TWICE.because(*observed)
         periods = self._work_periods(finding, [traced for traced, _ in deliveries])
-        # The deliveries that each of the first two reports can be for, by their index.
+        # The deliveries that each of the first two completions can be for, by their index.
         for_first, for_second = (
             [index for index, period in enumerate(periods) if report.time_us in period] for report in completions[:2]
         )
@@ -180,15 +185,17 @@ class ShareCauses:
         return (causes[-1] if is_certain else None) or contract.FETCHED_TWICE.because(*observed)
 
     def _work_periods(self, finding: Finding, deliveries: list[Traced]) -> list[range]:
-        """Return when a member may have worked on each delivery. Only its acknowledgement ends that period.
+        """Return, for each delivery of a repeated record, the period in which its member may have worked on it.
 
-        A release ends it at once, and an acceptance at the next delivery. A member whose lock expired may still be
-        working, so its period lasts until the repeat.
+        A period begins with the delivery. If the member released the record, it ends with that release. If the member
+        accepted the record, it ends at the next delivery, because some applications accept a record before they process
+        it. Otherwise it lasts until the time of the finding, because a member may keep working after it has lost its
+        lock.
         """
         periods = []
         for traced, again in pairwise(deliveries):
             ends_us = [release.time_us for release in self._acknowledgements_of(finding, traced, again, "release")]
-            if self._acknowledgements_of(finding, traced, again, "accept"):  # some accept a record before the work
+            if self._acknowledgements_of(finding, traced, again, "accept"):
                 ends_us.append(again.time_us)
             periods.append(range(traced.time_us, min(ends_us, default=finding.time_us) + 1))
         return [*periods, range(deliveries[-1].time_us, finding.time_us + 1)]

@@ -39,18 +39,26 @@ def count(state: ClusterState, name: str, counter: str) -> int | None:
 
 
 def total(state: ClusterState, counter: str) -> int:
-    """Return a counter's sum over all clients, except the run's own, such as the one that fills its topics."""
+    """Return the sum of a counter, such as `sent` or `failed`, over all clients.
+
+    The clients that only prepare or verify the run are left out. A built-in client is counted by its own report, and
+    any other by what the brokers saw.
+    """
     workloads = (report for report in state.workloads.values() if not report.fills_topics)
     observed = (seen for name, seen in state.observed.items() if not (seen.is_verifier or state.reports_itself(name)))
     counted: int = sum(getattr(client, counter) for client in (*workloads, *observed))
-    # These are the failures of recorded producers whose client ID is not known yet. Brokers may have counted the same
-    # failures under that ID, so they cannot be added.
+    # A producer that records its own calls can report failures before its client ID is known. Brokers may have counted
+    # the same failures under that ID, so the result is the larger of the two numbers, and not their sum.
     unidentified = sum(errors["failed"] for errors in state.unidentified_errors.values()) if counter == "failed" else 0
     return max(counted, unidentified)
 
 
 def rate(state: ClusterState, name: str, counter: str, now_us: int) -> float | None:
-    """Return the acked or consumed records per second."""
+    """Return a client's recent records per second, or None if it has not been seen.
+
+    `counter` is `acked` or `consumed`. A built-in client reports the time of each record itself. For any other client,
+    the rate is that of the brokers' acknowledgements or fetch responses.
+    """
     if state.reports_itself(name):
         own = state.client(name)
         times = own.ack_times_us if counter == "acked" else own.consume_times_us
@@ -62,11 +70,11 @@ def rate(state: ClusterState, name: str, counter: str, now_us: int) -> float | N
 def latency_ms(
     state: ClusterState, clients: Clients | None, name: str, fraction: float, now_us: int, *, window_us: int | None
 ) -> float | None:
-    """Return a quantile of the time that a producer's records took to succeed or fail.
+    """Return a quantile, such as 0.99 (`fraction`), of the time that a producer's records took to succeed or fail.
 
-    Brokers time only the requests that reach them, so to them a producer that is cut off looks fast. Its history, the
-    calls that the producer recorded itself, is therefore used if that shows a long wait. Otherwise the times are the
-    brokers', or a workload's own. A workload is one of Fencepost's built-in clients.
+    Brokers time only the requests that reach them, so to them a producer that is cut off looks fast. If an
+    application's producer recorded its own calls, and their quantile shows a long wait, that is therefore the result.
+    Otherwise the brokers' times are used. A workload (one of Fencepost's built-in clients) reports its own times.
     """
     since_us = None if window_us is None else now_us - window_us
     named = [] if clients is None else list(clients.named(name))
@@ -76,7 +84,8 @@ def latency_ms(
     if recorded_ms is not None and recorded_ms >= _RECORDED_LATENCY_MS_MIN:
         return recorded_ms
     timers = [source.latency for source in _sources(state, name)]
-    if name in state.workloads and not state.reports_itself(name):  # its first send waited for metadata
+    # A workload that has reported no record yet may still have timed a call that was blocked, waiting for metadata.
+    if name in state.workloads and not state.reports_itself(name):
         timers.append(state.client(name).latency)
     workloads = [client for client in named if client.source == "workload"]
     return _with_pending_ms(timers, workloads, fraction, now_us, since_us)

@@ -28,9 +28,12 @@ def committed(state: ClusterState, name: str) -> int | None:
 def _of_earlier_tests(state: ClusterState, group: ObservedGroup) -> set[TopicPartition]:
     """Return the partitions in which a group's offsets are left over from earlier tests on the same cluster.
 
-    These are in the topics that the group has not used, and no client has written, since this test began.
-    `ends_at_mark` has the ends of the logs at that time. If the test has neither written a record nor run the group, it
-    can only be asking about the earlier offsets, as from a fixture, so none is left out.
+    A partition is idle if, since this test began, no client has written to it and the group has not used it. Idle
+    partitions are left over unless the group uses another partition of their topic. `ends_at_mark` has the log ends at
+    the start of the test, and loses a partition once the group is assigned it or commits in it.
+
+    If the test has neither sent a record nor run the group, it can only be asking about the earlier offsets, such as
+    those of a fixture. The result is then empty, so that they all count.
     """
     if not group.ends_at_mark:
         return set()

@@ -9,7 +9,11 @@ from fencepost.analysis.logs.timeline import PartitionLog
 
 
 def explain_offset(cursor: ReadCursor, offset: int, time_us: int) -> tuple[ChangeCause, int]:
-    """Return why a coordinator responded with an offset, and the time of the commit or removal behind that."""
+    """Return why a coordinator responded to OffsetFetch with an offset, and the time of that cause.
+
+    A negative `offset` means that it had none. An offset below the group's latest commit means that the coordinator has
+    lost that commit. The time is that of the commit or of its removal, or `time_us` if there was neither.
+    """
     commit = cursor.commits.latest
     if offset < 0 and cursor.commits.removal is not None:
         reason, removed_us = cursor.commits.removal
@@ -27,28 +31,34 @@ def passing_event(
 ) -> PositionChange | LedgerCommit | None:
     """Return the position change or commit that took a group past a record for good.
 
-    The record was appended at `offset` at the time `appended_us`. A return is a later change to that offset or below.
+    The record was appended at `offset` at the time `appended_us`. A group may pass it, return to it, and pass it again.
+    For example, for offset 5 and seeks to 9, 3 and 7, the result is the seek to 7. A return is a position change to
+    `offset` or below, after the append.
     """
     returns_us = [change.time_us for change in changes if change.offset <= offset and change.time_us > appended_us]
     before_append = [change for change in changes if change.time_us < appended_us]
     if before_append and not returns_us:
         last = before_append[-1]
         if last.cause == "seek" and last.previous <= offset < last.offset:
-            return last  # it went beyond the log end, and the log grew before its next fetch
+            return last  # the consumer sought beyond the log end, and the log grew before its next fetch
 
     # Search from the group's last return to the record. If nothing passes the record again, that return was only a
     # former owner's fetch from its old position, so try the one before.
     for since_us in (*reversed(returns_us), appended_us):
         if event := _first_passing(cursor, changes, offset, since_us):
             return event
+    # Nothing has passed the record since its append. An offset beyond it may have been committed before that.
     is_ahead = cursor.commits.latest is not None and cursor.commits.latest.offset > offset
-    return cursor.commits.latest if is_ahead else None  # it was committed before the record existed
+    return cursor.commits.latest if is_ahead else None
 
 
 def _first_passing(
     cursor: ReadCursor, changes: Sequence[PositionChange], offset: int, since_us: int
 ) -> PositionChange | LedgerCommit | None:
-    """Return the first jump or commit beyond an offset since a time."""
+    """Return the first position change or commit, from `since_us` on, that went beyond `offset`.
+
+    A `refetch` is left out, because the consumer only fetched again what it had already received.
+    """
     jumps = (change for change in changes if change.cause != "refetch")
     jump = next((jump for jump in jumps if jump.offset > offset and jump.time_us >= since_us), None)
     commits = cursor.commits.since_mark

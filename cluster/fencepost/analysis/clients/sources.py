@@ -50,11 +50,14 @@ def client_activity(run: RecordedRun, observed: Sequence[LedgerBatch], cursors: 
 def _overtaken(
     run: RecordedRun, observed: Sequence[LedgerBatch], sent: SentRecords, logs: FinalLogs
 ) -> Iterator[Overtaken]:
-    """Yield the records that are out of order: first by the histories, then by inference for the other batches.
+    """Yield the records that are stored after one that their producer sent later, or that may be.
 
-    A history is the list of calls that a producer recorded itself. Inference judges by the requests that brokers saw. A
-    batch is covered if the histories give the order of all its records. An uncertain pair from inference gets advice on
-    how to decide it.
+    The histories come first, which are the calls that producers recorded themselves. They show the order of sending,
+    and which records may be late resends of a failed send.
+
+    A batch is covered if the histories give the order of all its records. Elsewhere, the order is inferred from the
+    requests that brokers saw. If that is uncertain, the result gets advice: to record the producer's calls, if the
+    cluster is running and no history has the batch's acknowledgement, and otherwise to read the topic back.
     """
     visible = list(filter(run.ledger.transactions.is_visible, observed))
     by_log: defaultdict[PartitionLog, list[LedgerBatch]] = defaultdict(list)

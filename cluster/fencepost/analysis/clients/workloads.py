@@ -97,7 +97,11 @@ class Workloads:
         self._topics[traced.node] = event.writes
 
     def _on_blocked(self, traced: Traced, event: WorkloadBlocked) -> None:
-        """Add a pending send without a record for a call that blocks, as it does while it waits for metadata."""
+        """Add a pending send for a producer's call that blocks, as it does while it waits for metadata.
+
+        The call has no record yet, so the send has a count of 0 and no particular partition. It is kept under the key
+        `_BLOCKED_CALL`, and the producer's next record takes over its wait. A blocked commit of offsets is no send.
+        """
         producer = self.client(traced.node, traced.time_us)
         if event.what != COMMIT and _BLOCKED_CALL not in producer.pending:
             partition = partition_key(self._topics.get(traced.node, ""), ANY_PARTITION)
@@ -147,7 +151,11 @@ class Workloads:
             notify(send)
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
-        """End a send that succeeded, and report its offset unless a consumer has received the record first."""
+        """End a send that succeeded, and tell the subscribers its offset if they do not know it yet.
+
+        They do if a consumer received the record before this acknowledgement. With acks=0, the offset is negative,
+        because the producer never learns it.
+        """
         send = self._end(traced, event, "acknowledged")
         if event.offset >= 0 and self._without_offset.pop(event.value, None) is not None:
             self._report_offset(send, event.offset)
@@ -197,10 +205,11 @@ class Workloads:
                 send.waiting_us = traced.time_us
 
     def _on_transaction_resolved(self, traced: Traced, event: TransactionResolved) -> None:
-        """Give the sends of a transaction that has ended the longest wait in their partition, as they end together.
+        """Prepare the pending sends of a transaction that has ended for their outcomes, which are reported next.
 
-        A send's `waiting_us` is when its wait began, or None if it is not waiting. If the outcome is unknown, also note
-        whether the producer had asked to end the transaction.
+        These sends end together, so all those of one partition count as waiting since the earliest of their waits
+        began. A send's `waiting_us` is when its wait began, or None if it is not waiting. If the transaction's outcome
+        is unknown, each send also notes whether the producer had asked to end the transaction.
         """
         pending = self.client(traced.node, traced.time_us).pending
         sends = [pending[value] for value in event.values if value in pending]

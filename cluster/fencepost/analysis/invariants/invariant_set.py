@@ -106,11 +106,14 @@ class InvariantSet:
 
         A workload is a built-in client, which reports each value that it sends or receives. `versions` has the order of
         those values in each partition. Times in explanations count from `start_us`.
+
+        If the brokers are traced, the workloads' reports are compared with the logs, and `history` is None. On Apache
+        Kafka, those reports are all the evidence, and `history` is the result of checking them against each other.
         """
         evidence = self._with_trace(evidence)
         findings = evidence.findings
 
-        # Check the workloads' values. Where brokers are not traced, as on Apache Kafka, that is all the evidence.
+        # Check the workloads' values.
         read_us = evidence.time_us if evidence.read_back else None
         is_traced = self.timeline.configs.is_traced or bool(self.ledger.writes.batches)
         operations = self._operations.finish()
@@ -119,8 +122,6 @@ class InvariantSet:
         versions = self._versions(read_us) if history is None else history.versions
         losses = LossCauses(self.timeline, self.setting, start_us)
         logs, traced_causes = LogAccounting(evidence, versions, losses), Causes(evidence, versions, losses)
-        # With traced brokers, the clients' reports are compared with the logs. Otherwise their history is checked by
-        # itself.
         if history is None:
             explain = traced_causes.explain
             of_workloads = compare_reports(evidence, self.operations, versions, logs)

@@ -53,13 +53,17 @@ class _Recent(Generic[A]):
         return self._by_key.get(key, ())
 
     def add(self, key: Hashable, attempt: A) -> list[A]:
-        """Add an attempt, and return the list of all with its key."""
+        """Add an attempt, and return the list of attempts with its key, which ends with this one.
+
+        With a limit, memory is bounded in two ways. The middle of a long list is dropped, so that only its first and
+        its latest attempts remain. And if there are too many keys, the oldest is dropped.
+        """
         if key in self._by_key:
             found = self._by_key[key]
             found.append(attempt)
         else:
             found = self._by_key[key] = [attempt]
-        if self._limit is not None:  # keep only the first and the latest attempts of a key, and the latest keys
+        if self._limit is not None:
             del found[RETRYABLE_BATCHES_MAX:-RETRYABLE_BATCHES_MAX]
             if len(self._by_key) > self._limit:
                 del self._by_key[next(iter(self._by_key))]
@@ -113,12 +117,17 @@ class Attempts:
         return isinstance(latest, LedgerBatch) and latest.acknowledged_us is not None
 
     def link_resend(self, batch: LedgerBatch) -> None:
-        """Link a batch to the earlier ones of its topic that begin with the same key and value."""
+        """Link a batch to the earlier ones of its topic that begin with the same key and value.
+
+        Such a batch may be an application's resend. The trace has a checksum of the first record's key and value
+        (`first_record`), but not for a compressed batch, which therefore matches only an identical one. A batch that
+        begins with a tombstone is not linked, because deleting a key twice duplicates nothing.
+        """
         event = batch.event
-        is_compressed = event.first_record < 0  # otherwise, this is the CRC of the first record's key and value
-        if not is_compressed and event.value:  # deleting a key twice duplicates nothing
+        is_compressed = event.first_record < 0
+        if not is_compressed and event.value:
             content: Hashable = event.topic, event.first_record, event.key, event.value
-        elif is_compressed and event.checksum:  # its records are not traced, so only an identical batch matches
+        elif is_compressed and event.checksum:
             content = event.topic, event.checksum, event.count, event.first_timestamp
         else:
             return
@@ -149,10 +158,11 @@ def _needs_no_retry(earlier: Attempt, later: Attempt) -> bool:
 
 
 def _is_later(attempt: Attempt, other: Attempt) -> bool:
-    """Whether a client made one attempt after another.
+    """Whether a client made `attempt` after `other`.
 
-    Appended batches are compared by leader epoch and offset, and not by time, because a leader that was paused handles
-    a request after its retry. A rejected `attempt` always counts as the later one.
+    Two appended batches are compared by leader epoch and offset, and not by time, because a leader that was paused can
+    handle a request after its retry was handled elsewhere. A rejected attempt has no offset to compare. If `attempt`
+    was rejected, it always counts as the later one. If only `other` was, the times of arrival decide.
     """
     if isinstance(attempt, Rejection) or isinstance(other, Rejection):
         return isinstance(attempt, Rejection) or attempt.arrived_us >= other.arrived_us
@@ -195,10 +205,15 @@ def attempts_without_response(retry: Attempt) -> list[LedgerBatch]:
 
 
 def _is_followed_on_other_route(batch: LedgerBatch, retry: Attempt) -> bool:
-    """Whether a client sent a batch before another attempt, which then went over another connection or leader."""
+    """Whether a client sent `retry` after `batch`, and over another connection or to another leader.
+
+    A route is a connection together with a leader. The order of two appended batches follows from their leader epochs.
+    A rejected `retry` has only its time of arrival, and `led_epoch`: the last epoch in which the broker that rejected
+    it had led the partition.
+    """
     if isinstance(retry, Rejection):
         if retry.led_epoch is not None and retry.led_epoch < batch.event.leader_epoch:
-            return False  # a request to a former leader can arrive after its own retry
+            return False  # it went to an earlier leader, so it may be the first attempt, which arrived late
         return batch.connection is not retry.connection and batch.appended_us <= retry.arrived_us
     return batch.route != retry.route and batch.event.leader_epoch <= retry.event.leader_epoch
 
@@ -210,7 +225,8 @@ def counted_elsewhere(batch: LedgerBatch, survives: Callable[[LedgerBatch], bool
     record must get one outcome, and not one for each attempt. So this is the number of records whose outcome is taken
     from another attempt. `survives` tells whether an attempt is still in the log.
     """
-    if batch.event.transactional_id:  # its retry is appended only if the log has already lost it
+    # A transactional producer is idempotent, so a leader appends its retry only if the log has already lost the batch.
+    if batch.event.transactional_id:
         return 0
 
     # A client that retried the whole batch never saw its response, and relies on the response to the retry.

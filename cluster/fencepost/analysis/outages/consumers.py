@@ -272,10 +272,10 @@ class ConsumerOutages:
         return self._state.groups[group].committed if group in self._state.groups else {}
 
     def _on_workload_ended(self, traced: Traced, event: waits.WorkloadEnded) -> None:
-        """Record the exit of a built-in consumer at the end of the run, and whether it was working or had a problem.
+        """Note that a built-in consumer has exited and, if the run is ending, whether it had a problem.
 
-        The measurement of a group or consumer (its reader) ends with its last running member. An exit in the fault
-        phase ends nothing, because records continue to wait for that member.
+        The measurement of a group or consumer (its reader) ends when its last member exits at the end of the run. An
+        exit during the faults does not end it, because records continue to wait for that member.
         """
         if traced.node in self._running_workloads:
             self._running_workloads.remove(traced.node)
@@ -385,7 +385,9 @@ class ConsumerOutages:
     def _start_at(self, group: str, key: TopicPartition, offset: int) -> None:
         """Replace the assumed first offset of a user's group with the one that ListOffsets or a fetch has shown.
 
-        The group has one reader for each stage of delivery. A reader that has already advanced keeps its position.
+        The group has one reader for each stage of delivery (fetched, polled, processed). A reader that has already
+        advanced keeps its position. In either case, it is no longer undecided whether the group wants the records from
+        before its assignment.
         """
         if (group, key) in self._unknown_starts:
             for reader in self._readers_of(key, group):
@@ -398,7 +400,12 @@ class ConsumerOutages:
     def _on_fetched(self, fetch: Delivery) -> None:
         """Count a fetch as progress of each group in which its client ID has the partition.
 
-        A fetch names no group. If there are several, it may belong to any, so they are marked as sharing a client ID.
+        A fetch names neither a group nor a member. If there are several groups, it may belong to any, so they are
+        marked as sharing a client ID.
+
+        A group has one reader for each stage of delivery (fetched, polled, processed). All three note that the records
+        have reached the consumer, but that is progress only for the stage `fetched`. The first fetch also settles the
+        offset at which the group starts.
         """
         key, now_us = fetch.partition, fetch.time_us
         candidates = self._groups_by_assignment.get((fetch.consumer.client_id, key), {})
@@ -472,23 +479,25 @@ class ConsumerOutages:
                     reader.wanted_us.setdefault(key, self._wanted_since_us(consumer, reader, key))
 
     def _wanted_since_us(self, consumer: Client, reader: Reader, key: TopicPartition) -> int:
-        """Return the time after which a partition's new records may be for a consumer, or 0 if older ones are too.
+        """Return the time after which a record that becomes readable in a partition may be meant for a consumer.
 
-        The consumer's recorded calls show an assignment only at the next poll, so it may have had the partition since
-        it was opened.
+        That is 0 if the consumer also wants older records: there are some from its group's committed offset on, or it
+        has no such offset and resets to the earliest one. Otherwise it is when the consumer was opened. The time of the
+        assignment would be too late, because the consumer's recorded calls show that only at the next poll.
         """
         committed = self._committed_offsets(consumer.group).get(key)
         if committed is None:
             wants_older_records = consumer.reset_policy == "earliest"
         else:
-            wants_older_records = reader.records(key).since_us(committed) is not None
+            oldest_uncommitted_us = reader.records(key).since_us(committed)
+            wants_older_records = oldest_uncommitted_us is not None
         return 0 if wants_older_records else consumer.opened_us
 
     def _on_seek(self, traced: Traced, event: histories.SeekCalled) -> None:
         """End the waits of the records that an application skips with a seek.
 
-        A seek backward is ignored, because reading records again is no progress. Any other seek also shows where the
-        consumer starts.
+        A seek backward is ignored, because reading records again is no progress. Any other seek shows the consumer's
+        position, so it is no longer undecided whether the consumer wants the records from before its assignment.
         """
         key, consumer = partition_key(event.topic, event.partition), self._clients.histories.instances.get(traced.node)
         if consumer is None:

@@ -93,7 +93,8 @@ class KeyedRecords:
     def may_be_removed(self, record: KeyedRecord, time_us: int) -> bool:
         """Whether compaction may have removed a record by `time_us`, given what is known so far.
 
-        It may if a later record has, or may have, the same key, or if the record is an expired tombstone.
+        There are three ways: a record with the same key is at a higher offset, one with the same key has no known
+        offset and may come after it, or the record is a tombstone that may have expired.
         """
         same_key = self._keys[(record.partition, record.key)]
         is_superseded = same_key.last is not None and same_key.last.last_offset > record.offset
@@ -158,7 +159,11 @@ class KeyedRecords:
         self._has_clock_fault |= event.action == "clock"
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
-        """Index a record that has a key. Until its offset is known, it may follow others of that key in the log."""
+        """Add a sent record to the index, if it has a key.
+
+        It stays in `without_offset` until its offset is known or its send fails. Until then, it may turn out to be the
+        last record of its key in the log, so that compaction may remove the others.
+        """
         if not event.key:
             return
         partition = TopicPartition(event.topic, event.partition)

@@ -17,9 +17,12 @@ from fencepost.service.recording.tracker import InputTracker
 
 def uncommitted_topics(activity: Activity) -> set[str]:
     """Return the topics that the service writes and is assigned, but in which it has never committed."""
-    written = {batch.key for batch in activity.batches}
+    written_partitions = {batch.key for batch in activity.batches}
+    # A cursor is one group's progress in a partition. It has an `owned_since_us` while a member is assigned to that.
     assigned = {
-        partition.topic for partition in written if any(cursor.owned_since_us for cursor in activity.cursors(partition))
+        partition.topic
+        for partition in written_partitions
+        if any(cursor.owned_since_us for cursor in activity.cursors(partition))
     }
     return assigned - activity.committed_topics()
 

@@ -108,7 +108,8 @@ def propose(assessment: Assessment) -> Proposal:
         return Proposal(
             fitted | stated_keys, f"{reason}\nNearest contract: {one_line(fitted | stated_keys)}\n{_EXTRA_ADVICE}"
         )
-    # A list of counts depends on the order of the inputs, so the contract also fixes their cycle.
+    # A list of counts, such as [1, 0], fits only this sequence of inputs. If that sequence repeats sooner than by
+    # default, the contract must therefore state after how many inputs it does (its cycle).
     if Contract.model_validate(fitted).has_lists and assessment.records.is_cycle_shortened:
         fitted["cycle"] = assessment.records.cycle
     return Proposal(fitted | stated_keys)
@@ -142,7 +143,10 @@ def _count(entry: TrackedInput, topic: str) -> int:
 
 
 def was_skipped(assessment: Assessment, entry: TrackedInput) -> bool:
-    """Whether the brokers show that the service never fetched an input, so that it cannot have filtered it."""
+    """Whether the brokers show that the service never fetched an input, so that it cannot have filtered it.
+
+    That takes the offset at which the input was stored, and a trace of the service's fetches (`sees_inside`).
+    """
     return (
         bool(entry.offsets)
         and assessment.sees_inside
@@ -161,6 +165,9 @@ def repeating_pattern(counts: _Counts, cycle: int) -> tuple[int, ...] | None:
     """Return the shortest list that repeats exactly in some counts, or None if there is none or it is all zeros.
 
     For example, 1, 0, 1, 0, 1, None, 1, 0 gives (1, 0). A position for which no count is known gets 1.
+
+    A list must occur `_REPETITIONS_MIN` times, so that it is no accident. The inputs themselves repeat after `cycle`
+    records, so twice is enough for a list of that length.
     """
     periods = list(range(1, len(counts) // _REPETITIONS_MIN + 1))
     if len(counts) >= 2 * cycle:
@@ -188,10 +195,12 @@ def _fit(counts: Mapping[str, _Counts], cycle: int) -> dict[str, Any] | None:
             expect[name] = min(values)
         else:
             varying[name] = per_input
+    # A contract's `pattern` also multiplies the counts in `expect`, so it cannot be combined with constant ones.
     if (routes := _routes(varying, cycle)) and not (expect and "pattern" in routes):
         return ({"expect": expect} if expect else {}) | routes
     for name, per_input in varying.items():
-        # A few inputs with more outputs than usual have duplicates. One with fewer may have lost some.
+        # More outputs than usual can be taken for duplicates. But an input with fewer may have lost some or been
+        # filtered, so the usual number cannot be required then, and 0 stands for that.
         usual = _usual(per_input)
         usual_if_none_has_fewer = 0 if any(count is not None and count < usual for count in per_input) else usual
         if not (pattern := repeating_pattern(per_input, cycle) or usual_if_none_has_fewer):
@@ -298,13 +307,15 @@ def unchecked(verify: Verify, contract: Contract) -> list[str]:
         gaps.append("windows that are still open")
     if contract.one_of:
         gaps.append("which alternative an input takes")
-    # A contract that names its destinations checks no others, unless a command or final values cover them all.
+    # A contract that names its destinations checks no others. The exceptions are a `check` command and the comparison
+    # of final values with the run without faults, which cover all destinations.
     if contract.counted or (contract.checks_state and not contract.counts_outputs):
         # A clause that names no destination applies to the main one, which is the first.
         is_main_used = any(clause.in_ is None for clause in contract.latest) or any(
             clause.in_ is None for clause in contract.totals
         )
-        covered = {*contract.destinations, *verify.destinations[: int(is_main_used)]}
+        main_if_used = verify.destinations[:1] if is_main_used else []
+        covered = {*contract.destinations, *main_if_used}
         if not contract.check and "final-values" not in compared:
             gaps += [f"output in {name}" for name in verify.destinations if name not in covered]
     if not verify.ordered:

@@ -22,10 +22,14 @@ from fencepost.base.plain_text import shown
 
 
 def has_every_poll(run: RecordedRun, recorded: ReadCursor, observed: ReadCursor, reports: Sequence[Work]) -> bool:
-    """Whether the histories behind the `recorded` cursor account for all the fetches that brokers `observed`.
+    """Whether a group's recorded calls (the `recorded` cursor) account for all the fetches that brokers `observed`.
 
-    A record that was fetched and committed, and is in no history, was either skipped or polled by an unwatched member.
-    Without reports of processing, nothing tells which, so this also makes the check for skips inconclusive.
+    They do not if a record was fetched and committed, and is in no member's calls. It was either skipped, or polled by
+    a member that is not watched. Without `reports` of processing, nothing tells which, so this also makes the check for
+    skips inconclusive.
+
+    Nor do they if a record was fetched twice and has more reports than polls, because an unwatched member may have
+    polled it too.
     """
     offset = _first_unpolled(run.ledger, recorded, observed)
     if offset is not None and not reports:

@@ -42,15 +42,16 @@ class AcksAllMeansCommitted(Invariant):
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
         """Check a broker's acknowledgement of a request with acks=all (-1) against the high watermark.
 
-        A built-in producer that is configured with acks=all is skipped, because the acknowledgements that it reports
-        are checked instead. Those reports do not state the `acks` of each request, so they cannot be used for any
-        other.
+        A built-in producer that is configured with acks=all is skipped, because `_on_acknowledged` checks the
+        acknowledgements that it reports itself. For every other producer, only the broker's event shows which requests
+        had acks=all. That event is about a whole batch, so it has no record's value.
         """
         is_checked_by_reports = (
             event.client in self.setting.clients and self.setting.clients[event.client].acks == "all"
         )
         if not is_checked_by_reports and event.is_acknowledged and event.acks == -1:
-            self._check(traced, event, event.client, event.base_offset + event.count - 1, value="")
+            last_offset = event.base_offset + event.count - 1
+            self._check(traced, event, event.client, last_offset, value="")
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
         if self.setting.client(traced.node).acks == "all":

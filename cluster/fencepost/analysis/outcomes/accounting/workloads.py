@@ -78,10 +78,12 @@ def history_findings(evidence: Evidence, history: HistoryReport, explain: Explai
 def batches_of(ledger: Ledger, versions: Versions, finding: Finding, offset: int) -> list[LedgerBatch]:
     """Return the batches that may have held a finding's record at an offset: one, if it was acknowledged there.
 
-    Several leaders may have used the offset. What the read-back and the sender saw narrows their batches down.
+    After a truncation, several leaders may have appended a batch at the same offset. These candidates are narrowed down
+    by the final read of the log (the read-back), and by the client and the times of the record's send.
     """
     candidates = ledger.writes.at(finding.partition, offset)
-    # A finding about a user's client names its batch. For its other offset, take the latest batch there.
+    # A finding about a user's client names its batch. If that batch is not at this offset, as for the second copy of a
+    # duplicate, take the latest batch there.
     if finding.batch is not None:
         return [finding.batch] if finding.batch in candidates else candidates[-1:]
     seen_in_partition = versions[finding.key]
@@ -120,9 +122,10 @@ def _missing_value_outcome(ledger: Ledger, versions: Versions, logs: LogAccounti
     if not batches or not batches[0].survives:  # any later batch at that offset has other records
         return "lost"
     batch = batches[0]
+    # A transactional record is lost if no read_committed consumer will get it, although it was not aborted.
     if logs.has_lost_marker(batch) or ledger.transactions.absence(batch, is_final=True) == "gone":
         return "lost"
-    if not logs.is_removed(batch, offset):
+    if not logs.is_removed(batch, offset):  # it should still be in the log, and yet the client missed it
         return "blocked" if logs.is_blocked(batch) and ledger.transactions.is_visible(batch) else "lost"
     # The record was deleted on purpose. But the read-back must still have returned any other copy of it.
     for other_offset in seen_in_partition.duplicate_offsets.get(finding.value, ()):
@@ -145,7 +148,13 @@ def _with_outcome(finding: Finding, outcome: LogOutcome) -> Iterator[Finding]:
 
 
 def _is_order_across_deletion(evidence: Evidence, finding: Finding) -> bool:
-    """Whether a record seems to overtake its predecessor only because its topic was created again, from offset 0."""
+    """Whether a record seems to overtake its predecessor only because its topic was created again, from offset 0.
+
+    For example, a producer's first record gets offset 7, the topic is deleted and created again, and its second record
+    gets offset 0. The finding then has `offset` 0 for the overtaker, and `previous` 7 for the predecessor. The finding
+    stands if the producer also has a batch at `previous` in the overtaker's log, with a timestamp that is not later,
+    because that may be the real predecessor.
+    """
     if finding.anomaly != "nonmonotonic-send":
         return False
 

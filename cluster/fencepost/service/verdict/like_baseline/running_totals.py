@@ -113,11 +113,11 @@ class _TotalCheck:
     def _wrong_totals(self, groups: list[_Group]) -> list[_WrongTotal]:
         """Return the highest value of each group's total, if the group's inputs cannot add up to it.
 
-        A group is the inputs that add to one total. Their sum is between `sum_min` and `sum_max`, and `starts` are the
-        values that the total had before each of them.
+        A group is the inputs that add to one total. Their sum is between `sum_min` and `sum_max`. Its `starts` are the
+        values that the total had before each input, so the lowest one is where the total began.
         """
-        # A data store that outlives a run continues every total from its earlier value. If any total is seen to start
-        # at zero, the store was empty, and all of them must.
+        # If a data store outlives a run, every total continues from its earlier value. But if any total that has grown
+        # is seen to begin at zero, the store was empty, and so every total must begin at zero.
         starts_at_zero = any(group.sum_min and min(group.starts) <= self._tolerance for group in groups)
         wrong = []
         for group in groups:
@@ -143,8 +143,8 @@ class _TotalCheck:
             group.sum_min += amount if values or has_output_after_faults else 0
             group.sum_max += amount * self._most_counts(entry)
             group.values |= values
-            # `starts` are what the total was before each input. A row may have been rewritten since it was first seen,
-            # so its first value gives one too.
+            # A start is what the total was before this input: a balance of 30 after a payment of 10 gives 20. If the
+            # output is a row in a data store, it may have been overwritten, so the value first seen in it counts too.
             first = self._value(entry.first_output) if values and entry.first_output else None
             group.starts += [value - amount for value in (*values, first) if value is not None]
             if has_output_after_faults and amount:
@@ -161,10 +161,12 @@ class _TotalCheck:
     def _keeps_deviating(self, groups: list[_Group]) -> bool:
         """Whether the number does not behave like a total even after the faults.
 
-        In a total, each input adds its amount to zero or to a value that another output shows. The number deviates if
-        that is true of fewer than half of the inputs after the faults. The first one of each group is left out,
-        because it may continue from a value that a fault has changed. A start is an output's value less the amount
-        of its input, and a group is the inputs that add to one total.
+        A group is the inputs that add to one total. An input's start is the value in its output less its amount. In a
+        real total, each start is zero or a value that another output shows. For example, with amounts of 10, the values
+        10, 20, 30 have the starts 0, 10, 20. But in 10, 25, 40, the starts 15 and 30 continue no value.
+
+        The number deviates if the continued values are fewer than half of the inputs after the faults. The first such
+        input of each group is left out, because it may continue from a value that a fault has changed.
         """
         input_count = continued_count = 0
         for group in groups:
