@@ -68,8 +68,11 @@ class ConsumerCauses(ABC):
     ) -> PermittedAnomaly | None:
         """Explain a skip by the record's deletion, or by a loss that reused its offset.
 
+        For example, a group is at offset 10 when an election truncates the log to 7. If it stays at 10, it never
+        receives the new records at 7 to 9.
+
         `event` is the jump or commit that passed the record. A jump is a reset if its offset came from a ListOffsets
-        request, which `lookup` shows.
+        request, in which case it has a `lookup`.
         """
         offset = finding.offset
         batches = [batch for batch in self._writes.at(cursor.key, offset) if batch.appended_us == finding.appended_us]
@@ -84,7 +87,8 @@ class ConsumerCauses(ABC):
         if deleted and (not was_fetched or event is None or is_reset):
             return deleted
 
-        # The group kept a position from before a loss, so it passed the new records at the reused offsets.
+        # A loss explains the skip only if the group may have kept an offset from before it. A reset or an operator
+        # sets a new one. If the group did fetch this record, the offset that passed it must follow a lost record.
         kept_position = (
             not is_reset and not is_by_operator and (not was_fetched or self._follows_lost_record(cursor, event))
         )
@@ -97,9 +101,10 @@ class ConsumerCauses(ABC):
         return loss if loss.code in REMOVALS else replace(loss, code="truncation")
 
     def _changed_by_loss(self, finding: Finding, batches: Sequence[LedgerBatch]) -> PermittedAnomaly | None:
-        """Return the data loss before which a record's offset had held another record, or an aborted one.
+        """Return the data loss that changed what a group finds at a skipped record's offset, if there is one.
 
-        In the second case, the log lost the abort marker that had hidden the record from the group.
+        Either the log lost an earlier record at that offset, and this one took its place. Or this record, which is in
+        one of `batches`, was aborted, and the log then lost the abort marker that had hidden it from the group.
         """
         if reused := self._losses.rewritten(finding.partition, finding.offset, finding.appended_us):
             return reused
@@ -114,16 +119,19 @@ class ConsumerCauses(ABC):
         if change.cause == "committed-offset":
             return self._redelivered(finding, cursor, change)
         found = self._moved(finding, cursor, change)
-        if found is None and change.cause == "offset-lost":  # at-least-once delivery allows a stale coordinator
+        # Nothing shows why the coordinator lacked the last commit. But the result is only a repeat, which
+        # at-least-once delivery allows.
+        if found is None and change.cause == "offset-lost":
             committed = self.events.last_commit(cursor, change.cause_us)
             return contract.STALE_OFFSET.because(committed, self.events.positioned(cursor, change))
         return found
 
     def _redelivered(self, finding: Finding, cursor: ReadCursor, change: PositionChange) -> PermittedAnomaly:
-        """Explain a repeat after a return to the committed offset, by the order of that commit and the processing.
+        """Explain why a record was processed again after the group returned to its committed offset.
 
-        If the record was processed after the last commit, that is ordinary redelivery. Otherwise the commit was too
-        low.
+        Normally the record was processed after the last commit, and is simply redelivered. In two cases the last commit
+        was too low instead (COMMIT_BEHIND): the previous commit had already covered the record, or the record had
+        already been processed at the time of the last commit.
         """
         resumed = self.events.positioned(cursor, change)
         committed = self.events.last_commit(cursor, change.cause_us, change.offset)
@@ -184,16 +192,22 @@ class ConsumerCauses(ABC):
     def _position_outside_log(
         self, finding: Finding, cursor: ReadCursor, change: PositionChange
     ) -> PermittedAnomaly | None:
-        """Explain a position change after the consumer's position was out of range, or was truncated."""
+        """Explain a position change after the consumer's position was out of range, or was truncated.
+
+        The causes are tried in this order: a record at or near the old position was deleted or lost, a fault injected
+        OFFSET_OUT_OF_RANGE, or a follower that was behind returned that error.
+        """
         resumed = self.events.positioned(cursor, change)
-        is_reset = change.cause == "out-of-range"
-        if deletion_or_loss := self._invalidated(replace(finding, time_us=change.time_us), change.previous):
-            if is_reset and finding.consumer_group:
+        was_out_of_range = change.cause == "out-of-range"
+        finding_at_change = replace(finding, time_us=change.time_us)  # a later deletion or loss cannot be the cause
+        if deletion_or_loss := self._invalidated(finding_at_change, position=change.previous):
+            # For a group's reset, the deletion or loss is only the proof. Otherwise it also gives the reason.
+            if was_out_of_range and finding.consumer_group:
                 return self._reset(cursor, change).because(*deletion_or_loss.proof, resumed)
             return replace(deletion_or_loss, code=change.cause).because(resumed)
 
         # The log still had that position, so look for the broker that rejected it since the last fetch.
-        if is_reset:
+        if was_out_of_range:
             earlier_fetches = (fetch for fetch in cursor.deliveries if fetch.time_us < change.time_us)
             fetched_us = max((fetch.time_us for fetch in earlier_fetches), default=0)
             if injected := self.injected(finding, "OFFSET_OUT_OF_RANGE", fetched_us, change.time_us):

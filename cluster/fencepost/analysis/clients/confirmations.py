@@ -75,7 +75,7 @@ class Confirmations:
             send.batch, send.producer.client_id = batch, batch.event.client
             self._writes.confirm(batch, send.ended_us)
             if batch.event.transactional_id:
-                # Add it to two ordered sets, until the producer learns the outcome of its transaction.
+                # Both dicts are ordered sets. `_on_finished` removes the batch once the transaction's outcome is known.
                 send.producer.transaction[batch] = self._awaiting_outcome[batch] = None
 
     def _acknowledged_batch(self, send: Send) -> LedgerBatch | None:

@@ -144,9 +144,11 @@ class PartitionLog(Struct, eq=False):
         return self.restored_from.get(deletion, deletion.below)
 
     def by_appender(self, last_epoch: int, first: int, end: int) -> list[tuple[Leadership, range]]:
-        """Split the offsets of a fetch, whose last batch has an epoch, by the leaders that appended them.
+        """Split the fetched offsets from `first` up to `end` by the leaders that appended them.
 
-        It works backwards. Below a leader's first append, that leader's inherited log has the epoch of the next record.
+        The trace has only the leader epoch of the fetch's last batch, so this works backwards from that leader. It
+        appended the offsets from the end of the log that it inherited. That inherited log has the epoch of the record
+        just before them, which identifies the previous leader, and so on.
         """
         found = []
         for leader in reversed(self.leaders):
@@ -171,9 +173,11 @@ class PartitionLog(Struct, eq=False):
         )
 
     def surviving(self, appender: Leadership, elected: EpochRuns | None = None) -> Ranges:
-        """Return the offsets at which every election has kept a leader's record, or the last one brought it back.
+        """Return the offsets at which the latest leader's log still has the record that `appender` wrote.
 
-        `elected` is the log of a replica that is about to lead.
+        A record that one election dropped and a later one brought back is included. The result is not limited to the
+        offsets that `appender` wrote, so use it only to filter those. With `elected`, the log of a replica that is
+        about to lead, that replica counts as the latest leader.
         """
         cache_key = appender, len(self.leaders)
         if elected is None and cache_key in self._surviving:
@@ -221,7 +225,10 @@ class PartitionLog(Struct, eq=False):
                     yield appender, offset
 
     def _is_dropped_after_commit(self, appender: Leadership, offset: int) -> bool:
-        """Whether a record was dropped after its commit. An earlier drop may be undone by a later leader."""
+        """Whether some leader started without a record that an earlier leader had committed.
+
+        A leader that lacked the record before its commit does not count, because a later one may bring it back.
+        """
         is_committed = False
         for leader, has_it in self.possession(appender, offset):
             if is_committed and not has_it:
@@ -414,10 +421,11 @@ class Timeline:
             self._add_leadership(traced, event, event.log_end_offset)
 
     def _add_leadership(self, traced: Traced, event: PartitionRoleChanged | BatchAppended, end: int) -> Leadership:
-        """Add a leadership whose inherited log ends at `end`.
+        """Record that a node has become a partition's leader, with a log that ends at `end`.
 
-        Clients now see this node's log. What it deleted as a follower is gone for them, and what only earlier leaders
-        deleted is back.
+        Clients now see this node's log, which may start at another offset than the previous leader's. Records that the
+        node deleted as a follower count as deleted from now on. Records that earlier leaders deleted, but that this
+        node still has, are readable again, which `restored_from` records.
         """
         log = self._log_of_event(event.topic, event.partition, traced.node)
         replica = None if log.removal else self.model.replica(traced.node, log.key)

@@ -45,8 +45,8 @@ class ReadyRecords:
             self.times_us.append(now_us)
             self._records_before.append(self._records_before[-1] + count)
             return
-        # A transaction has committed after later batches became ready. Its batch takes the time of the next one,
-        # because a consumer at its position has had a record waiting since then.
+        # The batch is not the last, as when its transaction commits after later batches became ready. It gets the time
+        # of the batch after it, because a consumer at this offset has had that later batch waiting since then.
         index = bisect_left(self.ends, end)
         if self.ends[index] != end:
             self.ends.insert(index, end)
@@ -208,7 +208,10 @@ class Backlog:
         """
         self._state, self._writes, self._histories = state, ledger.writes, ledger.histories
         self._first_copy_offsets: dict[Send, int] = {}
-        """For each recorded send that was matched with an appended batch: its offset, until the client reports one."""
+        """For each send that was recognized as the first record of an appended batch: the offset of that batch.
+
+        A retry may append the record again. The entry is removed once the producer reports an offset for the send.
+        """
         self.is_traced = is_traced
         self.origin_us = 0
         """When measuring began."""
@@ -236,21 +239,22 @@ class Backlog:
                 self.partitions[key].sent = SendTimes(end, self._state.now_us - 1)
 
     def locate(self, send: Send) -> bool:
-        """Set the send time of the record at a send's offset to the time of that call, now that the offset is known.
+        """Now that a send's offset is known, count the record at that offset as sent when the client called send.
 
-        Until now the record counted as sent at its append. Returns whether a group or consumer may have finished it
-        already, so that the wait that was measured for it is too short.
+        Until now it counted as sent at its append. Return whether the caller must correct the waits that were measured,
+        because the send time has changed and a group or consumer may have finished the record already.
         """
         partition = self.partitions[send.partition]
         may_be_finished = send.offset < partition.furthest_read_end
         if not self.is_traced:
             partition.sent.put(send.offset, 1, send.called_us)
             return may_be_finished
-        # A send that began a batch may have been recognized, and dated, as soon as that batch was appended.
+        # The first record of a batch may have got the time of its call at the append (see `_backdate_first_record`).
+        # If the send now has another offset, a retry wrote a duplicate there, which keeps the time of its own append.
         first_copy = self._first_copy_offsets.pop(send, None)
         was_dated_at_append = first_copy is not None and partition.sent.at(first_copy) == send.called_us
         if was_dated_at_append:
-            return False  # if the offsets differ, this is a duplicate, for which no reader has waited since the call
+            return False
         if send.called_us < partition.elected_us and not self._is_in_current_log(send):
             return False  # an election has removed it, and its offset may hold another record
         return partition.sent.backdate(send.offset, send.called_us) and may_be_finished

@@ -52,20 +52,20 @@ class _Measurement:
         waits = self._merged((producer.delays for producer in instances), waiting)
         failures = self._failures[name]
         failed, records = len(failures), sum(producer.records for producer in instances)
-        # If only brokers saw it, a failed request may have been retried. So count the records without an
-        # acknowledgement instead, apart from aborted ones and those that arrived with acks=0.
+        # Without the producer's recorded calls, only requests are known, and a failed one may have been retried. So a
+        # record counts as failed if it was never acknowledged, unless it was aborted or arrived with acks=0.
         if source == "brokers":
-            seen = self._tracker.state.observed[name]
-            arrived = self._tracker.clients.requests.arrived[name]
-            unacknowledged = seen.failed - seen.aborted + seen.unknown
-            failed, records = max(0, unacknowledged - arrived), seen.sent
+            broker_counts = self._tracker.state.observed[name]
+            arrived_with_acks_0 = self._tracker.clients.requests.arrived[name]
+            unacknowledged = broker_counts.failed - broker_counts.aborted + broker_counts.unknown
+            failed, records = max(0, unacknowledged - arrived_with_acks_0), broker_counts.sent
         may_use_acks_0 = any(producer.may_use_acks_0 for producer in instances)
         never_waited_for_broker = may_use_acks_0 and not any(producer.has_offsets for producer in instances)
         has_delay = waits.longest_us >= 0 and not never_waited_for_broker
         is_unusual = has_delay and waits.longest_us >= max(producer.expected_delay_us for producer in instances)
-        # A missing offset only suggests acks=0, so also require that no request of this client asked for acks.
+        # `may_use_acks_0` is only a guess, so also require that no request of this client asked for acks.
         has_only_acks_0 = may_use_acks_0 and name not in self._tracker.clients.requests.awaiting_acks
-        has_arrivals = has_only_acks_0 and self._tracker.backlog.is_traced
+        can_count_arrivals = has_only_acks_0 and self._tracker.backlog.is_traced
         return Delay(
             name,
             "producer",
@@ -76,7 +76,7 @@ class _Measurement:
             topics=tuple(sorted({topic for producer in instances for topic in producer.topics})),
             errors=self._errors(failures),
             source=source,
-            arrived=self._tracker.clients.requests.arrived[name] if has_arrivals else None,
+            arrived=self._tracker.clients.requests.arrived[name] if can_count_arrivals else None,
             longest_end_s=_seconds(waits.longest_end_us - self._origin_us),
             unusual_s=_seconds(waits.longest_us) if is_unusual else 0.0,
             lane=self._lane(waits, failures),
@@ -113,15 +113,17 @@ class _Measurement:
         )
 
     def _source(self, instances: Sequence[Reader]) -> Source:
-        """Return who observed the waits of a group's or a consumer's records, by the least complete source.
+        """Return where the times of a group's or a consumer's waits come from. The least complete source decides.
 
-        That is `brokers` if only they saw the start or the end of some wait, which may then be longer than measured.
-        Otherwise it is `workload` for built-in consumers, and `history` for the recorded calls of a user's.
+        - `brokers`: some wait starts or ends with what a broker saw, such as an append or a fetch, so it may have been
+          longer than measured.
+        - `workload`: the consumer is built in.
+        - `history`: the consumer is a user's, and its calls were recorded.
         """
         tracker = self._tracker
         for reader in instances:
             if (
-                reader.stage == "fetched"
+                reader.stage == "fetched"  # nothing shows when the application got the records
                 or tracker.unrecorded_producers(reader)
                 or tracker.producers_without_offsets(reader)
             ):

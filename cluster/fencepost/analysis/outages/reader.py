@@ -65,12 +65,9 @@ class Reader:
     """A group, or a consumer without one."""
 
     def __init__(self, name: str, stage: DeliveryStage, backlog: Backlog, now_us: int, *, is_group: bool) -> None:
-        """Begin to measure how long records wait for a group, or for a consumer without one.
-
-        A history is the recorded calls of a user's client, and a workload is a built-in client.
-        """
+        """Begin to measure how long records wait for a group, or for a consumer without one."""
         self.name, self.stage = name, stage
-        """The `stage` of delivery counts as its progress: records were fetched, polled or processed."""
+        """`stage` says when a record counts as finished: once it is fetched, polled or processed."""
         self.kind: Literal["group", "consumer"] = "group" if is_group else "consumer"
         self.began_us = now_us
         self.members: dict[str, int] = {}
@@ -78,9 +75,9 @@ class Reader:
         self.assigned_us: dict[str, int] = {}
         """When each member first got a partition."""
         self.wanted_us: dict[TopicPartition, int] = {}
-        """For each partition that a history shows as assigned: from when on its records may be wanted."""
+        """For each partition that its recorded calls show as assigned: from when on it may want the new records."""
         self.undecided_starts: set[TopicPartition] = set()
-        """The assigned partitions with earlier records, until it is seen whether the reader starts before those."""
+        """The partitions that already had records when assigned, until it is seen whether it reads or skips those."""
         self.names: set[str] = set()
         """The names, machines and client IDs of the members."""
         self.is_built_in = self.is_share_group = self.finishes_out_of_order = self.reads_committed = False
@@ -89,10 +86,11 @@ class Reader:
         self.has_unattributed_reports = False
         """Whether a report of processing may have been for it or for another reader."""
         self.read_delay_us = 0
-        """The delay that a workload's own settings cause: its work on a record, and fetch.max.wait.ms."""
+        """The delay that a built-in consumer's own settings cause: its work on a record, and fetch.max.wait.ms."""
         self.ended_us: int | None = None
-        """When the last member exited at the end of the run. `exited_with_problem` if any was not working."""
+        """When the last member exited at the end of the run."""
         self.exited_with_problem = False
+        """Whether any member was not working when it exited."""
         self.member_exit_us: dict[str, int] = {}
         """When each working member exited at the end of the run."""
         self.positions: dict[TopicPartition, Position] = {}
@@ -136,7 +134,8 @@ class Reader:
         position = self.positions.get(key)
         if position is not None and not position.fetched_us and last_offset >= position.offset:
             if now_us - position.active_us >= OUTAGE_US:
-                # Account for the owner's other work so far, because a late fetch does not excuse the time before it.
+                # Called only to record the stalls so far. Once `fetched_us` is set, more of the owner's work on other
+                # partitions counts as ahead in the queue, and that must not excuse the wait before this late fetch.
                 self.waiting_since_us(key, now_us)
             position.fetched_us = now_us
 
@@ -146,7 +145,8 @@ class Reader:
         """Record that a member has finished some records. A share consumer may have released its record instead.
 
         This ends the waits of those records. Unless the last one was finished before, it is also progress, which moves
-        the position and ends a stall (a period in which records waited without any progress).
+        the position and ends a stall (a period in which records waited without any progress). The member then counts as
+        the partition's owner.
         """
         self.undecided_starts.discard(key)
         position, last_offset = self.positions.get(key) or self.expect(key, offsets[0], self.began_us), offsets[-1]
@@ -162,7 +162,8 @@ class Reader:
             return
         if self.finishes_out_of_order:
             position.finished.add(last_offset)
-        # The stall that ends here belongs to the earlier owner, so the member replaces that only after the move.
+        # `_move` measures the stall that ends here from the owner's work. So keep the earlier owner, if there is one,
+        # until it has done that.
         position.owner = position.owner or member
         self._move(key, max(last_offset + 1, position.offset), now_us)
         position.owner, position.owners = member, (member,)
@@ -202,7 +203,8 @@ class Reader:
         The move is added to the position's history, and the state that belongs to the old offset is reset.
         """
         position = self.positions[key]
-        if now_us - position.active_us >= OUTAGE_US and (since_us := self.waiting_since_us(key, now_us)) is not None:
+        may_have_stalled = now_us - position.active_us >= OUTAGE_US
+        if may_have_stalled and (since_us := self.waiting_since_us(key, now_us)) is not None:
             self._add_stall(key, since_us, now_us, ready_us=self.ready_us(key, now_us))
         position.times_us.append(now_us)
         position.offsets.append(position.offset)
@@ -215,9 +217,11 @@ class Reader:
     def waiting_since_us(self, key: TopicPartition, now_us: int) -> int | None:
         """Return since when records of a partition have waited without progress, or None if none waits.
 
-        A record waits from its send, even before it is ready, which means that consumers can fetch it. The owner's work
-        on records of other partitions that were ahead in its queue counts as progress. As a side effect, the stalls
-        that such work has ended are recorded.
+        A record waits from its send, even while consumers cannot fetch it yet. `ready_us` is since when they can fetch
+        the next one, and `active_us` is the time of the last progress.
+
+        It also counts as progress if the partition's owner finishes records of other partitions that were ahead in its
+        queue. As a side effect, this records the stalls that such work has ended.
         """
         position = self.positions[key]
         ready_us = self.records(key).since_us(position.offset)
@@ -229,13 +233,17 @@ class Reader:
             return None if since_us == NO_RECORD else since_us
         since_us = self._after_other_work(key, since_us, ready_us)
         position.examined_us = now_us
-        return self._stall_start_us(position, since_us) if now_us - since_us >= self.shortest_outage_us else since_us
+        is_stalled = now_us - since_us >= self.shortest_outage_us
+        return self._stall_start_us(position, since_us) if is_stalled else since_us
 
     def _after_other_work(self, key: TopicPartition, since_us: int, ready_us: int) -> int:
         """Return when a partition's owner last finished a record that was ahead in its queue, or else `since_us`.
 
-        A consumer works through what it has fetched in order, so such work counts as activity in this partition too. A
-        long pause before it is recorded as a stall. `ready_us` is when this partition's next record became ready.
+        A consumer works through what it has fetched in order. While it is busy with earlier records of other
+        partitions, this partition is not stalled, so its `active_us` advances. A long pause before such work is
+        recorded as a stall.
+
+        This partition has waited since `since_us`, and its next record could be fetched from `ready_us` on.
         """
         position = self.positions[key]
         progress = self.progress.get(position.owner)
@@ -244,6 +252,7 @@ class Reader:
         # A record is ahead in the queue if it was ready by the time that this partition's record entered it.
         # A margin of twice the consumer's configured delay (its work on a record and fetch.max.wait.ms) is added.
         queued_us = max(ready_us, position.moved_us, position.fetched_us) + 2 * self.read_delay_us
+        # Skip the work from before this wait, and the work that an earlier call has examined.
         first = bisect_right(progress.times_us, max(since_us, ready_us, position.examined_us))
         for work_us, other_ready_us in zip(progress.times_us[first:], progress.ready_us[first:], strict=True):
             is_ahead_in_queue = other_ready_us <= queued_us
@@ -264,11 +273,15 @@ class Reader:
     def _stall_start_us(position: Position, idle_us: int) -> int:
         """Return when a partition's stall began, given that its owner has been idle since `idle_us`.
 
-        `other_work` has the owner's latest start of work on other partitions, and since when this one had waited by
-        then. Work of less than a second is no recovery, so the earlier wait continues through it.
+        That is normally `idle_us`. But if the owner had worked on other partitions for less than a second before, that
+        was no recovery, and the wait before that work continues. For example, if a partition waits from 10 s, and its
+        owner works only from 15 s to 15.2 s, the stall began at 10 s.
         """
         other_work = position.other_work
-        return other_work.since_us if other_work is not None and idle_us - other_work.work_us < OUTAGE_US else idle_us
+        if other_work is None:
+            return idle_us
+        worked_for_us = idle_us - other_work.work_us
+        return other_work.since_us if worked_for_us < OUTAGE_US else idle_us
 
     @property
     def shortest_outage_us(self) -> int:

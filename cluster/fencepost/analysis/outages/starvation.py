@@ -19,7 +19,10 @@ def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: 
     """Yield the periods until `end_us` in which a group or consumer got nothing because producers could not write.
 
     A period runs from an unacknowledged send to the reader's next progress in that partition, and ends with the
-    producer's outage at the latest. A send without a partition stands for its whole topic.
+    producer's outage at the latest. Only periods that are long enough for an outage are yielded. A send whose partition
+    is not known counts for every partition of its topic.
+
+    Sends that a healthy cluster would reject too, for their content or by an ACL, are left out.
     """
     for producer in producers:
         for outage in producer.without_rejections(now_us):
@@ -31,6 +34,7 @@ def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: 
             for began_us, ended_us in _gaps(calls_us, moves_us, reader.began_us, min(outage.ended_us, end_us)):
                 if ended_us - began_us >= reader.shortest_outage_us:
                     is_open = ended_us == end_us and outage.is_open
+                    # These sends gave the reader nothing to fetch in the period, so `ready_us` is its end.
                     yield from (
                         Period(began_us, ended_us, is_open=is_open, partition=key, ready_us=ended_us) for key in keys
                     )
@@ -39,9 +43,10 @@ def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: 
 def _gaps(
     calls_us: Sequence[int], moves_us: Sequence[Sequence[int]], since_us: int, until_us: int
 ) -> Iterator[tuple[int, int]]:
-    """Yield the periods from a send's call to the reader's next move. Further calls within a period begin none.
+    """Yield each period from the call of a send to the reader's next progress, within `since_us` and `until_us`.
 
-    `moves_us` has, for each partition, the sorted times at which the reader advanced in it.
+    `moves_us` has, for each partition, the sorted times at which the reader advanced in it. A call during a period does
+    not begin another. For example, calls at 1, 2 and 6 with moves at 5 and 9 give (1, 5) and (6, 9).
     """
     index = 0
     while index < len(calls_us):
@@ -51,4 +56,5 @@ def _gaps(
             if next_move < len(times_us):
                 ended_us = min(ended_us, times_us[next_move])
         yield began_us, ended_us
-        index = max(index + 1, bisect_right(calls_us, ended_us - 1))
+        first_call_after_period = bisect_right(calls_us, ended_us - 1)
+        index = max(index + 1, first_call_after_period)

@@ -24,7 +24,7 @@ def reported_before_abort(logs: FinalLogs, cursor: ReadCursor) -> BeforeAbort:
     reported, possibly_undone = Ranges(), Ranges()
     for abort in _unrecorded_aborts(logs, cursor):
         earlier = (report.offset for report in cursor.first_reports if report.time_us <= abort.time_us)
-        uncommitted = Ranges.of(earlier).within(abort.offset)
+        uncommitted = Ranges.of(earlier).within(first=abort.offset)  # the group had committed those below
         reported |= uncommitted
         reported_again = Ranges(*(repeat.offsets for repeat in cursor.repeats if repeat.time_us > abort.time_us))
         not_repeated = uncommitted - reported_again
@@ -34,12 +34,17 @@ def reported_before_abort(logs: FinalLogs, cursor: ReadCursor) -> BeforeAbort:
 
 
 def _unrecorded_aborts(logs: FinalLogs, cursor: ReadCursor) -> list[Abort]:
-    """Return the aborts of the producers that commit a group's offsets, have written records, and have no history."""
+    """Return the aborts that may have discarded a group's output, and that no producer's recorded calls explain.
+
+    The producer must have sent the group's offsets with its transactions, and must have written records.
+    """
     aborts = [abort for abort in cursor.commits.aborts if logs.ledger.reads.commits_with(abort.producer_id, cursor)]
     if not aborts:
         return []
     writers = {batch.event.producer_id for batch in logs.observed}
-    if cursor.is_recorded:  # a batch is confirmed by its producer's history, which then also explains the aborts
+    # A confirmed batch shows that its producer's calls were recorded. If the consumers' calls were too, those calls
+    # show which work each transaction had, so that producer is left out.
+    if cursor.is_recorded:
         writers -= {batch.event.producer_id for batch in logs.observed if batch.is_confirmed}
     return [abort for abort in aborts if abort.producer_id in writers]
 
@@ -69,7 +74,8 @@ def _is_written_again(logs: FinalLogs, cursor: ReadCursor, abort: Abort) -> bool
     if not aborted:  # none of its records was found on disk, so there is nothing to compare
         return False
 
-    # If the group has processed new input since, equal output may stem from that input. The commit must then have more
-    # records than the aborted transaction, and no two equal ones.
+    # The committed output must include all of the aborted output. If the group has processed new input since the abort,
+    # a match could also come from that input. So `is_carried_over` also requires further output, for the new input,
+    # and no two equal records, which would show that different inputs can give the same output.
     has_new_input = any(abort.time_us < report.time_us < next_commit_us for report in cursor.first_reports)
     return is_carried_over(aborted, committed) if has_new_input else aborted <= committed

@@ -147,7 +147,10 @@ class LedgerReads(GroupCursors):
         return [*cursor.changes, unfetched]
 
     def _is_rewind_out_of_range(self, cursor: ReadCursor, change: PositionChange) -> bool:
-        """Whether a consumer could not go back to an offset, because the log no longer has it."""
+        """Whether a position change never took effect, because it led back to an offset that has been deleted.
+
+        No fetch has confirmed `change`. If its client has got OFFSET_OUT_OF_RANGE since, the attempt to go back failed.
+        """
         log = self._log(cursor.key)
         if log is None:
             return False
@@ -155,27 +158,26 @@ class LedgerReads(GroupCursors):
         return got_error_since and change.offset < change.previous and change.offset < log.start_offset
 
     def _unfetched_change(self, cursor: ReadCursor) -> PositionChange | None:
-        """Return where a consumer has resumed without receiving a record since.
+        """Return the position change of a consumer that has resumed, but has not received a record since.
 
-        An empty fetch is not traced, so only its latest lookup shows that position.
-
-        A lookup is an OffsetFetch request, or the ListOffsets request of a reset. `is_resuming` means that the
-        partition was assigned, and that nothing has been fetched since.
+        A fetch without records is not traced. So the position is taken from the latest OffsetFetch response or, if that
+        had no committed offset, from the ListOffsets responses that followed it (`resets`).
         """
-        if cursor.connection is not None and not cursor.ownership.is_resuming:
+        has_fetched_since_assignment = cursor.connection is not None and not cursor.ownership.is_resuming
+        if has_fetched_since_assignment:
             return None
         responses = self._unfollowed_responses(cursor)
         if not responses:
             return None
         client = max(responses, key=lambda client_id: responses[client_id].time_us)
         response = responses[client]
-        time_us, offset, lookup = response.time_us, response.offset, None
+        time_us, offset, reset_timestamp = response.time_us, response.offset, None
         if response.resets:
             reset = response.lowest_reset
-            time_us, offset, lookup = reset.time_us, reset.offset, reset.timestamp
+            time_us, offset, reset_timestamp = reset.time_us, reset.offset, reset.timestamp
 
         # A new owner that resets its position abandons the earlier fetches, even if it resumes where they ended.
-        abandons_fetches = lookup is not None and cursor.ownership.has_new_owner
+        abandons_fetches = reset_timestamp is not None and cursor.ownership.has_new_owner
         is_same_position = offset == cursor.position and not abandons_fetches
         is_already_recorded = bool(cursor.changes) and cursor.changes[-1].time_us >= time_us
         has_no_position = offset == -1  # the group has no committed offset, and no reset has followed yet
@@ -187,7 +189,7 @@ class LedgerReads(GroupCursors):
             client,
             previous=cursor.position,
             offset=offset,
-            lookup=lookup,
+            lookup=reset_timestamp,
             cause_us=response.cause_us,
             is_new_owner=cursor.ownership.has_new_owner,
         )
@@ -203,14 +205,15 @@ class LedgerReads(GroupCursors):
     def possible_reset(self, cursor: ReadCursor) -> TimedOffset | None:
         """Return where a consumer may have reset its position, when it is unclear whether it did.
 
-        A reset and a measurement of the group's lag make the same ListOffsets request, and look alike until the
-        consumer receives a record. This happens in two cases: the latest fetch is still from the earlier position, or a
-        consumer that assigns itself the partition has replaced another one.
+        A consumer resets its position with a ListOffsets request, after OffsetFetch has returned no committed offset.
+        But a client that only measures the group's lag sends the same requests. The two look alike until a record is
+        fetched from the new position. `resets` are the responses to those ListOffsets requests.
         """
-        # `resets` are the ListOffsets responses that followed an OffsetFetch response without a committed offset.
+        # The latest fetch ignored the OffsetFetch response, but it may have been in flight already.
         ignored = self._lookup_ignored_by_last_fetch(cursor)
         if ignored and ignored.resets and self._awaited_reset(cursor, ignored.resets[0].connection):
             return TimedOffset(ignored.lowest_reset.offset, ignored.lowest_reset.time_us)
+        # Or a consumer that uses assign() has replaced another one, and has not fetched a record yet.
         assigns_itself = cursor.ownership.owner is None
         for response in self._unfollowed_responses(cursor).values():
             is_from_successor = response.time_us == cursor.ownership.replaced_us
@@ -221,10 +224,10 @@ class LedgerReads(GroupCursors):
     # --- fetches -----------------------------------------------------------------------------------
 
     def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
-        """Find the cursor that a fetch belongs to, and add its records to that cursor's deliveries.
+        """Find the cursor that a fetch belongs to, add the records to its deliveries, and advance its position.
 
-        A stream is the fetches of one partition on one connection. A fetch that begins where its stream ended stays
-        with that stream's cursor.
+        `stream` has the earlier fetches of this partition on the same connection. A fetch that begins where those ended
+        belongs to the same cursor, unless it may be the first after a new assignment.
         """
         key, client, time_us = partition_key(event.topic, event.partition), event.client, traced.time_us
         log = self._log(key, traced.node)
@@ -241,9 +244,10 @@ class LedgerReads(GroupCursors):
             stream = self._stream_after_jump(connection, log, first, time_us)
         stream.position, stream.fetched_us = end, time_us
         cursor = stream.cursor
-        if cursor.connection is not connection and stream.began_us < time_us:
+        returns_after_other_connection = cursor.connection is not connection and stream.began_us < time_us
+        if returns_after_other_connection:
             self._note_alternating_fetch(stream, connection)
-        self._list_offsets_responses.pop((connection, key), None)
+        self._list_offsets_responses.pop((connection, key), None)  # they cannot explain a later fetch
 
         # Compaction may have left gaps in these offsets, so note that they may have had no record.
         if first < log.compacted_below:
@@ -259,12 +263,13 @@ class LedgerReads(GroupCursors):
     def _stream_after_jump(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
     ) -> _Stream:
-        """Return the stream of a fetch that does not simply continue the previous one on its connection.
+        """Update the cursor for a fetch that does not simply continue the previous one, and return the fetch's stream.
 
-        A stream is the fetches of one partition on one connection. It is replaced if the fetch belongs to another
-        cursor than before. A lookup is an OffsetFetch response, with the ListOffsets responses that followed it. This
-        also moves the cursor's position, and remembers a lookup that the fetch ignored, in case the next fetch follows
-        it.
+        A stream is the fetches of one partition on one connection. A new one begins if this fetch belongs to another
+        cursor than the previous one did.
+
+        After an OffsetFetch response, a consumer should fetch from the offset that it was given. If this fetch begins
+        elsewhere, the stream may keep that response as `ignored_lookup`, in case the next fetch follows it.
         """
         key, client = log.key, connection.client
         stream = self._streams.get((connection, key))
@@ -275,7 +280,7 @@ class LedgerReads(GroupCursors):
         if stream is None or stream.cursor is not cursor:
             stream = self._streams[connection, key] = _Stream(cursor, offset, time_us, began_us=time_us)
 
-        # A fetch that ignores a lookup, and skips nothing, may have been sent before that lookup.
+        # A fetch that ignores the response, and skips no record, may have been sent before the response arrived.
         previous_fetch = cursor.client_fetches.get(client)
         skips_nothing = previous_fetch is not None and offset <= previous_fetch.stop
         ignores_lookup = response is not None and not response.leads_to(offset)
@@ -294,11 +299,12 @@ class LedgerReads(GroupCursors):
             self._mark_if_two_readers(stream, connection)
 
     def _mark_if_two_readers(self, stream: _Stream, connection: ObservedConnection) -> None:
-        """Mark a cursor as shared if two instances with the same client ID and machine both seem to read for it.
+        """Mark a cursor as shared if two consumers with the same client ID and machine both seem to read for it.
 
-        `connection` is still in use, although another one fetched last. Only one of them may be the group's, so the
-        checks that depend on the cursor's fetches become inconclusive. Fencepost's built-in consumers are exempt. A
-        stream is the fetches of one partition on one connection.
+        The caller has seen a request on `connection`, whose earlier fetches of the partition are `stream`. If the
+        cursor's latest fetch came from another consumer instance, both are in use. One of them may not belong to the
+        group, so the checks that depend on the cursor's fetches become inconclusive. Fencepost's built-in consumers are
+        exempt.
         """
         cursor, other = stream.cursor, stream.cursor.connection
         other_stream = None if other is None else self._streams.get((other, cursor.key))
@@ -324,16 +330,17 @@ class LedgerReads(GroupCursors):
         return cursor.ownership.is_resuming and not is_former_owner
 
     def _reinstate_ignored_lookup(self, stream: _Stream, client: str, offset: int) -> None:
-        """Make an OffsetFetch response count again that the previous fetch ignored, if this fetch follows it.
+        """If this fetch follows an OffsetFetch response that the last one ignored, make that response pending again.
 
-        The previous fetch was then in flight during the OffsetFetch request. The consumer discarded it, and did not
-        seek, so a seek that was recorded for it becomes a `refetch`. `resets` are the ListOffsets responses that
-        followed a response without an offset. `stream` has the earlier fetches on the same connection.
+        For example, OffsetFetch returns 5, and the connection (`stream`) fetches from 9 and then from 5. The fetch from
+        9 was already in flight, and the consumer discarded it. So if it was recorded as a seek, it becomes a `refetch`.
         """
         cursor, response = stream.cursor, stream.ignored_lookup
         if response is None:
             return
-        if cursor.has_used_last_fetch:  # it was processed or committed, so later ListOffsets only measured the lag
+        # A consumer that processed or committed the previous fetch did not discard it. Its ListOffsets requests since
+        # then only measured the lag, so they no longer count as resets of its position.
+        if cursor.has_used_last_fetch:
             response.resets = [
                 reset
                 for reset in response.resets
@@ -361,23 +368,25 @@ class LedgerReads(GroupCursors):
     def _reposition(
         self, connection: ObservedConnection, log: PartitionLog, offset: int, time_us: int
     ) -> tuple[ReadCursor, OffsetResponse | None]:
-        """Attribute a fetch that does not simply continue its connection's last one, and update the cursor for it.
+        """Find the cursor of a fetch that does not simply continue its connection's last one, and update that cursor.
 
-        Return that cursor, and the client's pending OffsetFetch response for it, if any. The client is added to the
-        cursor. If the fetch moves the cursor's position, this records the change and its cause.
+        The client is added to the cursor. If the fetch changes the cursor's position, the change is recorded with its
+        cause.
 
-        It also uses up that response, so that it explains no later fetch, and ends the state `is_resuming`, which lasts
-        from an assignment to the first fetch. Neither happens if the fetch ignores the response and is from another
-        machine than the partition's owner. No response is returned then.
+        Return the cursor, and the OffsetFetch response that the client had received for it, if one was pending. That
+        response is no longer pending afterwards, so it does not explain the next fetch too.
+
+        A fetch that follows no response, and comes from another machine than the partition's owner, is an exception. It
+        does not count as the owner's first fetch, so the response stays pending and is not returned.
         """
         key, client = log.key, connection.client
         list_offsets_responses = reversed(self._list_offsets_responses[connection, key])
         matching_list_offsets = next((listed for listed in list_offsets_responses if listed.offset == offset), None)
         stream = self._streams.get((connection, key))
-        was_rejected = self._last_out_of_range_us(client, key) >= (stream.fetched_us if stream else 0)
-        cursor = self._cursor_of_fetch(
-            connection, log, offset, is_seek=matching_list_offsets is not None and not was_rejected
-        )
+        previous_fetch_us = stream.fetched_us if stream else 0
+        was_rejected = self._last_out_of_range_us(client, key) >= previous_fetch_us
+        is_voluntary_seek = matching_list_offsets is not None and not was_rejected
+        cursor = self._cursor_of_fetch(connection, log, offset, is_seek=is_voluntary_seek)
         ownership = cursor.ownership
 
         response = self._offset_responses[client, key].get(cursor)
@@ -388,7 +397,7 @@ class LedgerReads(GroupCursors):
         is_jump = _is_jump(cursor, stream, connection, offset, follows_response=follows_response)
         cursor.clients[client] = None
         if is_jump:
-            if not follows_response:  # it may have resumed, and moved on before its first record
+            if not follows_response:  # it may have followed the response first, and jumped before it got a record
                 self._record_unfetched_change(cursor, log)
             change = _assumed_seek(cursor, connection, offset, time_us)
             offset_fetch = response or self._lookup_followed_by_former_owner(cursor, connection, offset)
@@ -397,7 +406,7 @@ class LedgerReads(GroupCursors):
                 change = replace(change, cause="refetch")
             cursor.set_position(_retract_unfollowed_reset(cursor, change), log)
 
-        # An empty set allows any host, and must stay empty.
+        # `hosts` are the machines whose fetches may be the group's. An empty set allows any, and must stay empty.
         if ownership.hosts:
             ownership.hosts.add(connection.machine)
         if not follows_response and cursor.is_owned_elsewhere(connection):
@@ -427,9 +436,8 @@ class LedgerReads(GroupCursors):
     ) -> ReadCursor:
         """Return the cursor of the group that a fetch belongs to, or else its client ID's cursor without a group.
 
-        A Fetch request names no group, so this is inferred. `is_seek`: the client found the offset with ListOffsets,
-        and no error forced it to. A response's `resets` are the ListOffsets responses that followed it if it had no
-        offset.
+        A Fetch request names no group, so this is inferred. `is_seek` is true if the client chose to look up `offset`
+        with ListOffsets, without being forced to by OFFSET_OUT_OF_RANGE.
         """
         key, client = log.key, connection.client
         if self._timeline.setting.client(client).group:  # a built-in consumer has declared its group
@@ -438,14 +446,15 @@ class LedgerReads(GroupCursors):
         if stream is not None and stream.cursor.group:  # a connection stays with its group
             return stream.cursor
 
-        # Prefer a group whose offset the client has just looked up.
+        # Prefer a group for which the client has just sent OffsetFetch. Either that returned this offset, or it
+        # returned none and this connection then reset its position with ListOffsets.
         responses = self._offset_responses[client, key]
         for cursor, response in responses.items():
             if self._is_from_non_member_host(cursor, connection):
                 continue
-            has_reset_here = any(reset.connection is connection for reset in response.resets)
+            has_reset_on_this_connection = any(reset.connection is connection for reset in response.resets)
             may_be_its_consumer = client in cursor.clients or cursor.ownership.owner is None
-            if has_reset_here or (may_be_its_consumer and response.offset == offset):
+            if has_reset_on_this_connection or (may_be_its_consumer and response.offset == offset):
                 return cursor
 
         # Otherwise take a group whose position it continues. Those that another instance is reading come last.
@@ -461,7 +470,10 @@ class LedgerReads(GroupCursors):
             cursor.set_position(change, log)
 
     def _on_offset_fetched(self, traced: Traced, event: OffsetFetched) -> None:
-        """Remember an OffsetFetch response, so that the fetch that follows it can be attributed and explained."""
+        """Remember an OffsetFetch response, so that the fetch that follows it can be attributed and explained.
+
+        The response may also reveal a commit that was not seen, or that a consumer which uses assign() was replaced.
+        """
         if event.client in OWN_CLIENTS:
             return
         cursor = self.cursor(event.group, event.topic, event.partition)
@@ -478,12 +490,12 @@ class LedgerReads(GroupCursors):
 
         known_commit = cursor.commits.latest
         is_unseen_commit = event.offset >= 0 and (known_commit is None or event.offset > known_commit.offset)
-        if is_unseen_commit and log is not None:  # its response was lost, or is not traced
+        if is_unseen_commit and log is not None:  # the response to that commit was lost, or is not traced
             self._commit(cursor, LedgerCommit(event.offset, traced.time_us, client=""))
 
-        has_reader_ended = cursor.connection is not None and cursor.connection.is_closed_by_client
-        if owner is None and has_reader_ended and event.client in cursor.clients:  # a new instance assigns itself
-            cursor.ownership.replaced_us = traced.time_us
+        has_last_fetcher_closed = cursor.connection is not None and cursor.connection.is_closed_by_client
+        if owner is None and has_last_fetcher_closed and event.client in cursor.clients:
+            cursor.ownership.replaced_us = traced.time_us  # a new instance has assigned itself the partition
 
     def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
         """Remember a ListOffsets response. One for an end of the log may also reset a group's position."""
@@ -510,8 +522,9 @@ class LedgerReads(GroupCursors):
     def _response_to_reset(self, key: TopicPartition, connection: ObservedConnection) -> OffsetResponse | None:
         """Return the OffsetFetch response that made a connection send a ListOffsets request, if there is one.
 
-        A consumer resets its position after a response without a committed offset. `resets` are the ListOffsets
-        responses that have followed it so far.
+        A consumer sends ListOffsets to reset its position after a response without a committed offset. A client ID may
+        have such a response for several groups. Prefer one that this connection has already followed with ListOffsets
+        (see `resets`), and otherwise take the first that no connection has followed.
         """
         without_offset = [
             response
@@ -561,26 +574,26 @@ class LedgerReads(GroupCursors):
         fetch, because none is traced in an idle partition.
         """
         client, log = listing.connection.client, self._log(key, listing.connection.node)
-        rejected_us = self._last_out_of_range_us(client, key)
-        if log is None or not log.leaders or rejected_us < 0:
+        error_us = self._last_out_of_range_us(client, key)
+        if log is None or not log.leaders or error_us < 0:
             return
         leader = log.leaders[-1]
         for cursor in self.cursors[key].values():
             is_candidate = client in cursor.clients and cursor.may_be_member(listing.connection)
-            has_fetched_since = cursor.fetched_us > rejected_us
+            has_fetched_since = cursor.fetched_us > error_us
             if not is_candidate or has_fetched_since:
                 continue
-            # Before its first fetch after an assignment, a consumer's position is the one from its OffsetFetch
-            # response.
+            # From an assignment until the first fetch, a consumer's position is the one that OffsetFetch returned.
             response = self._offset_responses[client, key].get(cursor) if cursor.ownership.is_resuming else None
             if response is None:
                 position, moved_us = cursor.position, cursor.changes[-1].time_us if cursor.changes else 0
             else:
                 position, moved_us = response.offset, response.time_us
 
-            # The log may have grown since the rejection, which concerns only a position that is older than it.
-            predates_rejection = max(moved_us, leader.began_us) <= rejected_us
-            log_end = leader.end_before(rejected_us + 1) if predates_rejection else leader.end
+            # The log may have grown past the position since the error. So if both the position and the leader are
+            # unchanged since then, compare with the log end at the time of the error.
+            is_unchanged_since_error = max(moved_us, leader.began_us) <= error_us
+            log_end = leader.end_before(error_us + 1) if is_unchanged_since_error else leader.end
             if position >= 0 and not log.start_offset <= position <= log_end:
                 self._record_unfetched_change(cursor, log)
                 self._offset_responses[client, key].pop(cursor, None)
@@ -647,7 +660,10 @@ class LedgerReads(GroupCursors):
         """Mark the record at an offset as processed by a group.
 
         `workload` is the name of the built-in consumer that processed it, or empty if a user's application reported it.
-        Several leaders may have used that offset, so the fetch that delivered it decides which record it was.
+        Several leaders may have used that offset, so the fetch that delivered it decides which record it was. Without
+        such a fetch, it is taken to be the newest record at that offset.
+
+        If an application reports an offset that no record has ever had, that is only noted as an ambiguity.
         """
         self.reporting.add(cursor.group)
         cursor.is_active = True
@@ -670,7 +686,8 @@ class LedgerReads(GroupCursors):
             return
         if self._keeps_details and not workload and offset not in cursor.processed[appender]:
             cursor.first_reports.append(Report(appender, offset, time_us))
-        cursor.process(appender, offset, time_us, client, cursor.changes[-1] if cursor.changes else None)
+        latest_change = cursor.changes[-1] if cursor.changes else None
+        cursor.process(appender, offset, time_us, client, latest_change)
 
     def _was_written(self, key: TopicPartition, offset: int) -> bool:
         """Whether any leader's log of a partition has ever reached an offset."""
@@ -724,13 +741,18 @@ class LedgerReads(GroupCursors):
     # --- commits -----------------------------------------------------------------------------------
 
     def _on_commit_requested(self, traced: Traced, event: OffsetCommitAsked | OffsetCommitted) -> None:
-        """Identify a group's consumer by its commit, because that request names both the client ID and the group."""
+        """Identify a group's consumer by its commit, because that request names both the client ID and the group.
+
+        Fetches of that client ID that had no group so far may then become the group's. This also notes the time of the
+        group's first commit request after it has received records.
+        """
         cursor = self.cursor(event.group, event.topic, event.partition)
         key, client = cursor.key, event.client
-        # It has resumed if OffsetFetch gave it an offset, or if it then asked ListOffsets for one (`resets`).
+        # The client got a position from the group if OffsetFetch returned one, or led it to reset with ListOffsets.
         response = self._offset_responses[client, key].get(cursor)
-        has_resumed = response is not None and (response.offset >= 0 or bool(response.resets))
-        if cursor.connection is None and not has_resumed and client in self.ungrouped[key]:
+        has_position_from_group = response is not None and (response.offset >= 0 or bool(response.resets))
+        group_has_no_fetches = cursor.connection is None
+        if group_has_no_fetches and not has_position_from_group and client in self.ungrouped[key]:
             self._adopt(cursor, client)  # it chose its partitions and offsets itself
         elif client not in cursor.clients and not self.members.has_owner(cursor):
             self._add_consumer(cursor, client, event.offset)
@@ -746,16 +768,20 @@ class LedgerReads(GroupCursors):
         self._reassign_streams(cursor, client)
 
     def _add_consumer(self, cursor: ReadCursor, client: str, committed: int) -> None:
-        """Attribute the fetches of another client ID to a group, if it commits an offset up to which it has read."""
-        other, log = self.ungrouped[cursor.key].get(client), self._log(cursor.key)
-        if other is None or log is None or other.latest_delivery(committed - 1) is None:
+        """Add a client ID's fetches without a group to a group's cursor, now that the client commits for that group.
+
+        This requires that the client has fetched the record just before the `committed` offset. Otherwise it may be a
+        tool that sets the group's offsets.
+        """
+        ungrouped, log = self.ungrouped[cursor.key].get(client), self._log(cursor.key)
+        if ungrouped is None or log is None or ungrouped.latest_delivery(committed - 1) is None:
             return
         response = self._offset_responses[client, cursor.key].get(cursor)
         # Its first position is now a jump from the group's position, so find the cause of that jump again.
-        if other.changes:
-            first = replace(other.changes[0], previous=cursor.position)
-            other.changes[0] = explain_change(first, cursor, log, response, listing=None, was_rejected=False)
-        cursor.continue_with(other)
+        if ungrouped.changes:
+            first = replace(ungrouped.changes[0], previous=cursor.position)
+            ungrouped.changes[0] = explain_change(first, cursor, log, response, listing=None, was_rejected=False)
+        cursor.continue_with(ungrouped)
         self._reassign_streams(cursor, client)
 
     def _reassign_streams(self, cursor: ReadCursor, client: str) -> None:
@@ -793,7 +819,8 @@ class LedgerReads(GroupCursors):
         self.unattributed.clear()
         for key, cursors in self.cursors.items():
             for cursor in cursors.values():
-                # A trace snapshot has only a consumer's last fetch, without the OffsetFetch that preceded it.
+                # A trace may begin with a snapshot of the cluster. That has a consumer's last fetch, but not the
+                # OffsetFetch before it, so the fetch got no group. Give it to a group that knows its client ID.
                 for client in list(self.ungrouped[key]):
                     is_its_client = client in cursor.clients or cursor in self._offset_responses[client, key]
                     if is_its_client and cursor.connection is None:
@@ -808,10 +835,11 @@ class LedgerReads(GroupCursors):
 def _is_jump(
     cursor: ReadCursor, stream: _Stream | None, connection: ObservedConnection, offset: int, *, follows_response: bool
 ) -> bool:
-    """Whether a fetch at an offset changes a cursor's position. `follows_response`: an OffsetFetch led there.
+    """Whether a fetch at an offset counts as a change of a cursor's position, and not as reading on.
 
-    `stream` has the earlier fetches on the same connection. A fetch that follows an OffsetFetch response counts even at
-    the same offset, if it is the first after an assignment or from another connection.
+    `stream` has the earlier fetches on the same connection. `follows_response` is true if an OffsetFetch response led
+    the client to this offset. Such a fetch counts as a change even if the offset is the same as before, provided that
+    it is the first after an assignment or comes from another connection.
     """
     stream_position = stream.position if stream and stream.cursor is cursor else cursor.position
     if follows_response:
@@ -822,7 +850,8 @@ def _is_jump(
     owner = cursor.ownership.owner
     if owner is None or owner.connection.client == connection.client:
         return offset != cursor.position
-    # A former owner that was cut off continues its latest fetch, or repeats it if the response did not arrive.
+    # This client ID does not own the partition, but may have been cut off before it learned that. It is no jump if it
+    # continues after its own latest fetch, or repeats that fetch because the response did not arrive.
     latest_fetch = cursor.client_fetches.get(connection.client)
     return latest_fetch is None or offset not in (latest_fetch.start, latest_fetch.stop)
 
@@ -862,17 +891,18 @@ def _continues(
 ) -> bool:
     """Whether a fetch from a connection without a group continues a group's position, and so belongs to it.
 
-    `response` is the client's OffsetFetch response for the group, if any. `is_seek`: the client found the offset with
-    ListOffsets, and no error forced it to. `is_resuming`: nothing has been fetched since the assignment.
+    `response` is the client's pending OffsetFetch response for the group, if any. `is_seek` is true if the client chose
+    to look up `offset` with ListOffsets, without being forced to by OFFSET_OUT_OF_RANGE.
     """
-    if cursor.ownership.is_resuming and (response is None or (response.offset < 0 and not response.resets)):
-        return True  # it chose its own offset when the partition was assigned
-    if response is not None and cursor.ownership.is_resuming and response.leads_to(offset):
-        return True  # the leader changed after the reset
+    is_first_since_assignment = cursor.ownership.is_resuming
+    if is_first_since_assignment and (response is None or (response.offset < 0 and not response.resets)):
+        return True  # neither OffsetFetch nor a reset gave it an offset, so it chose its own
+    if response is not None and is_first_since_assignment and response.leads_to(offset):
+        return True  # it may have reset its position on another connection, before the leader changed
     if is_seek:
         return False
-    if response is not None and cursor.ownership.is_resuming and diverges_at(log, offset, response.offset):
-        return True  # it found that its committed offset is older than a truncation
+    if response is not None and is_first_since_assignment and diverges_at(log, offset, response.offset):
+        return True  # the log was truncated below the committed offset, so it resumes at the point of truncation
     # It may also read on, repeat its last fetch, return to the committed offset, or leave a deleted or lost position.
     committed = 0 if cursor.commits.latest is None else cursor.commits.latest.offset
     is_retry = offset in cursor.last_fetch and offset >= committed

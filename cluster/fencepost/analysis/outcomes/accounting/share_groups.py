@@ -86,8 +86,9 @@ class _ShareAccounting(Struct):
     def settle(self) -> Consumption:
         """Assign an outcome to each record of one share group's partition, add the findings, and return the totals.
 
-        Records are taken by the leader that appended them, because a truncation lets offsets be reused. `seen` has what
-        the group's members acquired, acknowledged and reported as processed of one leader's records.
+        A truncation lets offsets be reused, so an offset alone does not identify a record. The records that each leader
+        appended are therefore counted separately. `seen` says which of them the group's members have acquired,
+        acknowledged and reported as processed.
         """
         cursor = self.cursor
         for appender in cursor.log.leaders:
@@ -108,6 +109,7 @@ class _ShareAccounting(Struct):
             place = f"{cursor.log.key}@{cursor.possible_repeat}"
             self._add_inconclusive("group-repeat", f"processed {place} twice, or two records that had that offset")
         totals = ShareGroupRecords(cursor.group, **self.counts, is_reported=self._reports_processing)
+        # These are pairs of a time and a number of records. Without deliveries, all count at the time of the check.
         times_us = cursor.deliveries_us or [(self.evidence.time_us, totals.done)]
         is_always_read_committed = not any(seen.unfiltered for seen in cursor.records.values())
         return Consumption(
@@ -120,20 +122,22 @@ class _ShareAccounting(Struct):
         )
 
     def _in_scope(self, appender: Leadership, seen: SharedRecords) -> Ranges:
-        """Return the committed records, except those that the group may have finished before the mark.
+        """Return a leader's committed records, except those that the group may have finished in an earlier test.
 
-        The mark is the start of the current test on a shared cluster. An older record counts if a member has acquired
-        it since, or if the group is newer than the mark.
+        Tests share a cluster, and the mark is the start of the current one. If the group had begun before the mark, a
+        record from before the mark is included only if a member has acquired it since.
         """
         cursor = self.cursor
         records = self.evidence.ledger.writes.consumable(cursor.log, appender, WHOLE_LOG)
         end_at_mark = appender.end_before(self.evidence.since_us)
         partition = self.evidence.ledger.timeline.model.partitions.get(cursor.log.key)
         if partition is not None and not partition.markers and not partition.transactions.unstable:
-            # The batches from before a mark may be forgotten. Without transactions, each offset is a record.
+            # `consumable` may lack the batches from before the mark. But in a partition without transactions, no offset
+            # is a marker or aborted, so each acquired offset that the log has kept is a record to count.
             records |= seen.acquired.below(end_at_mark) & cursor.log.surviving(appender)
         if cursor.has_begun_before_mark:
-            return records.within(end_at_mark) | (records & seen.acquired)
+            appended_since_mark = records.within(first=end_at_mark)
+            return appended_since_mark | (records & seen.acquired)
         return records
 
     def _count_finished(self, appender: Leadership, seen: SharedRecords, records: Ranges) -> None:
@@ -149,9 +153,13 @@ class _ShareAccounting(Struct):
         self._count_skipped("share-unprocessed", appender, unprocessed, text, is_pending=self.evidence.is_running)
 
     def _count_unfinished(self, appender: Leadership, seen: SharedRecords, rest: Ranges) -> None:
-        """Count the records that no member accepted or rejected. Each step takes one outcome out of `rest`."""
+        """Count the records that no member accepted or rejected, and add findings for those that will stay unfinished.
+
+        Each step removes the records with one outcome from `rest`, so a record gets the first outcome that fits. Those
+        that remain count as `released` if they were delivered before, and otherwise as `pending`.
+        """
         start = self._start_offset(appender)
-        locked = self.cursor.locked(appender, self.evidence.time_us).within(start) & rest
+        locked = self.cursor.locked(appender, self.evidence.time_us).within(first=start) & rest
         rest -= locked
         deleted_while_locked = rest & self._deleted_while_locked(appender, seen)
         rest -= deleted_while_locked
@@ -162,7 +170,8 @@ class _ShareAccounting(Struct):
         rest -= before_subscription
         removed = rest.below(self._removed_below(appender))
         rest -= removed
-        # Records below the start offset are never delivered. But after a truncation, that offset may be lost too.
+        # Records below the group's start offset are never delivered. But the failure that truncated the log may also
+        # have lost that start offset, and then they may still be.
         passed_over = Ranges() if self._may_have_lost_start_offset() else rest.below(start)
         rest -= passed_over
 
@@ -201,14 +210,15 @@ class _ShareAccounting(Struct):
     def _check_unfinished(
         self, deleted_while_locked: Ranges, never_acquired: Ranges, before_subscription: Ranges
     ) -> None:
-        """Be inconclusive about each kind of unfinished record that the group may or may not have skipped."""
+        """Add an inconclusive reason for each kind of unfinished record that the group may or may not have skipped."""
         cursor, partition = self.cursor, self.cursor.log.key
         if deleted_while_locked:
             reason = (
                 f"held {partition}@{deleted_while_locked.first} {_ACKNOWLEDGEMENT_IGNORED}. {remedies.KEEP_RECORDS}"
             )
             self._add_inconclusive("group-skip", reason)
-        # The start offset is from before a truncation. Only its next load shows whether it survived the failure too.
+        # Records are left below the start offset if the log was truncated after that offset was last seen. Whether the
+        # group skips them shows only when a leader loads the start offset again, which a member's poll causes.
         if cursor.starts and (behind := never_acquired.below(cursor.starts[-1].offset)):
             reason = (
                 f"has not received {partition}@{behind.first}, which is below its last known start offset. "
@@ -318,15 +328,19 @@ class _ShareAccounting(Struct):
         removed_below = 0
         for deletion in filter(None, (*log.deletions, log.removal)):
             if deletion.time_us <= end_us:
-                # An election can bring deleted records back, but the group does not return below its start offset.
+                # An election can bring deleted records back. Those below the group's start offset still count as
+                # deleted, because the group will not receive them.
                 below = max(log.still_deleted_below(deletion), min(deletion.below, start))
+                # A deletion affects only the records that this leader had appended by then.
                 removed_below = max(removed_below, passed(appender, TimedOffset(below, deletion.time_us)))
         return removed_below
 
     def _excuse_compacted(self, unfinished: Ranges) -> Ranges:
-        """Return the records that compaction has replaced, which no member needs, or that it may have.
+        """Return the unfinished records that do not count as skipped, because compaction has or may have removed them.
 
-        If no replica's log can be read, all candidates count as unknown, and the check is inconclusive.
+        The candidates are the records in the compacted part of the log, and the replicas' logs show which of them are
+        gone. If the topic was deleted, all candidates are returned. They are also returned if no replica's log can be
+        read, but then they count as unknown, and the check is inconclusive.
         """
         log = self.cursor.log
         candidates = unfinished.below(log.compacted_below)

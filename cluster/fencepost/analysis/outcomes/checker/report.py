@@ -50,10 +50,14 @@ def check_history(
     setting: Setting | None = None,
     read_us: int | None = None,
 ) -> HistoryReport:
-    """Find all anomalies. `setting` determines which records may be absent, and which consumers see aborted ones.
+    """Run every check on a history of client operations, and return the anomalies with counts of sends and reads.
 
-    `read_us` is the time by which every partition had been read back from start to end. Without it, a final read proves
-    nothing about offsets before its first record.
+    `setting` determines which records may be absent, and which consumers see aborted ones. `versions` has, for each
+    partition, the values that clients saw at each offset.
+
+    A final read fetches the logs again at the end of the run. Without one, a record that no consumer saw may just be
+    unread, so the checks `unseen` and `vanished` are omitted. `read_us` is the time by which every partition had been
+    read back from start to end. Without it, a final read proves nothing about offsets before its first record.
     """
     history = list(operations)
     versions = version_orders(history, setting or Setting(), read_us)

@@ -23,8 +23,10 @@ _NOTHING_TO_COMPARE: dict[BaselineCheck, str] = {
 def with_values(profile: Profile, assessment: Assessment, *, is_counted: bool) -> Profile:
     """Add to a run's profile the values that later runs are compared with.
 
-    A run with a fixed number of inputs (`total`) has final values. The baseline, which is the run without faults, also
-    has running totals and the contents of its outputs, if `is_counted` says that those are matched to inputs by ID.
+    A run with a fixed number of inputs (`total`) gets its final values, which are the last value of each key.
+
+    The baseline, which is the run without faults, also gets running totals and the contents of its outputs. That
+    requires `is_counted`: each output is matched to its input by the ID that Fencepost put into that input.
     """
     verify, tracker = assessment.verify, assessment.tracker
     if assessment.total is not None:
@@ -85,9 +87,10 @@ def why_values_are_incomparable(assessment: Assessment) -> str:
         return "Fencepost could not write the same input as in the baseline"
     if not assessment.final_values() and not learned.final_values:
         return "the service has no final values to compare"
-    # The user did not ask for a comparison of values. It was chosen only because no output has an ID.
+    # Fencepost puts an ID into each input, to match outputs to it. If no output has one, `auto` compares values
+    # instead, although the user did not ask for that. Unless some key was updated, that cannot show a duplicate.
     is_guessed = assessment.verify.compare == "auto" and assessment.verify.main_output and assessment.has_only_values
-    if is_guessed and not has_updates(assessment.tracker.unmatched):  # a duplicate would go unnoticed
+    if is_guessed and not has_updates(assessment.tracker.unmatched):
         return f"the output carries no input's ID, and no key was updated. {ID_HINT}"
     # If the data store had the right values before the service started, they prove nothing about this run.
     if final_values(assessment.earlier_results, assessment.records) == learned.final_values:

@@ -33,8 +33,12 @@ def with_confirmed_aggregates(
 ) -> tuple[ServiceResult, str]:
     """Return the result of the run without faults, keeping its final values only if its `repeats` confirm them.
 
-    If they are unreliable, they are removed from its profile and contract, and a note says so. The result becomes
-    inconclusive instead if those values are all of its output, or the user's `stated` contract asks to compare them.
+    The final values, or `aggregates`, are the last value of each key. They are how output that carries no input's ID is
+    checked. If they are unreliable, they are removed from the result's profile and contract, and the returned string is
+    a note that says so. Otherwise that string is empty.
+
+    The result becomes inconclusive instead if the service has no other output to check, or if the user's `stated`
+    contract asks to compare the final values.
     """
     profile = baseline.profile
     if profile.aggregates is None or not (reason := unreliable_aggregates_reason(profile.aggregates, *repeats)):
@@ -44,7 +48,7 @@ def with_confirmed_aggregates(
     if "final-values" in stated.like_baseline:
         return replace(baseline, inconclusive=cannot_compare("final-values", reason)), ""
     contract = Contract.model_validate(profile.contract or {})
-    others = [name for name in contract.like_baseline if name != "final-values"]
-    keys = contract.model_copy(update={"like_baseline": others}).to_document()
-    result = replace(baseline, profile=replace(profile, aggregates=None, contract=keys))
+    other_comparisons = [name for name in contract.like_baseline if name != "final-values"]
+    contract_document = contract.model_copy(update={"like_baseline": other_comparisons}).to_document()
+    result = replace(baseline, profile=replace(profile, aggregates=None, contract=contract_document))
     return result, f"Output without an ID is not checked, because {reason}."
