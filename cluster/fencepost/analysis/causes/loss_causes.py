@@ -105,7 +105,8 @@ class LossCauses:
             for appender in log.appenders(offset):
                 if log.removal is not None and log.removal.time_us <= until_us:
                     return self._deletion_cause(log, log.removal)
-                # The first leader without it may learn of its election only after its successor has taken over.
+                # Every later leader is considered, because the first one without the record may learn of its election
+                # only after the next one has taken over.
                 is_gone = any(
                     leader.began_us <= until_us and not has_record
                     for leader, has_record in log.possession(appender, offset)
@@ -125,8 +126,10 @@ class LossCauses:
         """Yield the cause of each loss of committed records that may have happened in a period."""
         for appender, offset in log.dropped_commits():
             leaders_without_record = log.droppers(appender, offset)
+            earliest_us = leaders_without_record[0].began_us
+            # A deposed leader may still append a record after its successor has taken over.
             latest_us = max(appender.appended_us(offset), leaders_without_record[-1].began_us)
-            if latest_us >= since_us and leaders_without_record[0].began_us <= until_us:
+            if latest_us >= since_us and earliest_us <= until_us:
                 yield self.dropped(log, appender, offset)
 
     def deleted(self, batch: LedgerBatch, offset: int, until_us: int) -> PermittedAnomaly | None:
@@ -149,8 +152,8 @@ class LossCauses:
         logs = [] if partition is None else self._timeline.logs.get(partition, [])
         log = next((log for log in logs if log.removal is None or log.removal.time_us >= time_us), None)
         if anomaly != COMMITTED_LOST or log is None:  # only damaged controllers and legacy behavior can permit it
-            faults = self._timeline.count([], time_us)
-            return permission(anomaly, Circumstances(STRICT_CLIENT, TopicSetting(), self._setting, faults))
+            controller_faults = self._timeline.count(faults=[], time_us=time_us)
+            return permission(anomaly, Circumstances(STRICT_CLIENT, TopicSetting(), self._setting, controller_faults))
         if by_past_election := self.rewritten(log.key, offset, time_us):
             return by_past_election
 
@@ -159,6 +162,7 @@ class LossCauses:
         current_metadata = log.versions_during(time_us, time_us)
         last_elected_epoch = max((version.state.leader_epoch for version in current_metadata), default=-1)
         pending_epochs = range(last_led_epoch + 1, last_elected_epoch + 1)
+        # If no leader is known to have appended the offset, the node is left empty and `time_us` stands for the append.
         appends = [(leader.node, leader.appended_us(offset)) for leader in log.appenders(offset)] or [("", time_us)]
         return first_permission(
             self._committed_loss_cause(log, node, appended_us, time_us, pending_epochs) for node, appended_us in appends
@@ -182,17 +186,18 @@ class LossCauses:
             faults = [fault for fault in faults if fault.is_damage]
         setting = replace(self._setting, eligible_leader_replicas=self._timeline.has_elr(since_us, time_us))
 
-        def permitted(counts: DiskFault) -> PermittedAnomaly | None:
-            return permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, setting, counts))
+        def permitted(disks: DiskFault) -> PermittedAnomaly | None:
+            return permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, setting, disks))
 
-        # Disk faults are a cause only if the configuration permits something else with them than without them.
-        counts = self._timeline.count(faults, time_us)
+        # Disk faults are a cause only if the answer with them differs from the answer without any fault. The faults of
+        # the partition's replicas are tried alone first, and then together with those of controllers (voters).
+        faulty_disks = self._timeline.count(faults, time_us)
         by_legacy = permitted(DiskFault())  # without any fault, only legacy behavior permits a loss
-        with_replica_faults = permitted(structs.replace(counts, damaged_voters=0))
+        with_replica_faults = permitted(structs.replace(faulty_disks, damaged_voters=0))
         by_disks = None
         if with_replica_faults != by_legacy:
             by_disks = with_replica_faults and with_replica_faults.because(*self._disk_facts(faults))
-        elif (with_all_faults := permitted(counts)) != by_legacy:
+        elif (with_all_faults := permitted(faulty_disks)) != by_legacy:
             all_faults = [*faults, *self._timeline.damaged_voters(time_us)]
             by_disks = with_all_faults and with_all_faults.because(*self._disk_facts(all_faults))
 
@@ -237,7 +242,10 @@ class LossCauses:
         )
 
     def _least_durable_setting(self, log: PartitionLog, node: str, since_us: int, until_us: int) -> TopicSetting:
-        """Return the least durable replication settings that a partition had in a period."""
+        """Return the least durable replication settings that a partition had in a period.
+
+        `flush_messages` is 1 only if every record was synced to disk throughout. Any other value is reported as None.
+        """
         configs = self._timeline.configs.during(log.key.topic, node, since_us, until_us)
         sizes = [len(version.state.replicas) for version in log.versions_during(since_us, until_us)]
         return TopicSetting(
@@ -260,7 +268,7 @@ class LossCauses:
             batch.event.topic, deletion.node, deletion.time_us, deletion.time_us
         ):
             is_old = topic.retention_ms is not None and (is_skewed or age_ms >= topic.retention_ms)
-            has_retention = topic.is_deleted
+            has_retention = topic.is_deleted  # its cleanup.policy includes "delete", and it has a limit
             if has_retention and (is_old or topic.retention_bytes is not None):
                 return True
         return False
@@ -275,7 +283,10 @@ class LossCauses:
         return reason.because(LogDeleted(when, deletion.node, log.key, deletion.below))
 
     def _disk_facts(self, faults: Iterable[DiskEvent]) -> Iterator[DisksFaulted]:
-        """Yield one fact for each action, with all the nodes that it hit at the same time."""
+        """Yield one fact for each kind of disk fault, time and directory, with all the nodes that it hit.
+
+        The fact refers to the trace events of that time: a step with that action, or a node's loss of power.
+        """
         nodes: dict[tuple[str, int, str], dict[str, None]] = {}
         for fault in faults:
             nodes.setdefault((fault.action, fault.time_us, fault.directory), {})[fault.node] = None

@@ -79,7 +79,11 @@ class GroupCursors:
         cursor.commits.latest.is_by_operator = True
 
     def _commit(self, cursor: ReadCursor, commit: LedgerCommit) -> None:
-        """Record a committed offset. One that an operator wrote also moves the group's position."""
+        """Record a committed offset. One that an operator wrote also moves the group's position.
+
+        The commit supersedes any earlier removal of the offset, and the offset that a new coordinator had loaded.
+        `since_mark` lists the commits since the last mark, which separates the tests that share a cluster.
+        """
         cursor.commits.latest, cursor.commits.removal, cursor.commits.loaded = commit, None, None
         self._cursors_with_commits[cursor.group][cursor] = None
         if self._keeps_details:

@@ -155,15 +155,17 @@ def _failure_without_resend(evidence: Evidence) -> str:
     return ""
 
 
-def _producers_without(evidence: Evidence, what: str, counts: Callable[[LedgerBatch], bool]) -> Iterator[str]:
-    """Describe the producers that have no batch for which `counts` is true. `what` is the word for such a batch.
+def _producers_without(evidence: Evidence, what: str, qualifies: Callable[[LedgerBatch], bool]) -> Iterator[str]:
+    """Describe the producers that tried to write, and have no batch that `qualifies`.
 
-    Instances may share a client ID. So a client's attempts to write a topic are covered only by such a batch from the
-    same host in that topic, or by one on a connection that the attempts used. Even then, a connection without such a
-    batch is described if it must belong to another instance, because it was open beside all those that have one.
+    `what` is the word for such a batch in the text, such as "acknowledged". Several instances may share a client ID, so
+    each client ID, host and topic needs a qualifying batch of its own, or one on a connection that it used.
+
+    Even then, one instance may have none. That shows as a connection without a qualifying batch that was open beside
+    all those that have one, and so cannot belong to the same instance.
     """
     attempts = _write_attempts(evidence)
-    batches = [batch for batch in evidence.observed if counts(batch)]
+    batches = [batch for batch in evidence.observed if qualifies(batch)]
     writers_with_record = {(batch.event.client, batch.connection.host, batch.event.topic) for batch in batches}
     connections_with_record = {batch.connection for batch in batches}
     names = evidence.ledger.connections.names

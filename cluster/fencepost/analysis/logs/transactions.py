@@ -80,8 +80,10 @@ class LedgerTransactions:
         marker, prepared_commit = self.marker(batch), self._prepared_commit(batch)
         was_producer_told = (batch.event.producer_id, batch.transaction) in self._confirmed
         # `prepared_commit` is the coordinator's own decision: True to commit, False to abort, or None if it made none.
+        # Once the producer was told, it overrides the next marker, which may belong to a later transaction. That
+        # applies to a batch that has left the log, and to a commit as soon as any marker follows the batch.
         if was_producer_told and (not batch.survives or (prepared_commit and marker is not None)):
-            return prepared_commit  # the next marker may belong to a later transaction
+            return prepared_commit
         if not batch.survives and self._was_aborted_without_marker(batch, marker):
             return False
         if marker is None:
@@ -222,17 +224,19 @@ class LedgerTransactions:
     def _on_transaction_acknowledged(self, traced: Traced, event: TransactionAcknowledged) -> None:
         """Record that a producer was told that its transaction has ended.
 
-        A coordinator that has lost the start of a transaction takes its end for a retry of the previous one's. It then
-        confirms a transaction that is still ongoing here, and writes no markers.
+        A coordinator that has lost the start of a transaction mistakes its EndTxn request for a retry of the previous
+        transaction's. It confirms the request and writes no markers. In the trace, the transaction is then still
+        ongoing, so it is decided here.
         """
         coordinator = self._timeline.model.leader(partition_key(TRANSACTION_TOPIC, event.state_partition))
         if event.producer_id in self._ongoing and traced.node == coordinator:
             if event.is_commit:
                 self._unwritten_commits.add((event.producer_id, self._current_number[event.producer_id]))
             self._decide(event.producer_id, is_commit=event.is_commit)
-        latest = event.producer_id, self._current_number[event.producer_id] - 1
-        if self._prepared.get(latest) is event.is_commit:
-            self._confirmed.add(latest)
+        # Each decision begins the next number. The response confirms the last decision if it has the same outcome.
+        last_decided = event.producer_id, self._current_number[event.producer_id] - 1
+        if self._prepared.get(last_decided) is event.is_commit:
+            self._confirmed.add(last_decided)
 
     def _decide(self, producer_id: int, *, is_commit: bool) -> None:
         """Record whether a producer's current transaction commits or aborts, and begin its next one."""

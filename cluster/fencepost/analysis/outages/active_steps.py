@@ -76,7 +76,7 @@ def steps_of(trace: Sequence[Traced]) -> list[Step]:
     steps = []
     for execution in recorded_steps.executions.values():
         event, name = execution.event, base_step(execution.event.step)
-        if event.action in (*BY_VERB, "reconfigure"):
+        if event.action in (*BY_VERB, "reconfigure"):  # BY_VERB has the actions of the fault catalogue
             text = shown(f"{step_text(event)} {arguments.get(event.step, event.options)}".strip(" →"), _TEXT_LENGTH_MAX)
             is_rejected = name in recorded_steps.refused
             text = f"rejected: {text}" if is_rejected else text
@@ -96,9 +96,11 @@ def _has_duration(execution: StepExecution) -> bool:
 def last_to_end(steps: Sequence[Step], period: Period, absent_brokers: Collection[str]) -> Step | None:
     """Return the scenario's last step whose end may have ended an outage, or None.
 
-    The step must have ended during the outage or just after it, but not in its first moments. A step on
-    `absent_brokers`, without which service resumed, does not count, nor does one on their links. Neither does a rolling
-    restart, whose nodes return without help.
+    The step must have ended during the outage, or at most `HANDOVER_US` after it. An end in the first half second does
+    not count, or in the first half of an outage that is shorter than a second.
+
+    `absent_brokers` were still away when service resumed, so a step on them or on their links did not end the outage.
+    Neither did a rolling restart, whose nodes return without help.
     """
     first_us, last_us = period.began_us + min(OUTAGE_US, period.length_us) // 2, period.ended_us + HANDOVER_US
 

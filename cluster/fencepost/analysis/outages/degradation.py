@@ -28,8 +28,8 @@ def client_services(
 ) -> Iterator[ClientService]:
     """Yield the peak latency of each producer that reports its sends, and the peak lag of each group or consumer.
 
-    A name stands for its worst instance. Producers of a single `produce` step, and those without a measured latency (a
-    negative peak), are left out.
+    If several instances share a name, the one with the highest peak is reported. Producers of a single `produce` step,
+    and those without a measured latency (a negative peak), are left out.
     """
     tracker = explanation.tracker
     services = [
@@ -39,9 +39,9 @@ def client_services(
     ]
     services += [_lag(explanation, reader) for reader in tracker.reads.readers() if reader.positions]
 
-    # A client is unaffected only if its records were prompt, it had no outage, and no broker rejected it.
+    # A client is unaffected only if none of its records was late, it had no outage, and no broker rejected it.
     without_delay = {(delay.kind, delay.name) for delay in delays if _was_prompt(delay)}
-    prompt = without_delay - {(outage.kind, outage.name) for outage in outages}
+    without_delay_or_outage = without_delay - {(outage.kind, outage.name) for outage in outages}
     rejected = explanation.rejected_clients()
     rejected |= {reader.name for reader in tracker.reads.readers() if not rejected.isdisjoint(reader.names)}
     worst: dict[tuple[str, str], ClientService] = {}
@@ -49,7 +49,7 @@ def client_services(
         subject: tuple[str, str] = service.kind, service.name
         worst[subject] = max(worst.get(subject, service), service, key=lambda instance: instance.peak)
     for subject, service in worst.items():
-        yield replace(service, is_affected=subject not in prompt or service.name in rejected)
+        yield replace(service, is_affected=subject not in without_delay_or_outage or service.name in rejected)
 
 
 def _was_prompt(delay: Delay) -> bool:
@@ -89,13 +89,14 @@ def _lag(explanation: Explanation, reader: Reader) -> ClientService:
     peak = max((sample for sample in samples if sample.time_us >= (fault_us or 0)), default=_LagSample(0, end_us))
     service = ClientService(reader.kind, reader.name, "lag", "records", peak_before, peak.records)
 
-    age_us = OUTAGE_US + reader.read_delay_us
-    had_old_records = any(reader.lag(key, peak.time_us, age_us) for key in reader.positions)
+    # A record is old if it has waited as long as an outage, beyond the delay that the client's own settings cause.
+    old_after_us = OUTAGE_US + reader.read_delay_us
+    had_old_records = any(reader.lag(key, peak.time_us, age_us=old_after_us) for key in reader.positions)
     may_be_startup = fault_us is None and peak.time_us <= reader.began_us + STARTUP_US
     has_multiplied = peak.records >= DEGRADED_FACTOR * (peak_before or samples[0].records)
     if not had_old_records or may_be_startup or not has_multiplied:
         return service
-    events = explanation.events_at_peak(Period(peak.time_us - age_us, peak.time_us), sorted(reader.names))
+    events = explanation.events_at_peak(Period(peak.time_us - old_after_us, peak.time_us), sorted(reader.names))
     return replace(service, is_degraded=True, events=events)
 
 

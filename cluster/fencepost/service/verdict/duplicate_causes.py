@@ -44,8 +44,10 @@ def _explain_by_retry_or_reprocessing(
 ) -> Cause | None:
     """Explain an input's repeated outputs by a producer's retry, a second fetch, or a restart. Otherwise return None.
 
-    `copies` are the writes that stored those outputs, oldest first. There are none if the destination is not a topic. A
-    retry is considered first, for each pair of copies that neither reprocessing nor a second producer explains.
+    `copies` are the writes that stored those outputs, oldest first. There are none if the destination is not a topic.
+
+    Two consecutive copies may be a producer's retry, unless they come from two instances or reprocessing explains them.
+    If no retry is found, the cause is a second fetch of the input or, without one, a restart.
     """
     first_us, last_us = (copies[0].time_us, copies[-1].time_us) if copies else (timeline.entry.sent_us, NEVER_US)
     refetches = [fetch for fetch in timeline.select(facts.Fetched, end_us=last_us) if fetch.is_again]
@@ -75,9 +77,10 @@ def _explain_by_retry_or_reprocessing(
 
 
 def _has_committed_own_offset(activity: Activity, refetch: facts.Fetched, stored_us: int) -> bool:
-    """Whether a record's own offset was committed after its output, by a service that never commits all it fetched.
+    """Whether the service seems to commit the last offset that it processed, instead of the next one to read.
 
-    That is the sign of an off-by-one error: a commit must name the next offset to read, not the last one processed.
+    There are two signs of that off-by-one error. The service committed the refetched record's own offset after its
+    output was stored, at `stored_us`. And none of its commits in the partition was beyond all that it had fetched.
     """
     commits = [commit for cursor in activity.cursors(refetch.partition) for commit in cursor.commits]
     fetched = activity.select(RecordsFetched)

@@ -39,7 +39,11 @@ def check_input(verify: Verify, records: RecordFormat) -> None:
             example = shown(field_text(inputs[0], "value") or "")
             cause = f"The contract names the field {shown(name)}, but the input has none: {example}"
             raise LabError(cause, "Correct the name, or describe the input with `template`.", USAGE)
-    kept = [record for number, record in enumerate(inputs) if not is_ignored(contract, TrackedInput(number, record, 0))]
+    kept = [
+        record
+        for number, record in enumerate(inputs)
+        if not is_ignored(contract, TrackedInput(number, record, sent_us=0))
+    ]
     if not kept:
         raise LabError("The contract ignores every input.", "Add a `template` that it does not ignore.", USAGE)
     # `first-per` says that only the first input with each key has output. That needs both repeated and new keys.

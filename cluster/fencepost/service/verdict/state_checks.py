@@ -123,7 +123,8 @@ class _Checker:
         for output in sorted(outputs, key=lambda output: output.offset):
             if output.topic == self._topic:
                 key = field_texts(output, self._key.values())
-                if output.value is None and output.key is not None and None in key:  # a tombstone has no fields
+                # A tombstone has no fields, so it belongs to the previous output with the same Kafka record key.
+                if output.value is None and output.key is not None and None in key:
                     key = by_record_key.get(output.key, key)
                 by_record_key[output.key] = key
                 window = (output_window(self._window, output),) if self._window else ()
@@ -138,7 +139,11 @@ class _Checker:
         }
 
     def why_unchecked(self) -> str:
-        """Return why the contract does not describe this output, which is no evidence against the service."""
+        """Return why the clause cannot be checked at all, or an empty string if it can.
+
+        Either there is no output or consumed input, or the output lacks the keys or fields that the clause names. That
+        may be a mistake in the contract, so it is no evidence against the service.
+        """
         name = self._topic or RESULTS
         if not self.outputs:
             return f"nothing reached {name}"
@@ -228,16 +233,16 @@ class _LatestChecker(_Checker):
         partition, or from an uncertain one after it. For example, if A and B were consumed and C may have been, then B
         and C are right, and A is a lost update.
         """
-        assessment, allowed = self._assessment, list(filter(self.can_count, entries))
+        assessment, applicable = self._assessment, list(filter(self.can_count, entries))
         # An input for a topic that has no offset was never written. One without a topic was submitted directly.
-        allowed = [entry for entry in allowed if entry.offsets or not entry.record.topic]
-        allowed.sort(key=lambda entry: entry.offsets[-1:])
+        applicable = [entry for entry in applicable if entry.offsets or not entry.record.topic]
+        applicable.sort(key=lambda entry: entry.offsets[-1:])  # an input that is stored twice sorts by its last copy
         # Partitions have no common order, so the last input of any of them may have been applied last.
-        last_certain = {entry.source: entry for entry in allowed if self.is_certain(entry)}
+        last_certain = {entry.source: entry for entry in applicable if self.is_certain(entry)}
         candidates = [
             entry
-            for position, entry in enumerate(allowed)
-            if entry.source not in last_certain or position >= allowed.index(last_certain[entry.source])
+            for position, entry in enumerate(applicable)
+            if entry.source not in last_certain or position >= applicable.index(last_certain[entry.source])
         ]
         if any(self._matches(entry, output) for entry in candidates):
             return None
@@ -259,9 +264,9 @@ class _LatestChecker(_Checker):
         effect = "deletes it" if is_delete(self._clause, entry.record) else f"has {fields}"
         evidence += f", but its last input (ID {assessment.tracker.id_text(entry)}) {effect}."
         # A value that no input has is not a lost update, so no failure that happened meanwhile explains it.
-        is_from_an_input = any(self._matches(candidate, output) for candidate in allowed)
+        is_from_an_input = any(self._matches(candidate, output) for candidate in applicable)
         if output is not None and not is_untouched and not is_from_an_input:
-            return _WrongValue(evidence, is_lost_update=self._is_partly_updated(allowed, output))
+            return _WrongValue(evidence, is_lost_update=self._is_partly_updated(applicable, output))
         timeline, cause = explain_lost_update(self._comparison.timelines, entry, self._topic)
         return _WrongValue(evidence, cause, is_lost_update=True, timeline=timeline)
 
@@ -298,8 +303,10 @@ class _TotalChecker(_Checker):
     def findings(self) -> Iterator[ServiceFinding]:
         """Yield a finding for each direction in which totals are wrong: too much input, too little, or either.
 
-        A total that cannot be read goes to `undecided`. So does one of unknown direction under at-most-once, which
-        permits lost input but not repeated input.
+        The `direction` is 1, -1 or 0 for these. A total whose field is not a number goes to `undecided`, but a missing
+        or empty field is wrong. Under at-most-once, which permits lost input but not repeated input, a number that is
+        wrong in an unknown direction goes to `undecided` too. The right totals are also checked for whether they depend
+        on dead-lettered inputs.
         """
         # Repeated and missing input have different causes, and must not cancel each other out.
         wrong: dict[int, list[tuple[str, _Key]]] = defaultdict(list)
@@ -341,8 +348,9 @@ class _TotalChecker(_Checker):
     def _why_dead_letters_are_unclear(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> str:
         """Describe a total that is right only if some dead-lettered inputs counted and others not, or return "".
 
-        Repeated or lost input would look the same, so the check is inconclusive. Inputs that were pending during a
-        dependency's outage are exempt, because that can leave any of them applied. They only lead to a warning.
+        A total with repeated or lost input would look the same, so the check is inconclusive. An input is left out of
+        this test if a dependency had an outage between its sending and its first output. Such an input may or may not
+        have been applied before it was dead-lettered, so it leads only to a warning.
         """
         tracker, outages = self._assessment.tracker, RunFacts(self._assessment.activity).outages
         dead_lettered = {
@@ -365,8 +373,8 @@ class _TotalChecker(_Checker):
     def _dead_letter_warning(self, totals: Mapping[_Key, Sequence[TrackedInput]]) -> Iterator[ServiceFinding]:
         """Warn about totals that are right only if dead-lettered inputs counted.
 
-        A replay of the dead letters would then count them twice. Or they did not count, and hide that others counted
-        twice.
+        There are two explanations. If those inputs did count, replaying the dead letters would count them twice. If
+        they did not, the total is right only by coincidence, because other inputs counted twice.
         """
         tracker = self._assessment.tracker
         dead = set(filter(tracker.dead_letters, tracker.inputs))
@@ -393,8 +401,8 @@ class _TotalChecker(_Checker):
     def _was_not_written_again(self, key: _Key) -> bool:
         """Whether a key's last input was fetched again after the key's last output had been written.
 
-        The service may then have the right total in its state, and only have failed to write it. The time of a write is
-        known only for an output topic.
+        The service may then have the right total in its state, and only have failed to write it. The result is False if
+        the time of a write is unknown: the destination is not an output topic, or an output's batch was not recorded.
         """
         if self._topic not in self._assessment.verify.output or key not in self.inputs:
             return False
@@ -407,17 +415,20 @@ class _TotalChecker(_Checker):
         return any(fetch.is_again and fetch.time_us > written_us for fetch in fetches)
 
     def _with_checked_cause(
-        self, finding: ServiceFinding, entries: Sequence[TrackedInput], surplus: int
+        self, finding: ServiceFinding, entries: Sequence[TrackedInput], direction: int
     ) -> ServiceFinding:
-        """Return a finding about wrong totals, with its cause checked against `entries`, the first total's inputs.
+        """Return a finding about wrong totals, with its cause corrected if the evidence does not support it.
 
-        `surplus` is negative if the total lacks input. Otherwise, if one of these inputs was fetched again, its
-        timeline is added. If none was, reprocessing cannot be the cause, unless the service also reads other topics. A
-        failure that the run without faults has too is not blamed on the faults.
+        If the run without faults had unexplained wrong values too, the faults are not the cause. Otherwise, a cause of
+        reprocessing, or an unknown one, is checked against `entries`, the inputs of the first wrong total. That is
+        skipped if the totals lack input, which a negative `direction` means.
+
+        If one of these inputs was fetched again, its timeline is added. If none was, the cause becomes unknown, unless
+        the service also reads other topics.
         """
         if "value" in self._assessment.verify.learned.unexplained:
             return replace(finding, cause=causes.ALSO_WITHOUT_FAULTS)
-        if surplus < 0 or finding.cause.code not in ("reprocessed", "unknown"):
+        if direction < 0 or finding.cause.code not in ("reprocessed", "unknown"):
             return finding
         timelines = self._comparison.timelines
         input_timelines = [
@@ -478,8 +489,10 @@ class _TotalChecker(_Checker):
         """Return the value that the certain inputs lead to, and the amounts that may have been added to it.
 
         An input is certain if the service must have applied it, or if it is among the `applied` ones. The sum starts
-        from the key's value before the run. Of an input that the service got several times, one copy is certain and
-        the others may have counted, unless the test duplicated it on purpose to check deduplication.
+        from the key's value before the run.
+
+        If the service got a certain input three times, one copy is in the sum and two are uncertain amounts. But an
+        input that the test duplicated on purpose has only one copy here, because the service must deduplicate it.
         """
         total, uncertain_amounts = self._value(self.earlier.get(key, ())) or Decimal(0), []
         for entry in filter(self.can_count, entries):

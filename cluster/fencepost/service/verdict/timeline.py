@@ -91,10 +91,12 @@ class Timelines:
     def of(self, entry: TrackedInput, topic: str, passed_us: int | None = None) -> Timeline:
         """Return what happened to an input on its way to the destination `topic`.
 
-        The timeline has a stage, with fetches and commits, for the input itself and for each record with its ID that
-        the service wrote in order to read it again. Its facts are the input's own, and the faults from its sending
-        until the destination had moved past it. That is when a later input's output arrived there, unless the caller
-        gives the time as `passed_us`.
+        A stage is one record that the service reads, with its fetches and commits. The first stage is the input's first
+        copy in its topic. Each record with the input's ID that the service wrote in order to read it again, as in a
+        retry topic, is a further stage.
+
+        The facts are the input's own, and the faults between its sending and `passed_us`, or its last own fact if that
+        is later. By default, `passed_us` is when a later input of its partition had its output in the destination.
         """
         writes = sorted(self.writes.of(entry), key=attrgetter("time_us"))
         requests = (request for request in self.activity.sightings.requests if entry.number in request.numbers)
@@ -133,7 +135,10 @@ class Timelines:
         found = [*timeline.facts, *(facts.Logged(self.run.at(line.time_us), line) for line in logged)]
         lines = [fact.line for fact in sorted(found, key=attrgetter("time_us"))]
         lines = sorted(dict.fromkeys([*lines, *cause.proof]), key=attrgetter("at_s"))
-        if self.verify.effective_contract.counts_outputs or not self.verify.contract.checks_state:
+        checks_only_final_values = (
+            not self.verify.effective_contract.counts_outputs and self.verify.contract.checks_state
+        )
+        if not checks_only_final_values:
             lines.append(self._final_read(timeline, max(fact.time_us for fact in found)).line)
         proof_positions = tuple(map(lines.index, cause.proof))
         return InputTimeline(self.tracker.id_text(entry), tuple(lines), proof_positions)
@@ -162,11 +167,12 @@ class Timelines:
         commit = last_commit = None
         if first := activity.commit_past(partition, offset):
             groups = activity.cursors(partition)
-            firsts = (
+            # Each group's first commit past the record. A group without one gets `first`, and so is not the slowest.
+            first_of_each_group = (
                 next((committed for committed in group.commits if committed.offset > offset), first) for group in groups
             )
             commit = self._committed(partition, first)
-            last_commit = self._committed(partition, max([first, *firsts], key=attrgetter("time_us")))
+            last_commit = self._committed(partition, max([first, *first_of_each_group], key=attrgetter("time_us")))
         # A reset skipped the record only if no fetch of it followed, and if it was not already fetched and committed.
         # An earlier process may have fetched it without committing it.
         start_us = fetches[-1].time_us if fetches else 0
@@ -182,20 +188,21 @@ class Timelines:
     def _fetches_of(self, partition: TopicPartition, offset: int) -> Iterator[facts.Fetched]:
         """Yield the fetches of a record, and mark the redeliveries.
 
-        A group's first fetch is not a redelivery, but a Fetch request names no group. So a fetch counts as one if there
-        are more fetches than groups, a process has ended since the first, or its connection had fetched the record.
+        Each group may fetch the record once, but a Fetch request names no group. So a fetch counts as a redelivery if
+        there were already as many fetches as groups, if a process of the service has ended since the first fetch, or
+        if the same connection had already fetched the record.
         """
-        run, readers = self.run, max(1, len(self.activity.cursors(partition)))
+        run, group_count = self.run, max(1, len(self.activity.cursors(partition)))
         found = [
             fetch for fetch in self._fetches[partition] if fetch.event.first_offset <= offset <= fetch.event.last_offset
         ]
         connections = [(fetch.node, fetch.event.connection) for fetch in found]
-        for at, fetch in enumerate(found):
+        for index, fetch in enumerate(found):
             is_after_exit = any(found[0].time_us < ended.time_us < fetch.time_us for ended in run.exits)
-            is_again = at >= readers or is_after_exit or connections[at] in connections[:at]
+            is_again = index >= group_count or is_after_exit or connections[index] in connections[:index]
             process, closed_us = (
-                run.process(fetch.time_us, *connections[at]),
-                run.closed_us(fetch.time_us, *connections[at]),
+                run.process(fetch.time_us, *connections[index]),
+                run.closed_us(fetch.time_us, *connections[index]),
             )
             yield facts.Fetched(run.of(fetch), process, partition, offset, is_again, closed_us)
 
@@ -250,7 +257,8 @@ class Timelines:
         for failure in activity.select(RequestFailed):
             if failure.event.api == "OffsetCommit":
                 yield facts.ErrorReturned(run.of(failure), failure.event)
-        # An aborted transaction may have no batch: the producer discards those that it has not sent.
+        # An aborted transaction may have no batch, because the producer discards those that it has not sent. So an
+        # abort counts if its producer has written any of the service's batches.
         producers = {batch.event.producer_id for batch in activity.batches}
         for end in activity.select(TransactionEnded):
             if end.event.producer_id in producers and not end.event.is_commit:

@@ -43,6 +43,7 @@ class StoredCopies:
                 )
             for record in records.get(batch, ()):
                 content = crc32(record.value or b"", crc32(record.key or b""))
+                # LogAppendTime replaces the client's timestamps in the log, but the trace keeps the first record's.
                 timestamp = event.first_timestamp if record.offset == event.base_offset else record.timestamp
                 self._by_content[content].append(_StoredRecord(number, record.offset, timestamp))
 

@@ -25,8 +25,8 @@ def repeating_change(cursor: ReadCursor, offset: int, time_us: int) -> PositionC
 def _may_cause_repeat(cursor: ReadCursor, change: PositionChange, again: RecordRange, offset: int) -> bool:
     """Whether a jump of a group's position can explain why it fetched the record at an offset `again`.
 
-    It can if it came after the record's first delivery. An earlier jump can only if it was that of a new owner of the
-    partition, while the former owner went on and fetched the record too.
+    A jump after the record's first delivery can. A jump before it can only if a new owner of the partition made it: the
+    former owner may have gone on fetching, so that each of them got the record once.
     """
     fetches = (fetch for fetch in cursor.deliveries if fetch.appender is again.appender and offset in fetch.offsets)
     first = next(fetches, again)
@@ -38,9 +38,10 @@ def _may_cause_repeat(cursor: ReadCursor, change: PositionChange, again: RecordR
 
 
 def seek_after_commit(changes: Sequence[PositionChange], event: PositionChange | LedgerCommit) -> PositionChange | None:
-    """Return the seek that directly follows a commit. If `event` is a position change, that is the commit behind it.
+    """Return the first jump of a group's position after a commit, if that jump is a seek.
 
-    Empty fetches are not traced, so the seek may in fact have preceded that commit.
+    `event` is either the commit, or a position change that the commit caused, whose `cause_us` is the commit's time.
+    A seek shows only in the next fetch that returns records, so it may in fact have preceded the commit.
     """
     commit_us = event.time_us if isinstance(event, LedgerCommit) else event.cause_us
     change = next((jump for jump in changes if jump.time_us > commit_us and jump.cause != "refetch"), None)

@@ -75,7 +75,9 @@ class SentRecords:
     def senders(self, batch: LedgerBatch, offset: int) -> list[Send]:
         """Return the sends that a stored record can come from: usually one, or none if no history has it.
 
-        An acknowledged send names its offset. Any other is matched by content and timestamp, where -1 is unknown.
+        If an acknowledgement named the record's offset, that send is the only one. Otherwise, a send fits if it has the
+        record's content, and its timestamp is the record's or is unknown (-1). If very many sends have that content,
+        they cannot be told apart, and none is returned.
         """
         if send := self._acknowledged.get((batch, offset)):
             return [send]
@@ -88,7 +90,8 @@ class SentRecords:
         possible = [
             send for send in same_content if _may_be_in(send, batch) and self._timestamp(send) in (-1, timestamp)
         ]
-        # An application may give several sends one timestamp. A match with one that the library chose is stronger.
+        # An application may give several sends the same timestamp, so one that the library chose is better evidence.
+        # `send.timestamp` is negative if the application gave none.
         stamped_by_library = [send for send in possible if send.timestamp < 0 and self._timestamp(send) == timestamp]
         return stamped_by_library or possible
 
@@ -113,7 +116,8 @@ class SentRecords:
     ) -> Literal["retry", "resend", "unknown"] | None:
         """Return who sent a record again that is stored twice, or None if the histories lack one of the two.
 
-        Two copies of one call of `send` are the library's retry. Copies of two calls are the application's resend.
+        The record is at `offset` in the batch `original`, and at `again_at` in the batch `copy`. Two copies of one call
+        of `send` are the library's retry. Copies of two calls are the application's resend.
         """
         first, second = self.senders(original, offset), self.senders(copy, again_at)
         if not first or not second:
@@ -126,9 +130,10 @@ class SentRecords:
         return "resend" if original.event.acks == 0 else "unknown"  # acks=0 is never retried
 
     def covers(self, batch: LedgerBatch) -> bool:
-        """Whether the histories show where each record of a batch belongs in the order of sending.
+        """Whether the producers' recorded calls show where each record of a batch belongs in the order of sending.
 
-        They do not if its producer has a failed send without a checksum, because any record may be that one's resend.
+        A resend takes the place of the send that failed, and is recognized by its checksum. So if the batch's producer
+        has a failed send without a checksum, any record may be the resend, and no record's place is known.
         """
         may_be_resend = any(producer.may_own(batch.connection) for producer in self._first_failure_without_checksum)
         return not may_be_resend and all(self._has_known_place(batch, offset) for offset in batch.offsets)
@@ -136,7 +141,8 @@ class SentRecords:
     def _has_known_place(self, batch: LedgerBatch, offset: int) -> bool:
         """Whether a stored record's place in the order of sending is known.
 
-        That takes exactly one possible send, or several that all resend one that failed.
+        It is known if only one send can have produced the record. If several equal sends can, it is known only if the
+        first send of that content failed, because all of its resends take its place.
         """
         senders = self.senders(batch, offset)
         return len(senders) == 1 or (bool(senders) and self.first_send(senders[0]).has_failed)
@@ -144,8 +150,9 @@ class SentRecords:
     def possible_resends(self) -> Iterator[Overtaken]:
         """Yield, as uncertain, the records that may be the late resend of a failed send whose content is unknown.
 
-        On real brokers, a recorded send has no checksum if its key and value were not yet serialized. If it fails, any
-        later send to the same topic may be its resend. That is out of order unless it is the first in its log.
+        Outside the simulator, a recorded send has no checksum if its key and value were not yet serialized. If it
+        fails, any later send to the same topic may be its resend. The first of those in each log cannot be late. Each
+        of the others, if it is the resend, was overtaken by that first one.
         """
         first_after_failure: dict[tuple[Client, PartitionLog], tuple[LedgerBatch, range]] = {}
         for (batch, offset), send in self._acknowledged.items():
@@ -166,8 +173,9 @@ class SentRecords:
     def overtaken(self, batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
         """Yield the records among a log's batches that are stored after one that their producer accepted later.
 
-        There are two orders of sending. In one, a resend after an error has the place of the send that failed. In the
-        other, every send has its own place.
+        Suppose that the send of A fails, B is sent, A is sent again, and the log has B and then A. The order
+        `by_first_send` gives a resend the place of the send that failed, so it finds that B overtook A. The order
+        `by_own_send` gives every send its own place, so it finds only the records that were reordered after the call.
         """
         by_first_send, by_own_send = _SendOrder(), _SendOrder()
         with_unidentified_records: set[str] = set()
@@ -189,7 +197,8 @@ class SentRecords:
             first_send = self.first_send(last_send)
             is_resend = first_send.has_failed and first_send is not last_send and not batch.event.transactional_id
 
-            # The first order checks only resends, and the second only the records that have one possible send.
+            # Both orders get every record. But the first reports only resends, and the second only the records that
+            # have one possible send.
             orders = (by_first_send, first_send, is_resend), (by_own_send, senders[0], len(senders) == 1)
             for order, send, is_checked in orders:
                 overtakers = order.add(send, last_send.producer, key, _Place(send.rank, batch, offset))
@@ -210,10 +219,12 @@ class _SendOrder:
     def add(self, send: Send, resender: Client, key: object, place: _Place) -> list[_Place]:
         """Add the next record of a log, and return records that are stored before it although they were sent after it.
 
-        A place's `rank` is its position in the order of sending. Only the last-sent of those records are returned: of
-        all, of those with its key, and of the deleted ones, which may have had its key. `resender` is the producer that
-        sent the record last, which may be a successor of the first. A second copy of a send is a duplicate, and is not
-        late.
+        `place.rank` is the record's position in the order of sending. It is compared with the records of the producer
+        of `send`, and with those of `resender`, which sent it last and may be a restarted instance of that producer.
+
+        For each producer, at most three records are returned: the one that it sent last, the last with this `key`, and
+        the last whose key cannot be read and so may be the same. If `send` is already in the log, this record is a
+        duplicate and is not late.
         """
         if send in self._stored:
             return []
@@ -226,14 +237,15 @@ class _SendOrder:
                 overtakers.append(last_sent)
             else:
                 self._last_sent[producer_and_key] = place
-        deleted = (self._last_sent.get((producer, _UNREADABLE_KEY), place) for producer in producers)
-        overtakers += [last_sent for last_sent in deleted if last_sent.rank > place.rank]
+        unreadable = (self._last_sent.get((producer, _UNREADABLE_KEY), place) for producer in producers)
+        overtakers += [last_sent for last_sent in unreadable if last_sent.rank > place.rank]
         return list(dict.fromkeys(overtakers))
 
 
 def _may_be_in(send: Send, batch: LedgerBatch) -> bool:
     """Whether a send's partition, producer, outcome and time allow that its record is in a batch."""
     is_certainly_not_stored = send.outcome == "failed"
+    # Only in the simulator do producers and brokers share a clock.
     was_called_after_append = send.producer.is_simulated and send.called_us > batch.appended_us
     is_for_partition = send.requested_partition in (ANY_PARTITION, batch.event.partition)
     return (

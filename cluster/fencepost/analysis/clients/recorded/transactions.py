@@ -121,7 +121,11 @@ class Transactions:
         return found
 
     def _group_of(self, transaction: Transaction, partition: str, offset: int) -> str:
-        """Return the group of an offset according to its coordinator, if only one fits. librdkafka hides the name."""
+        """Return the group for which a transaction sent an offset, or "" unless exactly one group fits.
+
+        A history of librdkafka does not name the group. So it is looked up among the offsets that coordinators accepted
+        from the same transactional ID, or from any producer if that ID is unknown.
+        """
         transactional_ids = {send.batch.event.transactional_id for send in transaction.sends if send.batch is not None}
         transactional_ids = transactional_ids or {transaction.producer.transactional_id} - {""}
         accepted = self._accepted_offsets.get((partition, offset), ())
@@ -140,12 +144,17 @@ class Transactions:
             if decision is None:  # it is still open
                 return "aborted" if is_over else "unknown"
             return "committed" if decision else "aborted"
-        # No send was acknowledged, and a producer commits only after all are. But the logs show nothing about a
-        # transaction that has only offsets.
-        return "aborted" if is_over and (sends or not transaction.offsets) else "unknown"
+        # A producer commits only after all its sends are acknowledged, and none was. So the transaction has not
+        # committed, unless it has only offsets, in which case no batch shows its outcome.
+        has_only_offsets = not sends and bool(transaction.offsets)
+        return "aborted" if is_over and not has_only_offsets else "unknown"
 
     def rewritten_by(self, transaction: Transaction) -> list[Transaction]:
-        """Return the first later transaction that committed each record of an aborted one, if all have one."""
+        """Return the later transactions that wrote an aborted transaction's records again, and committed them.
+
+        For each distinct record, the result has the first such transaction to end. It is empty if any record was not
+        committed again, or has no checksum by which to recognize it.
+        """
         found = []
         for topic, checksum in dict.fromkeys(transaction.output):
             has_checksum = checksum >= 0
@@ -159,9 +168,9 @@ class Transactions:
     def rollback(self, work: Work, cursor: ReadCursor) -> Rollback | None:
         """Return the transaction that has, or may have, undone some work. None means that the work counts.
 
-        The kind is `undone` if the work was part of an aborted transaction, `possible` if it may have been, and `later`
-        if the transaction began after the report. Times are compared as step numbers. A neighbor is another consumer on
-        the same host, whose transactions cannot be told from this one's.
+        The work is an application's report that it processed a polled record. The kind is `undone` if the work was part
+        of an aborted transaction, `possible` if it may have been, and `later` if the transaction began after the
+        report. Times are compared as step numbers, which order the events of the recorded histories.
         """
         report, offset = work.report, work.delivery.offset
         nearby = list(self._transactions_near(work, cursor))
@@ -170,7 +179,9 @@ class Transactions:
         open_at_report = [txn for txn in ended_after_report if txn.began.number < report.number]
 
         if committers := {txn.producer for txn in committed_before_report if txn.offset_of(cursor) > offset}:
-            # It was reported after its own commit, unless that was another member's.
+            # The record's offset was committed before the report, so the work normally counts. But that commit may be
+            # from a neighbor: another consumer on the same host, whose transactions look like this one's. The work may
+            # then be part of another producer's open transaction.
             others = (txn for txn in open_at_report if work.neighbor_may_commit and committers != {txn.producer})
             return next((Rollback("possible", txn) for txn in others if txn.outcome != "committed"), None)
 
@@ -211,10 +222,11 @@ class Transactions:
 
 
 def _best_matches(candidates: list[Transaction], work: Work, cursor: ReadCursor) -> list[Transaction]:
-    """Return those of some transactions that their offsets connect to a piece of work, or all if none stands out.
+    """Narrow down the transactions that some work may belong to, by the offsets that they commit.
 
-    The work is an application's report that it processed a polled record. Best are the transactions that commit an
-    offset beyond that record, and then those that do not commit only other partitions' offsets.
+    The work is an application's report that it processed a polled record. The first choice is the transactions that
+    commit an offset beyond that record. The second is those that commit an offset in its partition, or no offsets at
+    all. If there are none of either, all candidates remain.
     """
     # If another consumer on the same host is active, a transaction that covers the record could be that one's.
     if not work.has_active_neighbor:

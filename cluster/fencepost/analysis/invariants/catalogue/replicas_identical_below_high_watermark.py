@@ -73,7 +73,11 @@ class ReplicasIdentical(Invariant):
     def _compare(
         self, time_us: int, partition: TopicPartition, high_watermark: int, by_node: Mapping[str, ReplicaLog]
     ) -> None:
-        """Report each replica's first committed batch that differs from the first replica's, unless it was deleted."""
+        """Compare each replica's committed batches with the first replica's, and report its first difference.
+
+        Replicas delete old records independently, so the comparison begins where all of them still have their log.
+        `head_offset` is the first offset in a replica's segment files.
+        """
         committed = {
             node: {batch.base_offset: batch for batch in replica.batches if batch.last_offset < high_watermark}
             for node, replica in sorted(by_node.items())

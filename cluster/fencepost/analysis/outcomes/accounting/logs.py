@@ -210,7 +210,7 @@ class LogAccounting:
         if log.deletions or log.removal or log.compacted_below:
             for deleted in rest.below(batch.deleted_below):
                 yield "removed" if self.is_removed(batch, deleted[-1]) else gone, deleted
-            rest = rest.within(batch.deleted_below)
+            rest = rest.within(first=batch.deleted_below)
             compacted = self._compacted(batch, rest)
             keyless = Ranges.of(offset for run in compacted for offset in run if batch.compaction_without_key(offset))
             yield from ((gone, run) for run in keyless)  # no later record replaces them
@@ -340,8 +340,10 @@ class LogAccounting:
     def _add_finding_or_inconclusive(self, batch: LedgerBatch, outcome: LogOutcome, offsets: range) -> None:
         """Add a finding or an inconclusive reason for acknowledged records whose outcome is not `stored`.
 
-        Lost and deleted records get a finding. Those that compaction replaced need none. Records that cannot be read
-        yet, or whose outcome is unknown, make the check inconclusive if they may still be lost.
+        Lost records get a finding of the anomaly `unseen`, and deleted ones a finding of `removed`. Records that
+        compaction replaced need none: their outcome is `removed` too, but they are not below `deleted_below`. Records
+        that cannot be read yet, or whose outcome is unknown, make the check inconclusive if they may still be lost. So
+        do records that were deleted with their topic before any consumer had read them.
         """
         evidence, partition, client = self._evidence, batch.log.key, shown(batch.event.client)
         place = f"{partition}@{span(offsets.start, offsets.stop)}"

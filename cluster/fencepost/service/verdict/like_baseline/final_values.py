@@ -59,16 +59,16 @@ def value_findings(verify: Verify, actual: Mapping[str, str], activity: Activity
 def compare_values(
     verify: Verify, expected: Mapping[str, str], actual: Mapping[str, str], activity: Activity
 ) -> list[ServiceFinding]:
-    """Return a finding for the values that differ, if any do.
+    """Return one finding for all the final values that differ from the baseline's, or none if all are equal.
 
-    The net difference of their numbers shows whether they include too much input or too little, which decides the
-    cause.
+    The numbers in those values are added up without their signs. A larger sum than the baseline's suggests repeated
+    input, and a smaller one lost input. That `surplus` decides the cause and the severity.
     """
     if actual == expected:
         return []
     names = sorted(name for name in {**expected, **actual} if expected.get(name) != actual.get(name))
-    now, then = (shown(values[names[0]]) if names[0] in values else "no value" for values in (actual, expected))
-    evidence = f"{shown(names[0])} ends with {now}, but with {then} in the baseline, which had the same input."
+    found, wanted = (shown(values[names[0]]) if names[0] in values else "no value" for values in (actual, expected))
+    evidence = f"{shown(names[0])} ends with {found}, but with {wanted} in the baseline, which had the same input."
     surplus = sum(_total(actual.get(name, "")) - _total(expected.get(name, "")) for name in names)
     return [wrong_values(verify, activity, len(names), surplus, evidence)]
 

@@ -60,15 +60,16 @@ class TotalLearner:
                 self._fields[name] = values
 
     def learn(self) -> tuple[tuple[RunningTotal, ...], bool]:
-        """Return the running totals among the output's numbers, and whether another may be one that is not checked.
+        """Return the running totals among the output's numbers, and whether there may also be an unrecognized one.
 
-        That is a number which no grouping of the inputs explains, but which grows by a factor of `_GROWTH_MIN` between
-        the two cycles of the input, or within a row. A timestamp grows too little for that.
+        The run sends the same cycle of inputs twice. A number may be an unrecognized total if it grows by a factor of
+        `_GROWTH_MIN` from the first cycle to the second, or while it is in one row of the data store. A timestamp grows
+        too little for that.
         """
         totals = {name: total for name, values in self._fields.items() if (total := self._as_total(name, values))}
         others = (values for name, values in self._fields.items() if name not in totals)
         has_other = any(
-            self._holds_between_cycles(values, lambda smaller, other: 0 < _GROWTH_MIN * smaller <= other)
+            self._holds_between_cycles(values, lambda first, second: 0 < _GROWTH_MIN * first <= second)
             for values in others
         )
         return tuple(totals.values()), has_other or self._has_growing_rows()
@@ -87,8 +88,9 @@ class TotalLearner:
     def _has_growing_rows(self) -> bool:
         """Whether several rows of the data store have a number that grew a lot after the row was first seen.
 
-        That suggests a total, as when the user's query joins each input with the current one. A row is an output
-        without a topic, and `_texts` has each input's last output.
+        That suggests a total. For example, the user's query may list each payment with its account's current balance,
+        so that a payment's row changes with every later payment. A row is an output without a topic, and `_texts` has
+        each input's last output.
         """
         grown = 0
         for entry, text in self._texts.items():
@@ -130,10 +132,11 @@ class TotalLearner:
             yield {entry: found[position] for entry, found in words.items()}
 
     def _amounts(self, ascending: _Values, groups: Mapping[TrackedInput, Hashable]) -> _Amounts:
-        """Return the group and the amount of each input of the cycle, or nothing if they do not repeat.
+        """Return the group and the amount of each input of the cycle, or nothing if they differ between the two cycles.
 
-        An input's amount is the distance of its value from the next smaller one in its group. For example, the values
-        5, 8, 13 and 16 in one group, with a cycle of two inputs, give the amounts 5 and 3 in both cycles.
+        The run sends the same `_cycle` inputs twice. `ascending` has each input's value of one field, smallest first.
+        An input's amount is the distance of its value from the next smaller one in its group, or from zero. For
+        example, the values 5, 8, 13 and 16 in one group, with a cycle of two inputs, give the amounts 5 and 3 twice.
         """
         group_numbers: dict[Hashable, int] = {}
         total_by_group: dict[int, float] = defaultdict(float)
