@@ -119,7 +119,7 @@ class ShareCauses:
             if passing.event.is_reset:  # the coordinator had no start offset: it never had one, or has lost it
                 loss = self._state_lost(since_us) if self._was_start_offset_stored(earlier_starts) else None
                 return contract.NO_START_OFFSET.because(*(loss.proof if loss else ()), moved)
-        return contract.UNPROCESSED.because(moved) if self._may_lack_decisions(finding) else None
+        return contract.UNPROCESSED.because(moved) if self._may_have_untraced_reason(finding) else None
 
     def _reused_offset(self, finding: Finding, passing: Traced) -> PermittedAnomaly | None:
         """Explain a skipped record that was appended at the offset of an earlier record, which the log had lost.
@@ -139,7 +139,7 @@ class ShareCauses:
         found = self._losses.rewritten(finding.partition, finding.offset, appended_us)
         return found and replace(found, code="truncation")
 
-    def _may_lack_decisions(self, finding: Finding) -> bool:
+    def _may_have_untraced_reason(self, finding: Finding) -> bool:
         """Whether the trace may not show why a leader moved past a record, so that the skip need not be a bug.
 
         That is so while the cluster is still running. It is also so if the leader has changed or the topic was deleted,

@@ -110,6 +110,7 @@ class EventIndex:
                 case events.NodeFaulted(reason="") | ClientFaulted():
                     kind = "fault"
             is_stopped = getattr(event, "state", "") == "stopped"
+            # A graceful shutdown is listed at its beginning, because clients notice it before the process exits.
             time_us = self._stop_us(name, traced.time_us) if is_stopped else traced.time_us
             text = shown(f"{name} {described}" if described else obstacle_of(traced), REASON_LENGTH_MAX)
             related = RelatedEvent(time_us, kind, text, event, obstacle=obstacle_of(traced))

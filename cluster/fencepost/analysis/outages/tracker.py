@@ -228,7 +228,7 @@ class OutageTracker:
         ends within STARTUP_US of that member's start.
 
         The first members are those that started no later than a second (OUTAGE_US) after the first progress. A later
-        member interrupts a working group, which is an outage like any other.
+        member interrupts a working group, so all of the wait counts. A wait at the start counts from the first fault.
         """
         first_progress_us = min(
             (progress.times_us[0] for progress in reader.progress.values()), default=period.ended_us

@@ -83,6 +83,9 @@ class RecordedCursors:
         `observed` is the same progress as inferred from the brokers' requests. Return None if the recorded calls lack
         something that the group did. Consumers that only measure the lag or look at records are not counted as members.
         On real brokers, a member's calls are recorded only from when the test has begun to watch it.
+
+        `steps` are the recorded calls that concern the partition. Replaying them gives the group's polls, its jumps to
+        another position (`changes`), and the records that it reported as processed (`work`).
         """
         members, steps = self._members(observed), self._steps.by_partition[observed.key]
         if not self._are_all_recorded(observed, members, steps):

@@ -66,26 +66,26 @@ class Transactions:
         self._run = run
         self._by_producer: dict[Client, list[Transaction]] = {}
         self._groups: defaultdict[str, set[str]] = defaultdict(set)
-        """By a producer's `_lasting_name`: the groups whose offsets it has sent."""
+        """By a producer's `_transactional_id_or_name`: the groups whose offsets it has sent."""
         self._topics: defaultdict[str, set[str]] = defaultdict(set)
-        """By a producer's `_lasting_name`: the topics that it has written in transactions."""
+        """By a producer's `_transactional_id_or_name`: the topics that it has written in transactions."""
         self._committed: defaultdict[tuple[str, int], list[Transaction]] = defaultdict(list)
         """By the topic and the checksum of each of their sends."""
         latest: dict[str, Transaction] = {}
         for producer in run.ledger.histories.instances.values():
             for transaction in self._read(producer, steps.by_instance[producer.name]):
-                previous = latest.get(_lasting_name(producer))
+                previous = latest.get(_transactional_id_or_name(producer))
                 if previous is not None and previous.began.number < transaction.began.number:
                     previous.end = min(previous.end, transaction.began.number)  # a successor has fenced it by now
-                latest[_lasting_name(producer)] = transaction
+                latest[_transactional_id_or_name(producer)] = transaction
                 self._add(transaction)
 
     def _add(self, transaction: Transaction) -> None:
         """Index a transaction. If its producer never learned its outcome, take that from the logs."""
         producer = transaction.producer
         self._by_producer.setdefault(producer, []).append(transaction)
-        self._groups[_lasting_name(producer)].update(group for group, _ in transaction.offsets)
-        self._topics[_lasting_name(producer)].update(send.partition.topic for send in transaction.sends)
+        self._groups[_transactional_id_or_name(producer)].update(group for group, _ in transaction.offsets)
+        self._topics[_transactional_id_or_name(producer)].update(send.partition.topic for send in transaction.sends)
         if transaction.outcome == "unknown":
             transaction.outcome = self._outcome_in_logs(transaction)
         if transaction.outcome == "committed":
@@ -198,7 +198,7 @@ class Transactions:
 
     def _commits_offsets(self, transaction: Transaction) -> bool:
         """Whether a transaction's producer, or a successor, has sent a group's offsets in any transaction."""
-        return bool(self._groups[_lasting_name(transaction.producer)])
+        return bool(self._groups[_transactional_id_or_name(transaction.producer)])
 
     def _transactions_near(self, work: Work, cursor: ReadCursor) -> Iterator[Transaction]:
         """Yield the transactions that some work may belong to.
@@ -210,7 +210,10 @@ class Transactions:
         report = work.report
         hosts = report.event.host, work.delivery.consumer.host
         for producer, transactions in self._by_producer.items():
-            groups, topics = self._groups[_lasting_name(producer)], self._topics[_lasting_name(producer)]
+            groups, topics = (
+                self._groups[_transactional_id_or_name(producer)],
+                self._topics[_transactional_id_or_name(producer)],
+            )
             # A producer is unrelated if it commits only the offsets of other groups, or if it commits none and writes
             # this group's input.
             is_unrelated = cursor.group not in groups if groups else cursor.key.topic in topics
@@ -238,6 +241,6 @@ def _best_matches(candidates: list[Transaction], work: Work, cursor: ReadCursor)
     return not_for_other_partitions or candidates
 
 
-def _lasting_name(producer: Client) -> str:
+def _transactional_id_or_name(producer: Client) -> str:
     """Return a name that a producer shares with its successors, if it has one."""
     return producer.transactional_id or producer.name

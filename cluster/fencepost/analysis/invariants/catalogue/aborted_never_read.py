@@ -49,10 +49,11 @@ def _reported_reads(evidence: Evidence) -> Observations:
             if client.isolation == "read_committed" and is_in_scope and not is_redundant:
                 seen.add(record)
                 yield traced.time_us, 1
-    for part in _user_groups(evidence):
-        if _reports_processing(part):
-            last_delivery_us, _ = part.times_us[-1]
-            yield last_delivery_us, part.done + part.records.aborted
+    # A user's group has only a total for each partition, so all its records count at the time of the last delivery.
+    for consumption in _user_groups(evidence):
+        if _reports_processing(consumption):
+            last_delivery_us, _ = consumption.times_us[-1]
+            yield last_delivery_us, consumption.done + consumption.records.aborted
 
 
 def _user_groups(evidence: Evidence) -> list[Consumption]:
