@@ -49,6 +49,34 @@ def test_dead_letter_that_names_an_input_of_another_partition_rests_on_an_assump
     assert verdict(check(DEAD_LETTERS, lambda _: outputs, healed_us=2, partitions=2)) == "assumed"
 
 
+def copy_with_error(number, value):
+    return output(value, topic="dead", exception=f"Listener failed for batch [{number}, {number + 1}]")
+
+
+def id_with_batch(number, _):
+    return output({"id": number, "batch": [number, number + 1]}, topic="dead")
+
+
+def only_batch(number, _):
+    return output({"batch": [number, number + 1]}, topic="dead")
+
+
+@pytest.mark.parametrize(
+    ("letter", "status"), [(copy_with_error, "undecided"), (id_with_batch, "assumed"), (only_batch, "pass")]
+)
+def test_dead_letter_for_one_input_does_not_plainly_count_for_the_rest_of_its_batch(check, letter, status):
+    def service(inputs, *, abandons_batch=True):
+        for number, record in zip(IDS, inputs, strict=True):
+            if number in DROPPED:
+                yield letter(number, record.value.decode())
+            elif not abandons_batch or number - 1 not in DROPPED:
+                yield output({"order": number})
+
+    assert verdict(check(DEAD_LETTERS, service, healed_us=2)) == status
+    if letter is not only_batch:
+        assert check(DEAD_LETTERS, lambda inputs: service(inputs, abandons_batch=False), healed_us=2).status == "pass"
+
+
 CHAINS = {
     "field": (COPIES, lambda own, other: output({"previous": other, "order": own}), "field:order"),
     "nested": (COPIES, lambda own, other: output({"body": json.dumps({"id": own, "after": other})}), "field:body.id"),
@@ -119,6 +147,10 @@ MENTIONS = {
     "poll": (COPIES, lambda ids: [output({"order": n, "poll": poll_of(n)}) for n in ids]),
     "previous": (COPIES, lambda ids: [output({"previous": n - 1, "order": n}) for n in ids]),
     "array": (COPIES, lambda ids: [output([n, n - 1]) for n in ids]),
+    "attributes": (
+        COPIES,
+        lambda ids: [output([{"name": "order", "value": n}, {"name": "parent", "value": n - 1}]) for n in ids],
+    ),
     "second output": (
         "expect: {out: 2}\n",
         lambda ids: [

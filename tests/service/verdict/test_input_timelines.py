@@ -263,7 +263,7 @@ def test_id_that_every_dead_letter_quotes_in_plain_text_is_no_duplicate():
         ('{{"failed": {0}, "previous": {1}}}', "inconclusive"),
         ('{{"id1": {0}, "id2": {1}}}', "inconclusive"),
         ('{{"failed": [{0}, {1}]}}', "pass"),
-        ('{{"first": {0}, "batch": [{{"id": {0}}}, {{"id": {1}}}]}}', "pass"),
+        ('{{"first": {0}, "batch": [{{"id": {0}}}, {{"id": {1}}}]}}', "warn"),
     ],
 )
 def test_one_dead_letter_settles_two_inputs_only_if_it_lists_both(template, status):

@@ -23,7 +23,7 @@ from fencepost.service.recording.records import ServiceRecord, readable_value
 from fencepost.service.recording.tracker import ANYWHERE, TrackedInput
 from fencepost.service.result import Cause, ServiceFinding, counted
 from fencepost.service.verdict.assessment import Assessment
-from fencepost.service.verdict.id_locations import SEVERAL_FIELDS, Route
+from fencepost.service.verdict.id_locations import SEVERAL_FIELDS, Location, Route
 
 _QUOTED_MAX = 120
 
@@ -47,7 +47,8 @@ def location_warnings(assessment: Assessment) -> Iterator[ServiceFinding]:
     for route in assessment.matcher.locations:
         warning = None
         if route.destination in tracker.dead_letter_topics:
-            warning = _RouteCheck(assessment, route).dead_letter_warning()
+            check = _RouteCheck(assessment, route)
+            warning = check.dead_letter_batch_warning() or check.dead_letter_warning()
         elif not counted_topics.isdisjoint({route.destination, ANYWHERE}):
             warning = _RouteCheck(assessment, route).output_warning()
         if warning is not None:
@@ -244,6 +245,29 @@ class _RouteCheck:
 
     # --- dead letters ------------------------------------------------------------------------------
 
+    def dead_letter_batch_warning(self) -> ServiceFinding | None:
+        """Warn if dead letters were counted for a list of inputs, although each also names a single one elsewhere.
+
+        For example, `{"id": 4, "batch": [4, 5]}` may be for input 4 alone. If 5 has no output, it is then lost. The
+        match is uncertain if a dead letter has a copy of that one input, and only the IDs of the others.
+        """
+        batches = [letter for letter in self._records if len(self._matched(letter)) > 1]
+        if not batches or self._verify.effective_contract.dead_letter_id is not None:
+            return None
+        listed = {entry for letter in batches for entry in self._matched(letter)}
+        unfinished = {entry.number for entry in listed.intersection(self._checked()) if self._tracker.incomplete(entry)}
+        names = dict.fromkeys(field.name for field in self._fields(batches[0]))
+        for other in (*(Location(name, "copy") for name in names), *map(Location, names)):
+            names_one_input = all(len(other.numbers(self._fields(letter))) == 1 for letter in batches)
+            named = {number for letter in self._records for number in other.numbers(self._fields(letter))}
+            if names_one_input and not unfinished <= named:
+                evidence = f"Dead letters were matched by {shown(self.location_name())}. By {shown(str(other))},"
+                evidence += " some inputs have neither output nor a dead letter."
+                if other.part == "copy" and self._location.part != "copy":
+                    return _uncertain(evidence, self._dead_letter_fix())
+                return _assumed(evidence, "a dead letter is for every input that it lists.", self._dead_letter_fix())
+        return None
+
     def dead_letter_warning(self) -> ServiceFinding | None:
         """Warn if dead letters may have been matched to the wrong inputs, because they name other inputs too.
 
@@ -276,7 +300,7 @@ class _RouteCheck:
         if is_location_shown or not any(settled_inputs_by_letter.values()):
             return None
         evidence = f"Dead letters were matched by {shown(str(location))}, but they also name"
-        fix = f"set {self._verify.setting_name('dead-letter-id')} to the location of the input that failed."
+        fix = self._dead_letter_fix()
         pairs = [(letter, other) for letter, others in settled_inputs_by_letter.items() for other in others]
         if notices := [letter for letter, other in pairs if self._came_after_inputs_of(other, letter)]:
             return _uncertain(f"{evidence} later inputs that are done, as in {quoted(notices[0])}", fix)
@@ -284,6 +308,9 @@ class _RouteCheck:
             return None
         evidence += f" inputs that are done, as in {quoted(pairs[0][0])}"
         return _assumed(evidence, "a dead letter is for the input that has no output.", fix)
+
+    def _dead_letter_fix(self) -> str:
+        return f"set {self._verify.setting_name('dead-letter-id')} to the location of the input that failed."
 
     # --- queries -----------------------------------------------------------------------------------
 

@@ -367,10 +367,10 @@ class OutputMatcher:
             location for fields in records for field in fields for location in _locations_in(field)
         )
         locations |= dict.fromkeys(location for fields in by_name.values() for location in _labeled_locations(fields))
-        # The items of a JSON list have a name that ends in `*`. The list may really be a row with its own ID and a
+        # The items of a JSON list have a `*` in their name. The list may really be a row with its own ID and a
         # mention of another, so its first and its last item are candidates too.
         if not is_dead_letter and self._verify.output_id is None:
-            lists = [location for location in locations if location.field.endswith("*")]
+            lists = [location for location in locations if "*" in location.field]
             locations |= {Location(location.field, part): None for location in lists for part in _ITEMS}
         fields_with_several_ids = {
             name for name, fields in by_name.items() if any(len(field.numbers) > 1 for field in fields)
