@@ -51,7 +51,7 @@ def test_group_on_the_tests_own_machine_is_no_plain_pass():
         test(has_client_machine=False)
 
 
-def fed_by_a_machine(keys, *, requeues=False, **options):
+def fed_by_a_machine(keys, *, requeues=False, group="billing", check=None, **options):
     """Return a test of a correct application, and a list that counts the starts of its feeder in each run."""
     starts = []
 
@@ -72,10 +72,12 @@ def fed_by_a_machine(keys, *, requeues=False, **options):
                     await consumer.commit()
 
         starts.append(0)
+        if check:
+            sim.check(check, topic="orders")
         if not requeues:
             await sim.client("shop", shop)
         service = asyncio.create_task(sim.client("billing", billing))
-        await sim.verify(group="billing", input="orders", output="invoices")
+        await sim.verify(group=group, input="orders", output="invoices")
         service.cancel()
 
     return test, starts
@@ -97,6 +99,15 @@ def test_seed_whose_faults_repeat_the_input_draws_others_that_spare_the_feeder()
 @pytest.mark.parametrize(("keys", "requeues"), [([b"same", b"same"], False), (KEYS, True)])
 def test_input_that_the_test_or_the_application_repeats_stays_inconclusive(keys, requeues):
     test, _ = fed_by_a_machine(keys, requeues=requeues, seeds=3)
+    with pytest.raises(Inconclusive, match="the same ID"):
+        test()
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("ignore::fencepost.PartialPass")
+@pytest.mark.parametrize("options", [{"requeues": True, "group": ""}, {"check": "no-duplicates"}])
+def test_seed_does_not_draw_again_to_spare_the_application_or_to_discard_a_violated_check(options):
+    test, _ = fed_by_a_machine(KEYS, seeds=3, **options)
     with pytest.raises(Inconclusive, match="the same ID"):
         test()
 

@@ -78,7 +78,8 @@ class SimulatedRun:
     def feeders_of_repeated_input(self) -> frozenset[str]:
         """Return the machines that fed the application, if `verify` ended the test because faults repeated an input."""
         goal = self._sim.goal_with_repeated_input if self._sim else None
-        is_only_failure = isinstance(self._error, Inconclusive) and not self._crashes
+        has_violated_check = self._run is not None and self._run.result.verdict == "different"
+        is_only_failure = isinstance(self._error, Inconclusive) and not self._crashes and not has_violated_check
         if goal is None or not is_only_failure or self.faults is None or not self.faults.injections:
             return frozenset()
         return self.faults.feeders(goal.input, goal.group)

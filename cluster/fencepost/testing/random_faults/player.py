@@ -88,13 +88,18 @@ class FaultPlayer:
         return [machine for machine in self._moments.machines.values() if group in machine.groups]
 
     def feeders(self, topics: Collection[str], group: str) -> frozenset[str]:
-        """Return the machines that wrote a group's input, or none if the group's own machines wrote some of it."""
+        """Return the machines that wrote an application's input, or none if its own machines wrote some of it.
+
+        Those are the machines of its group. If the goal names no group, any machine with a consumer may be one.
+        """
+        machines = self._moments.machines.values()
         writers = frozenset(
             machine.name
-            for machine in self._moments.machines.values()
+            for machine in machines
             if any(partition.rpartition("-")[0] in topics for partition in machine.written)
         )
-        return frozenset() if any(host.name in writers for host in self._hosts_of(group)) else writers
+        hosts = self._hosts_of(group) if group else [machine for machine in machines if machine.groups]
+        return frozenset() if any(host.name in writers for host in hosts) else writers
 
     def patches(self) -> Iterator[Patch]:
         """Yield the replacements of the calls that commit, whose start has no trace event."""
