@@ -9,18 +9,20 @@ import pytest
 from msgspec.structs import replace
 from replica_cluster import ReplicaCluster
 
+from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.ids import NodeId
 from fencepost.base.ports import DiskError
-from fencepost.server.metadata import TopicState
+from fencepost.server.metadata import PartitionState, TopicState
 from fencepost.server.replication import Replicas
+from fencepost.server.replication.high_watermark_checkpoint import HIGH_WATERMARK_FILE
 from memory_disk import MemoryDisk
 
 NODE = NodeId(2)
 
 
-def with_checkpoint() -> ReplicaCluster:
+def with_checkpoint(**configs: str) -> ReplicaCluster:
     """Broker 2 has checkpointed a high watermark of 3."""
-    cluster = ReplicaCluster(3)
+    cluster = ReplicaCluster(3, **configs)
     for value in ("a", "b", "c"):
         cluster.produce(1, value)
     cluster.catch_up(2, 1)
@@ -36,6 +38,17 @@ def lost_after_a_kill(cluster: ReplicaCluster) -> list[str]:
     replicas = Replicas(NODE, cluster.disks[NODE], cluster.configs, cluster.recorders[NODE])
     replicas.open_logs(cluster.wall_ms)
     return [f"{lost.topic}-{lost.partition}" for lost in replicas.lost_logs()]
+
+
+def recreate(cluster: ReplicaCluster, state: PartitionState) -> None:
+    """Commit a topic with the same name and replicas, and another ID."""
+    new = TopicState("orders", UUID(int=8), (replace(state, topic_id=UUID(int=8)),))
+    cluster.image = replace(
+        cluster.image,
+        topics={"orders": new},
+        topic_names={new.topic_id: "orders"},
+        offset=cluster.image.offset + 1,
+    )
 
 
 def test_missing_log_directory_is_reported_lost() -> None:
@@ -65,13 +78,7 @@ def test_recreated_topic_is_not_reported_lost(at_once: bool) -> None:
         cluster.image = replace(cluster.image, topics={}, topic_names={}, offset=cluster.image.offset + 1)
         cluster.publish(2)
         assert lost_after_a_kill(cluster) == []
-    new = TopicState("orders", UUID(int=8), (replace(state, topic_id=UUID(int=8)),))
-    cluster.image = replace(
-        cluster.image,
-        topics={"orders": new},
-        topic_names={new.topic_id: "orders"},
-        offset=cluster.image.offset + 1,
-    )
+    recreate(cluster, state)
     cluster.publish(2)
     assert cluster[2].log.log_end_offset == 0
     assert lost_after_a_kill(cluster) == []
@@ -106,3 +113,41 @@ def test_new_leader_goes_offline_if_it_cannot_delete_its_loss_marker(monkeypatch
     cluster.publish(2)
     assert not replica.is_online
     assert not replica.is_leader
+
+
+def restart(cluster: ReplicaCluster) -> None:
+    """Kill broker 2 before its next checkpoint, and start it as a node does."""
+    cluster.kill(2, checkpointed=False)
+    cluster.replicas[NODE].open_logs(cluster.wall_ms)
+    cluster.replicas[NODE].rename_stray_logs(cluster.image, cluster.wall_ms)
+    cluster.publish(2)
+
+
+@pytest.mark.parametrize("safeguards", ["false", "true"])
+def test_replica_that_was_copied_again_keeps_its_records_after_a_kill(safeguards: str) -> None:
+    cluster = with_checkpoint(**{SAFEGUARDS: safeguards})
+    cluster.disks[NODE].delete("orders-0")
+    restart(cluster)
+    cluster.catch_up(2, 1)
+    assert cluster.values(2) == ["a", "b", "c"]
+    restart(cluster)
+    assert cluster.values(2) == ["a", "b", "c"]
+
+
+@pytest.mark.parametrize("safeguards", ["false", "true"])
+def test_recreated_topic_does_not_inherit_a_checkpoint_that_could_not_be_lowered(safeguards: str) -> None:
+    cluster = with_checkpoint(**{SAFEGUARDS: safeguards})
+    disk = cluster.disks[NODE]
+    stale = disk.read(HIGH_WATERMARK_FILE, 0, disk.size(HIGH_WATERMARK_FILE))
+    state = cluster.state
+    cluster.image = replace(cluster.image, topics={}, topic_names={}, offset=cluster.image.offset + 1)
+    cluster.publish(1, 2)
+    disk.replace(HIGH_WATERMARK_FILE, stale)
+    recreate(cluster, state)
+    cluster.publish(1)
+    restart(cluster)
+    cluster.produce(1, "w", "x", "y", "z")
+    cluster.catch_up(2, 1)  # broker 3 does not fetch, so nothing is committed
+    restart(cluster)
+    assert cluster.values(2) == ["w", "x", "y", "z"]
+    assert cluster[2].high_watermark == 0

@@ -85,7 +85,7 @@ class LogDirectory:
                 if future:
                     self._open_future(key, name, configs, wall_ms)
                 else:
-                    self._open_current(key, configs, wall_ms)
+                    self.logs[key] = self._open_current(key, configs, wall_ms)
             except DiskError as error:
                 raise KafkaError(
                     ErrorCode.KAFKA_STORAGE_ERROR,
@@ -99,13 +99,13 @@ class LogDirectory:
             for key in self.missing:
                 _logger.error(_DATA_LOSS_MESSAGE, f"{key} has no directory any more", key)
 
-    def _open_current(self, key: TopicPartition, configs: Configs, wall_ms: int) -> None:
+    def _open_current(self, key: TopicPartition, configs: Configs, wall_ms: int) -> Log:
         log = Log.open(self.disk, str(key), configs, wall_ms, self.high_watermarks.get(key, 0))
         if not configs.flag(SAFEGUARDS):
             log.recover_like_kafka(self.had_clean_shutdown)
-        self.logs[key] = log
-        if log.data_loss is not None:
+        if log.data_loss is not None and key not in self.missing:
             _logger.error(_DATA_LOSS_MESSAGE, log.data_loss, key)
+        return log
 
     def _open_future(self, key: TopicPartition, name: str, configs: Configs, wall_ms: int) -> None:
         log = self.futures[key] = Log.open(self.disk, name, configs, wall_ms)
@@ -171,7 +171,9 @@ class LogDirectory:
         elif log is None and self._is_left_over(str(key)):
             rename_to_stray(self.disk, str(key), "has files of an earlier log, but no segment", wall_ms, owner)
         if log is None:
-            log = Log.open(self.disk, str(key), configs, wall_ms, self.high_watermarks.get(key, 0))
+            log = self._open_current(key, configs, wall_ms)
+        if log.log_end_offset == 0:
+            self._remove_from_checkpoint(key)
         log.assign_topic_id(topic_id)
         log.reconfigure(configs, is_opening=True)
         self.logs[key] = log
@@ -238,6 +240,17 @@ class LogDirectory:
         lower = {key: offset for key, offset in offsets.items() if offset < self._checkpointed.get(key, 0)}
         if lower:
             self._write_checkpoint({**self._checkpointed, **lower})
+
+    def _remove_from_checkpoint(self, key: TopicPartition) -> None:
+        """Remove the high watermark of an earlier log, before a new one of that name gets its first record.
+
+        The checkpoint has only names, so after a crash it would mark the new log's records as committed.
+        """
+        self.high_watermarks.pop(key, None)
+        if self._checkpointed.get(key, 0) > 0:
+            remaining = {other: offset for other, offset in self._checkpointed.items() if other != key}
+            write_high_watermarks(self.disk, remaining)
+            self._checkpointed = remaining
 
     def _write_checkpoint(self, high_watermarks: dict[TopicPartition, int]) -> None:
         if high_watermarks == self._checkpointed:
