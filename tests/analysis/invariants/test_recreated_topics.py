@@ -90,6 +90,22 @@ def test_transaction_can_have_one_offset_in_the_old_topic_and_in_the_new_one():
     assert [anomaly.name for anomaly in run.result.anomalies] == ["removed"]
 
 
+def test_reading_the_new_topic_is_no_return_to_a_trimmed_record_of_the_old_one():
+    document = read_document(LATE_BROKERS.replace("LEADER", "b1"))
+    document["cluster"] |= {"profile": "fast", "network": {}}
+    document["cluster"]["config"] |= {"log.cleanup.policy": "delete", "offsets.topic.num.partitions": 1}
+    document["clients"]["r1"] |= {"group": "g", "commit": "after", "work": "100ms"}
+    document["clients"]["r1"]["config"] |= {"session.timeout.ms": 600, "heartbeat.interval.ms": 200}
+    document["steps"][:1] = [
+        {"id": "kill", "at": "1s", "kill": "r1", "for": "1s"},
+        {"id": "trim", "at": "1500ms", "delete-records": {"partition": "orders-0"}},
+    ]
+    del document["expect"][1]
+    result = run_in_simulation(make_plan(document), 1, "").result
+    assert result.verdict == "as-expected"
+    assert "group-skip" in [anomaly.name for anomaly in result.anomalies]
+
+
 def test_weakest_setting_covers_the_new_topic(plan):
     assert setting_of(plan).topic("orders").replication_factor == 2
 

@@ -48,8 +48,11 @@ class ConsumerCauses(ABC):
         self, finding: Finding, cursor: ReadCursor, changes: Sequence[PositionChange]
     ) -> PermittedAnomaly | None:
         """Explain a skip: by what the log did to the record, or else by the jump or commit that passed it."""
-        passing = passing_event(cursor, changes, finding.offset, finding.appended_us)
-        if by_log := self._skipped_by_log(finding, cursor, passing):
+        at_offset = self._writes.at(cursor.key, finding.offset)
+        batches = [batch for batch in at_offset if batch.appended_us == finding.appended_us]
+        log = batches[0].log if batches else None
+        passing = passing_event(cursor, changes, finding.offset, finding.appended_us, log)
+        if by_log := self._skipped_by_log(finding, cursor, batches, passing):
             return self._with_position(by_log, cursor, passing)
         if passing is None:  # a built-in consumer never skips on its own, so that would be a bug
             return None if self._reads.is_built_in(cursor) else contract.UNPROCESSED
@@ -64,18 +67,21 @@ class ConsumerCauses(ABC):
         return self._committed_ahead(finding, cursor, passing, commit)
 
     def _skipped_by_log(
-        self, finding: Finding, cursor: ReadCursor, event: PositionChange | LedgerCommit | None
+        self,
+        finding: Finding,
+        cursor: ReadCursor,
+        batches: Sequence[LedgerBatch],
+        event: PositionChange | LedgerCommit | None,
     ) -> PermittedAnomaly | None:
         """Explain a skip by the record's deletion, or by a loss that reused its offset.
 
         For example, a group is at offset 10 when an election truncates the log to 7. If it stays at 10, it never
         receives the new records at 7 to 9.
 
-        `event` is the jump or commit that passed the record. A jump is a reset if its offset came from a ListOffsets
-        request, in which case it has a `lookup`.
+        The record is in one of `batches`, and `event` is the jump or commit that passed it. A jump is a reset if its
+        offset came from a ListOffsets request, in which case it has a `lookup`.
         """
         offset = finding.offset
-        batches = [batch for batch in self._writes.at(cursor.key, offset) if batch.appended_us == finding.appended_us]
         was_fetched = any(offset in cursor.delivered.get(batch.leader, ()) for batch in batches)
         if isinstance(event, PositionChange):
             is_reset, is_by_operator = event.lookup is not None, event.cause == "operator-reset"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import inf
 
 from fencepost.analysis.clients.cursor import ChangeCause, LedgerCommit, PositionChange, ReadCursor
 from fencepost.analysis.logs.timeline import PartitionLog
@@ -27,15 +28,18 @@ def explain_offset(cursor: ReadCursor, offset: int, time_us: int) -> tuple[Chang
 
 
 def passing_event(
-    cursor: ReadCursor, changes: Sequence[PositionChange], offset: int, appended_us: int
+    cursor: ReadCursor, changes: Sequence[PositionChange], offset: int, appended_us: int, log: PartitionLog | None
 ) -> PositionChange | LedgerCommit | None:
     """Return the position change or commit that took a group past a record for good.
 
-    The record was appended at `offset` at the time `appended_us`. A group may pass it, return to it, and pass it again.
-    For example, for offset 5 and seeks to 9, 3 and 7, the result is the seek to 7. A return is a position change to
-    `offset` or below, after the append.
+    The record was appended to `log` at `offset` at the time `appended_us`. A group may pass it, return to it, and pass
+    it again. For example, for offset 5 and seeks to 9, 3 and 7, the result is the seek to 7. A return is a position
+    change to `offset` or below, between the append and the deletion of the topic.
     """
-    returns_us = [change.time_us for change in changes if change.offset <= offset and change.time_us > appended_us]
+    removed_us = inf if log is None or log.removal is None else log.removal.time_us
+    returns_us = [
+        change.time_us for change in changes if change.offset <= offset and appended_us < change.time_us < removed_us
+    ]
     before_append = [change for change in changes if change.time_us < appended_us]
     if before_append and not returns_us:
         last = before_append[-1]

@@ -361,7 +361,8 @@ class _GroupAccounting:
         for offsets in skipped:
             inner = sorted(boundary for boundary in boundaries if offsets.start < boundary < offsets.stop)
             for first, end in pairwise((offsets.start, *inner, offsets.stop)):
-                self._add_skip_finding(appender, range(first, end), done.next_from(end), was_fetched=first in delivered)
+                resumed, was_fetched = done.next_from(end), first in delivered
+                self._add_skip_finding(log, appender, range(first, end), resumed, was_fetched=was_fetched)
 
     def _cause_boundaries(self, log: PartitionLog, delivered: Ranges) -> set[int]:
         """Return the offsets at which the cause of a skip may differ from that of the record before.
@@ -388,14 +389,14 @@ class _GroupAccounting:
         return boundaries
 
     def _add_skip_finding(
-        self, appender: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool
+        self, log: PartitionLog, appender: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool
     ) -> None:
         """Add the finding for consecutive skipped records. `resumed` is the next offset that the group finished."""
         cursor, evidence = self._cursor, self._evidence
         batch = self._ledger.writes.appended_by(appender, offsets.start)
         appended_us = appender.appended_us(offsets.start) if batch is None else batch.appended_us
         # The commit or jump that took the group past these records gives the finding its client and its time.
-        passing = passing_event(cursor, self._progress.changes, offsets.start, appended_us)
+        passing = passing_event(cursor, self._progress.changes, offsets.start, appended_us, log)
         place = f"{cursor.key}@{span(offsets.start, offsets.stop)}"
         delivery_verb = "received" if cursor.is_recorded else "fetched"
         missing_step = "processed" if was_fetched else delivery_verb
