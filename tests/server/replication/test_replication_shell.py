@@ -161,7 +161,7 @@ def test_flushed_topic_keeps_acknowledged_records_after_full_power_loss() -> Non
         simulate(test, seed, log_flush_interval_messages="1")
 
 
-def test_records_are_not_committed_until_leader_flushes() -> None:
+def test_records_are_not_replicated_or_committed_until_leader_flushes() -> None:
     """Otherwise a consumer could read a record that the only in-sync replica then loses in a power loss."""
 
     async def test(lab: ShellCluster) -> None:
@@ -171,9 +171,10 @@ def test_records_are_not_committed_until_leader_flushes() -> None:
         outcome = partition.append(memoryview(batch), -1, clock.monotonic_ms(), clock.wall_ms())
         await asyncio.sleep(0.01)
         assert outcome.error is ErrorCode.NONE
-        assert [broker.partition().log_end_offset for broker in lab.brokers.values()] == [1, 1, 1]
+        assert [broker.partition().log_end_offset for broker in lab.brokers.values()] == [1, 0, 0]
         assert partition.high_watermark == 0
         await leader.shell.flush(partition)
+        await asyncio.sleep(0.05)
         assert partition.high_watermark == 1
 
     simulate(test, log_flush_interval_messages="1")

@@ -211,7 +211,7 @@ def _overlapping_syncs(run: _Run) -> Iterator[str]:
         return
     of_topics = {text.partition("=")[0] for one in select(run.trace, TopicConfigApplied) for text in one.event.configs}
     if "flush.messages" in of_topics or "log.flush.interval.messages" in run.configs:
-        yield "with flush.messages, a leader and its followers sync at the same time. Kafka's can take twice as long"
+        yield "with flush.messages, Kafka's leader and followers sync at the same time if a sync outlasts a fetch"
 
 
 DETECTORS: Mapping[str, Callable[[_Run], Iterator[str]]] = {

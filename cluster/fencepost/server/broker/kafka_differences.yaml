@@ -285,10 +285,10 @@
   why: Only records without timestamps in a topic with `cleanup.policy=compact,delete` age by it
   internal: true
 
-- kafka: With `flush.messages`, the leader writes a record to disk before followers can fetch it
-  fencepost: Followers fetch the record while the leader writes it to disk
-  why: An append cannot block a broker's only thread
-  risk: On a slow disk, a replicated write can take twice as long on Kafka
+- kafka: With `flush.messages`, a follower's fetch that has waited for `replica.fetch.wait.max.ms` gets the records that the leader is still syncing
+  fencepost: Followers read only what the leader has synced
+  why: An append is complete only after its sync
+  risk: If a sync takes longer than that wait, a replicated write is up to twice as fast on Kafka
   warning: overlapping-syncs
 
 - kafka: A closed segment is synced in the background right after the roll

@@ -77,7 +77,7 @@ class FollowerProgress:
 
     def on_leader_append(self, end_offset_before: int) -> None:
         """Record a leader append. A follower that was at the log end was caught up as of its session's last fetch."""
-        if self.session_fetch_time is not None and self.log_end_offset == end_offset_before:
+        if self.session_fetch_time is not None and self.log_end_offset >= end_offset_before:
             self.caught_up_ms = max(self.caught_up_ms, self.session_fetch_time.last_fetch_ms)
 
     def is_caught_up(self, leader_end_offset: int, now_ms: int, lag_time_max_ms: int) -> bool:

@@ -162,7 +162,7 @@ class FollowerSession:
         if position.validation is not VALID_FETCH or partition is None or not partition.is_leader:
             has_data = True
         else:
-            has_data = fetch.fetch_offset < partition.log.log_end_offset
+            has_data = fetch.fetch_offset < partition.completed_end
             if has_data and self._is_throttled(partition):
                 self._throttled[position.key] = position
                 return
@@ -215,10 +215,8 @@ class FollowerSession:
         records = b""
         size_max = bytes_left if bytes_left < self._partition_bytes_max else self._partition_bytes_max
         if error is NO_ERROR and position.validation.diverging is None and partition is not None:
-            if fetch.fetch_offset < partition.log.log_end_offset:
-                error, records = partition.read_log(
-                    fetch.fetch_offset, size_max, partition.log.log_end_offset, at_least_one
-                )
+            if fetch.fetch_offset < partition.completed_end:
+                error, records = partition.read_log(fetch.fetch_offset, size_max, partition.completed_end, at_least_one)
                 if not records and error is NO_ERROR:
                     self._pending[position.key] = position  # no batch fits in the remaining bytes
                     self.is_urgent = True

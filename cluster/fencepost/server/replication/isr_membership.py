@@ -44,7 +44,7 @@ def is_caught_up(
     follower_end_offset: int, leader_end_offset: int, caught_up_at_ms: int, now_ms: int, lag_time_max_ms: int
 ) -> bool:
     """Whether a follower is at the leader's log end offset, or was caught up within `replica.lag.time.max.ms`."""
-    return follower_end_offset == leader_end_offset or now_ms - caught_up_at_ms <= lag_time_max_ms
+    return follower_end_offset >= leader_end_offset or now_ms - caught_up_at_ms <= lag_time_max_ms
 
 
 def maximal_isr(committed: Sequence[NodeId], proposed: Sequence[NodeId] | None) -> tuple[NodeId, ...]:

@@ -12,6 +12,9 @@ acks=all requests for them succeed. For example, with ISR [1, 2, 3] and leader 1
 The followers learn the new high watermark from their next fetch response, in `append_fetched`. As in Kafka, the leader
 recomputes it only after an append, a follower's progress or a change of the partition. No timer or config change does.
 
+With `flush.messages`, an append that needs a sync is complete only after it. Until then, it is beyond `completed_end`,
+which takes the place of the leader's log end offset for replication, lag and the high watermark.
+
 No method blocks or yields. Clients wait through `when_committed` and watches, and followers through their streams.
 
 The other operations on a replica are in `reads.py`, `role_changes.py`, `truncation.py` and `retention.py`.
@@ -20,7 +23,7 @@ The other operations on a replica are in `reads.py`, `role_changes.py`, `truncat
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
@@ -29,7 +32,7 @@ from fencepost.base.config.throttles import throttled_partitions
 from fencepost.base.errors import NO_ERROR, ErrorCode, KafkaError
 from fencepost.base.ids import NO_EPOCH, NO_NODE, NodeId, TopicId, TopicPartition
 from fencepost.base.ports import Buffer, DiskError
-from fencepost.protocol.records import EndMarker, iterate_headers
+from fencepost.protocol.records import BatchHeader, EndMarker, iterate_headers
 from fencepost.server.replication.follower_progress import FollowerProgress, LastFetchTime
 from fencepost.server.replication.high_watermark import follower_high_watermark
 from fencepost.server.replication.leadership import LeaderState
@@ -98,9 +101,9 @@ class Partition:
         """The Fetch handler's result for a consumer at the end of the log. It is cleared when anything changes."""
         self.host = host
         self.trace = PartitionTrace(self, host.tracer)
-        self.set_leadership(None)
         self._streams: dict[NodeId, StreamListener] = {}
         self._flush_needed = log.flush_due()  # a killed process may have left unflushed records
+        self.set_leadership(None)
         self.validates_epochs = True
         """Whether fetches include the last record's epoch. Only the switches in `Legacy` turn that off."""
         self._apply_configs(configs)
@@ -151,7 +154,6 @@ class Partition:
                 log_start_offset=self.log.log_start_offset,
             )
 
-        end_before = self.log.log_end_offset
         try:
             appended = write()
         except KafkaError as error:
@@ -166,9 +168,10 @@ class Partition:
         if not appended.duplicate:
             self.trace.appended(appended)
             self._flush_needed = self.log.flush_due()
-            for follower in leadership.followers.values():
-                follower.on_leader_append(end_before)
-            self._notify_of_append(appended)
+            if self.idle_fetch is not None:
+                self.drop_idle_fetch()
+            if not self._flush_needed:
+                self._complete_appends(leadership, self.log.log_end_offset, appended.batches)
         self._maybe_advance_high_watermark(leadership, now_ms)  # the leader may be the only member of the ISR
         return AppendOutcome(
             NO_ERROR,
@@ -178,6 +181,17 @@ class Partition:
             required_offset=appended.last_offset + 1,
             duplicate=appended.duplicate,
         )
+
+    def _complete_appends(self, leadership: LeaderState, end_offset: int, batches: Sequence[BatchHeader] = ()) -> None:
+        """Offer the records below `end_offset` to the followers. Consumers keep waiting until they are committed."""
+        for follower in leadership.followers.values():
+            follower.on_leader_append(self.completed_end)
+        self.completed_end = end_offset
+        appended_bytes = 0
+        for header in batches:
+            appended_bytes += header.size_bytes
+        for listener in self._streams.values():
+            listener(True, appended_bytes)
 
     def when_committed(self, required_offset: int, callback: Callable[[ErrorCode], None]) -> Waiter:
         """Invoke `callback`, possibly immediately, once all records below `required_offset` are committed or cannot be.
@@ -229,7 +243,7 @@ class Partition:
         if progress.log_start_offset != fetch.log_start_offset:
             progress.log_start_offset = fetch.log_start_offset
             self.host.watches.notify(self.topic_partition)  # a DeleteRecords request may await the low watermark
-        moved = progress.update_fetch_state(fetch.fetch_offset, fetch.broker_epoch, self.log.log_end_offset, now_ms)
+        moved = progress.update_fetch_state(fetch.fetch_offset, fetch.broker_epoch, self.completed_end, now_ms)
         if moved:
             self.trace.follower_progressed(fetch)
         if fetch.follower not in leadership.isr:
@@ -288,10 +302,8 @@ class Partition:
     def _maybe_advance_high_watermark(self, leadership: LeaderState, now_ms: int) -> None:
         """Commit the records that the whole ISR has, and complete the requests that wait for them."""
         high_watermark = leadership.high_watermark(
-            self.high_watermark, self.log.log_end_offset, now_ms, self.host.is_isr_eligible
+            self.high_watermark, self.completed_end, now_ms, self.host.is_isr_eligible
         )
-        if self._flush_needed:  # do not commit records that the leader could lose in a power loss
-            high_watermark = min(high_watermark, self.log.recovery_point)
         if high_watermark > self.high_watermark:
             self.set_high_watermark(high_watermark)
             leadership.waiters.committed(high_watermark)
@@ -324,7 +336,7 @@ class Partition:
         leadership = self.leadership
         if leadership is None:
             return
-        out_of_sync_replicas = leadership.out_of_sync_replicas(self.log.log_end_offset, now_ms)
+        out_of_sync_replicas = leadership.out_of_sync_replicas(self.completed_end, now_ms)
         if out_of_sync_replicas:
             self._propose(leadership, tuple(node for node in leadership.isr if node not in out_of_sync_replicas))
 
@@ -396,16 +408,22 @@ class Partition:
     def flush_needed(self) -> bool:
         """Whether `flush.messages` requires a flush before the latest records count as written.
 
-        Until then, a leader does not commit them and a follower does not acknowledge them. The caller that appended, or
-        is about to acknowledge, requests the flush from `LogFlusher`. Without a request, it happens within a second.
+        Until then, a leader does not replicate them and a follower does not acknowledge them. The caller that appended,
+        or is about to acknowledge, requests the flush from `LogFlusher`. Otherwise, it happens within a second.
         """
         return self._flush_needed and self.log.recovery_point < self.log.log_end_offset
 
     def flushed(self, now_ms: int) -> None:
-        """Advance the high watermark after a flush. Records appended during the flush may need another one."""
+        """Replicate and commit the records of a flush. Records appended during the flush may need another one."""
         self._flush_needed = self.is_online and self.log.flush_due()
         if self.leadership is not None:
+            if self._written_end() > self.completed_end:
+                self._complete_appends(self.leadership, self._written_end())
             self._maybe_advance_high_watermark(self.leadership, now_ms)
+
+    def _written_end(self) -> int:
+        """Return the offset below which no record waits for a flush."""
+        return self.log.recovery_point if self._flush_needed else self.log.log_end_offset
 
     def move_log_start(self, offset: int, reason: str) -> None:
         """Advance the log start offset. Raises KafkaError or DiskError."""
@@ -443,6 +461,7 @@ class Partition:
         """Set the leader's state, which is None in every other role."""
         self.leadership = leadership
         self.is_leader = leadership is not None  # according to this broker's own, possibly stale, metadata
+        self.completed_end = self._written_end()  # kept up to date only on a leader
 
     def not_leader_error(self) -> ErrorCode:
         """Return the error for a request that only the leader can serve."""
@@ -496,13 +515,3 @@ class Partition:
         for listener in self._streams.values():
             listener(urgent, 0)
         self.host.watches.notify(self.topic_partition)
-
-    def _notify_of_append(self, appended: Appended) -> None:
-        """Wake the followers' fetches. Consumers keep waiting, because the records are not yet committed."""
-        if self.idle_fetch is not None:
-            self.drop_idle_fetch()
-        appended_bytes = 0
-        for header in appended.batches:
-            appended_bytes += header.size_bytes
-        for listener in self._streams.values():
-            listener(True, appended_bytes)
