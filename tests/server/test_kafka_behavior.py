@@ -260,15 +260,6 @@ def test_result_shows_replication_factor_that_fencepost_set(config: str, is_note
     assert result.warnings == ("Fencepost set offsets.topic.replication.factor=1; Kafka's default is 3",) * is_noted
 
 
-@pytest.mark.parametrize("config", ["", "flush.messages: 1"])
-def test_slow_disk_has_a_note_only_if_writes_wait_for_syncs(config: str) -> None:
-    orders = f"{{partitions: 1, config: {{{config}}}}}"
-    result = run(
-        "steps: [{id: slow, at: 0s, disk-slow: b1, latency: 50ms, optional: true}]", duration="1s", orders=orders
-    )
-    assert ("sync at the same time" in differences(result)) == bool(config)
-
-
 @pytest.mark.thorough
 @pytest.mark.parametrize("acks", ["1", "all"])
 @pytest.mark.parametrize(("safeguards", "synced"), [("false", [1, 2, 3, 4]), ("true", [1, 4])])

@@ -37,6 +37,18 @@ def test_replicated_write_waits_for_the_sync_of_the_leader_and_then_of_the_follo
     )
 
 
+def test_fetch_that_expires_during_a_long_sync_gets_the_batch_that_is_being_synced() -> None:
+    """Kafka's reads do not take the log's lock. With syncs of 2 s, its writes took 2.1 to 2.5 s."""
+    run(
+        """
+        clients: {p1: {produce: orders, rate: 12/m, count: 3, acks: all, starts: 1s}}
+        steps: [{id: slow, at: 0s, disk-slow: brokers, latency: 2s}]
+        expect: [{id: syncs-overlap, finally: "latency(p1, max) < 2600ms"}]
+        """,
+        duration="15s",
+    )
+
+
 def test_follower_stays_in_sync_while_appends_queue_for_the_disk_of_the_leader() -> None:
     """In Kafka, those appends wait for the log's lock, so they do not count as lag."""
     producers = ", ".join(f"p{n}: {{produce: orders, count: 1, acks: 1, starts: {1000 + 20 * n}ms}}" for n in range(4))

@@ -206,20 +206,11 @@ def _transaction_downgrade(run: _Run) -> Iterator[str]:
             return
 
 
-def _overlapping_syncs(run: _Run) -> Iterator[str]:
-    if not run.has_step(("disk-slow",)):
-        return
-    of_topics = {text.partition("=")[0] for one in select(run.trace, TopicConfigApplied) for text in one.event.configs}
-    if "flush.messages" in of_topics or "log.flush.interval.messages" in run.configs:
-        yield "with flush.messages, Kafka's leader and followers sync at the same time if a sync outlasts a fetch"
-
-
 DETECTORS: Mapping[str, Callable[[_Run], Iterator[str]]] = {
     "raft-push": _raft_push,
     "shared-connections": _shared_connections,
     "metadata-in-memory": _metadata_in_memory,
     "corrupt-files": _corrupt_files,
-    "overlapping-syncs": _overlapping_syncs,
     "startup-time": _startup_time,
     "interrupted-move": _interrupted_move,
     "transaction-downgrade": _transaction_downgrade,

@@ -285,12 +285,6 @@
   why: Only records without timestamps in a topic with `cleanup.policy=compact,delete` age by it
   internal: true
 
-- kafka: With `flush.messages`, a follower's fetch that has waited for `replica.fetch.wait.max.ms` gets the records that the leader is still syncing
-  fencepost: Followers read only what the leader has synced
-  why: An append is complete only after its sync
-  risk: If a sync takes longer than that wait, a replicated write is up to twice as fast on Kafka
-  warning: overlapping-syncs
-
 - kafka: A closed segment is synced in the background right after the roll
   fencepost: It is synced within a second
   why: One task syncs the closed segments of all logs

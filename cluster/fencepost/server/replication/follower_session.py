@@ -11,6 +11,9 @@ four states:
 For example, an append makes an idle partition pending. The response carries the records, which puts it in flight. The
 next request has a higher fetch offset. If that advances the high watermark, the partition is pending once more, and
 becomes idle after the follower has reported the new high watermark.
+
+An append that waits for its `flush.messages` sync does not end a fetch's wait. If the fetch ends for another reason
+during the sync, it still gets that batch, because Kafka's reads do not take the log's lock.
 """
 
 from __future__ import annotations
@@ -215,8 +218,11 @@ class FollowerSession:
         records = b""
         size_max = bytes_left if bytes_left < self._partition_bytes_max else self._partition_bytes_max
         if error is NO_ERROR and position.validation.diverging is None and partition is not None:
-            if fetch.fetch_offset < partition.completed_end:
-                error, records = partition.read_log(fetch.fetch_offset, size_max, partition.completed_end, at_least_one)
+            end_offset = partition.completed_end
+            if fetch.fetch_offset == end_offset < partition.log.log_end_offset:
+                end_offset, size_max = partition.log.log_end_offset, 1  # only the batch that is being synced
+            if fetch.fetch_offset < end_offset:
+                error, records = partition.read_log(fetch.fetch_offset, size_max, end_offset, at_least_one)
                 if not records and error is NO_ERROR:
                     self._pending[position.key] = position  # no batch fits in the remaining bytes
                     self.is_urgent = True

@@ -13,7 +13,7 @@ The followers learn the new high watermark from their next fetch response, in `a
 recomputes it only after an append, a follower's progress or a change of the partition. No timer or config change does.
 
 With `flush.messages`, an append that needs a sync is complete only after it. Until then, it is beyond `completed_end`,
-which takes the place of the leader's log end offset for replication, lag and the high watermark.
+which takes the place of the leader's log end offset for waking the followers, their lag and the high watermark.
 
 No method blocks or yields. Clients wait through `when_committed` and watches, and followers through their streams.
 
@@ -170,7 +170,9 @@ class Partition:
             self._flush_needed = self.log.flush_due()
             if self.idle_fetch is not None:
                 self.drop_idle_fetch()
-            if not self._flush_needed:
+            if self._flush_needed:
+                self.notify(urgent=False)  # a fetch that expires before the sync ends gets the batch
+            else:
                 self._complete_appends(leadership, self.log.log_end_offset, appended.batches)
         self._maybe_advance_high_watermark(leadership, now_ms)  # the leader may be the only member of the ISR
         return AppendOutcome(
@@ -408,8 +410,8 @@ class Partition:
     def flush_needed(self) -> bool:
         """Whether `flush.messages` requires a flush before the latest records count as written.
 
-        Until then, a leader does not replicate them and a follower does not acknowledge them. The caller that appended,
-        or is about to acknowledge, requests the flush from `LogFlusher`. Otherwise, it happens within a second.
+        Until then, a leader does not commit them and a follower does not acknowledge them. The caller that appended, or
+        is about to acknowledge, requests the flush from `LogFlusher`. Otherwise, it happens within a second.
         """
         return self._flush_needed and self.log.recovery_point < self.log.log_end_offset
 
