@@ -257,6 +257,13 @@ class ReadCursor(Struct, eq=False):
         is_committed = self.commits.latest is not None and self.commits.latest.time_us > self.fetched_us
         return is_committed or self.last_processed in self.last_fetch
 
+    @property
+    def first_unused(self) -> int | None:
+        """The first offset of the latest fetch that is neither reported nor committed, so it may not have arrived."""
+        committed = -1 if self.commits.latest is None else self.commits.latest.offset
+        offset = max(self.last_fetch.start, self.last_processed + 1, committed)
+        return offset if offset in self.last_fetch else None
+
     def may_be_member(self, connection: ObservedConnection) -> bool:
         """Whether a connection can belong to one of the partition's owners, as far as its host shows."""
         hosts = self.ownership.hosts

@@ -594,6 +594,10 @@ class LedgerReads(GroupCursors):
             # unchanged since then, compare with the log end at the time of the error.
             is_unchanged_since_error = max(moved_us, leader.began_us) <= error_us
             log_end = leader.end_before(error_us + 1) if is_unchanged_since_error else leader.end
+            # If the position after the latest response is valid, the error shows that the response never arrived.
+            is_after_response = response is None and position == cursor.last_fetch.stop
+            if is_after_response and log.start_offset <= position <= log_end and cursor.first_unused is not None:
+                position = cursor.first_unused
             if position >= 0 and not log.start_offset <= position <= log_end:
                 self._record_unfetched_change(cursor, log)
                 self._offset_responses[client, key].pop(cursor, None)
