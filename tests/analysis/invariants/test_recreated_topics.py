@@ -106,6 +106,18 @@ def test_reading_the_new_topic_is_no_return_to_a_trimmed_record_of_the_old_one()
     assert "group-skip" in [anomaly.name for anomaly in result.anomalies]
 
 
+def test_rejection_by_a_broker_that_does_not_know_the_new_topic_names_that_topic():
+    document = read_document(LATE_BROKERS.replace("LEADER", "b1"))
+    document["steps"][0] = {"id": "late", "at": "3s", "hold": "controllers -> b1", "apis": ["FollowMetadata"]}
+    document["steps"].append({"id": "avoid", "at": "3s", "drop": "p2 -> b1", "apis": ["Metadata"], "optional": True})
+    document["clients"] = {"p2": {"produce": "orders", "rate": "10/s", "keys": 3, "starts": "4600ms", "acks": 1}}
+    plan = make_plan(document)
+    checker = InvariantSet([], setting_of(plan))
+    checker.on_events(run_in_simulation(plan, 1, "").trace)
+    rejected = [rejection.event for rejection in checker.ledger.writes.rejections]
+    assert {event.topic for event in rejected if event.error == "UNKNOWN_TOPIC_ID"} == {"orders"}
+
+
 def test_weakest_setting_covers_the_new_topic(plan):
     assert setting_of(plan).topic("orders").replication_factor == 2
 

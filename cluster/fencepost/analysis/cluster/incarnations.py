@@ -14,11 +14,14 @@ metadata log, and a workload's record belongs to the latest incarnation.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from math import inf
 from typing import Any
+from uuid import UUID
 
+from fencepost.base.ids import id_text
 from fencepost.base.trace import events
 from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched
 from fencepost.base.trace.event import Traced, TraceEvent
@@ -60,6 +63,7 @@ _REPLICA_EVENTS = frozenset(
     )
 )
 
+_UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 PartitionIdentity = tuple[str, int, int]
 """A topic's name, the number of its incarnation, and a partition."""
@@ -110,6 +114,11 @@ class Incarnations:
         if topic not in self._by_name:
             self._by_name[topic] = [Incarnation(topic)]
         return self._by_name[topic][-1]
+
+    def name_of(self, topic: str) -> str:
+        """Return the name of a topic in a rejected request. A broker that did not know the topic traced its ID instead."""
+        by_id = self._by_id.get(id_text(UUID(topic))) if _UUID.fullmatch(topic) else None
+        return topic if by_id is None else by_id.topic
 
     def known_by(self, node: str, topic: str) -> Incarnation:
         """Return the topic that a name means to a node."""

@@ -271,6 +271,8 @@ class Writes:
         If it repeats an acknowledged batch, it may show that the client never got that acknowledgement. Without
         `keeps_details`, that is the only kind of rejection that matters.
         """
+        if event.error == "UNKNOWN_TOPIC_ID":
+            event = replace(event, topic=self._timeline.model.incarnations.name_of(event.topic))
         if not self._keeps_details and not self._attempts.repeats_acknowledged(event):
             return
         connection = self._connections.get(traced.node, event.connection, event.client)
