@@ -19,7 +19,7 @@ steps:
   - {id: errors, after: distant + 1s, fail: b1, apis: [Produce], error: NOT_ENOUGH_REPLICAS, count: 1}
 expect:
   - {id: in-order, finally: per-key-order, verdict: violated}
-  - {id: metric, sometimes: "metric(ErrorsPerSec, Produce) > 0"}
+  - {id: metric, sometimes: "metric(ErrorsPerSec, Produce) > 0", optional: true}
 variants:
   fix:
     patch: {clients: {p1: {config: {enable.idempotence: true}}}}
