@@ -6,6 +6,8 @@ import asyncio
 import os
 import signal
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -21,6 +23,16 @@ from fencepost.cli.servers.node import _quorum
 from fencepost.lab.spec import numbered_cluster
 from fencepost.lab.targets.local.rpc import NodeCalls
 from reserved_ports import reserved_addresses
+
+
+@contextmanager
+def running_node(arguments: list[str], **options) -> Iterator[subprocess.Popen]:
+    """Kill the node if the test fails. `Popen` alone would wait for it until the test's timeout."""
+    with subprocess.Popen([*COMMAND, "node", *arguments], **options) as node:
+        try:
+            yield node
+        finally:
+            node.kill()
 
 
 @pytest.mark.thorough_except("SIGTERM")
@@ -44,7 +56,7 @@ def test_node_advertises_its_host_and_shuts_down_gracefully(tmp_path: Path, numb
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "cluster")} | {
         f"FENCEPOST_{key}": text for key, text in settings.items()
     }
-    with subprocess.Popen([*COMMAND, "node"], env=environment, stderr=subprocess.PIPE, text=True) as node:
+    with running_node([], env=environment, stderr=subprocess.PIPE, text=True) as node:
         client = AdminClient({"bootstrap.servers": f"127.0.0.1:{address.kafka_port}", "log_level": 0})
 
         def advertised() -> list[tuple[str, int]]:
@@ -72,10 +84,10 @@ def test_nodes_that_share_a_security_dir_use_sasl_and_tls(tmp_path: Path) -> Non
     common += ["--security", "both", "--security-dir", str(tmp_path / "shared"), "--profile", "fast"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "cluster")}
 
-    def start(number: int, name: str, role: str) -> subprocess.Popen[bytes]:
+    def start(number: int, name: str, role: str):
         own = ["--node-id", str(number), "--name", name, "--roles", role, "--data-dir", str(tmp_path / name)]
         ports = ["--rpc-port", str(addresses[name].rpc_port), "--port", str(addresses[name].kafka_port or 1)]
-        return subprocess.Popen([*COMMAND, "node", *common, *own, *ports], env=environment)
+        return running_node([*common, *own, *ports], env=environment)
 
     async def responding_nodes(identity: str) -> list[str]:
         calls = NodeCalls(addresses, {"c1": NodeId(101), "b1": NodeId(1)}, identity)
@@ -87,7 +99,7 @@ def test_nodes_that_share_a_security_dir_use_sasl_and_tls(tmp_path: Path) -> Non
         bootstrap = {"bootstrap.servers": f"127.0.0.1:{addresses['b1'].kafka_port}", "log_level": "0"}
 
         def knows_user() -> bool:
-            assert controller.poll() is None and broker.poll() is None
+            assert (controller.poll(), broker.poll()) == (None, None)
             try:
                 lines = (tmp_path / "shared" / "librdkafka.properties").read_text().splitlines()
                 properties = dict(line.partition("=")[::2] for line in lines)
