@@ -9,17 +9,17 @@ import atexit
 from collections.abc import Mapping
 
 from fencepost.lab.spec import ClusterSpec
-from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses, free_port_range
+from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses
 from fencepost.lab.targets.node_layout import NodeAddress
 
 _LOOPBACK = "127.0.0.1"
-_HELD = HeldPorts({})
+_HELD = HeldPorts()
 atexit.register(_HELD.close)
 
 
 def reserved_port(count: int = 1, host: str = _LOOPBACK) -> int:
     """Return the first of `count` consecutive ports."""
-    first = free_port_range(host, count)
+    first = _HELD.choose(host, count)
     for port in range(first, first + count):
         _HELD.hold_port(host, port)
     return first
@@ -27,6 +27,4 @@ def reserved_port(count: int = 1, host: str = _LOOPBACK) -> int:
 
 def reserved_addresses(spec: ClusterSpec) -> Mapping[str, NodeAddress]:
     """Return the addresses of nodes that a test starts itself."""
-    addresses = assign_addresses(spec, _LOOPBACK, 0)
-    _HELD.hold(addresses)
-    return addresses
+    return assign_addresses(spec, _LOOPBACK, 0, held=_HELD)

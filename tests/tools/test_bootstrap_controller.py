@@ -10,7 +10,7 @@ from fencepost.base.security.listeners import Listener, parse_listeners
 from fencepost.cli import _run as command_line
 from fencepost.lab import LabError, numbered_cluster
 from fencepost.lab.targets.local.listeners import ListenerPlan
-from fencepost.lab.targets.local.ports import assign_addresses
+from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses
 from fencepost.lab.targets.node_layout import NodeAddress, layout
 from fencepost.protocol.wire import ApiKey
 from scripted_broker import ScriptedBroker
@@ -54,7 +54,7 @@ def test_wrong_addresses_get_a_remedy(capsys):
 def test_controller_port_that_is_in_use_is_reported_before_the_start():
     with ScriptedBroker() as other, pytest.raises(LabError, match="c1 cannot listen"):
         spec = replace(numbered_cluster(1, 1), properties={CONTROLLER_PORT: str(other.node["port"])})
-        assign_addresses(spec, "127.0.0.1", 0)
+        assign_addresses(spec, "127.0.0.1", 0, held=HeldPorts())
 
 
 @pytest.mark.parametrize(("properties", "expected"), [({}, None), ({CONTROLLER_PORT: "7"}, Listener("OUT", 7, "SSL"))])

@@ -22,7 +22,7 @@ def test_stopped_cluster_is_listed_and_restarts_on_the_same_ports(tmp_path: Path
     before = bootstrap(shell)
     assert shell.run("topic", "list").stdout == shell.run("topic", "ls").stdout
     shell.run("down")
-    held = HeldPorts({})  # a stopped cluster does not reserve its ports
+    held = HeldPorts()  # a stopped cluster does not reserve its ports
     held.hold_port("127.0.0.1", int(before.rpartition(":")[2]))
     listed = shell.run("ps")
     assert listed.returncode == 4

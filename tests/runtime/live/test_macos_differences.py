@@ -13,7 +13,7 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.spec import numbered_cluster
 from fencepost.lab.supervisor import lifetime
 from fencepost.lab.targets.local.data_directory import DataDirectory, remove_data
-from fencepost.lab.targets.local.ports import assign_addresses
+from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses
 from fencepost.lab.targets.node_directory import NodeDirectory
 from fencepost.runtime.live import port_conflicts
 from fencepost.runtime.live.files.disk import LiveDisk
@@ -115,7 +115,7 @@ def bsd_sockets(monkeypatch):
 def test_port_of_a_server_on_an_overlapping_address_is_in_use(bsd_sockets, other):
     bsd_sockets.add((other, 19092))
     with pytest.raises(LabError, match="19092: the address is in use"):
-        assign_addresses(numbered_cluster(1, 1), "127.0.0.1", 19092)
+        assign_addresses(numbered_cluster(1, 1), "127.0.0.1", 19092, held=HeldPorts())
 
 
 def test_server_on_an_unrelated_address_does_not_conflict():

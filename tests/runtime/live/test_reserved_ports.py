@@ -1,9 +1,10 @@
-"""The ports of stopped nodes stay reserved for their cluster."""
+"""A port is reserved from its choice on, also while its server is not listening."""
 
 from __future__ import annotations
 
 import socket
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -20,38 +21,63 @@ HOST = "127.0.0.1"
 pytestmark = pytest.mark.skipif(not sys.platform.startswith("linux"), reason="only Linux lets ports be held")
 
 
-def test_node_can_rebind_its_reserved_port_repeatedly() -> None:
-    given = assign_addresses(numbered_cluster(1, 1, combined=True), HOST, 0)
-    held = HeldPorts(given)
+@pytest.fixture
+def held():
+    with closing(HeldPorts()) as ports:
+        yield ports
+
+
+@pytest.fixture
+def other():
+    with closing(HeldPorts()) as ports:
+        yield ports
+
+
+def test_node_can_rebind_its_reserved_port_repeatedly(held) -> None:
+    given = assign_addresses(numbered_cluster(1, 1, combined=True), HOST, 0, held=held)
     where = (HOST, given["b1"].kafka_port)
     with pytest.raises(ConnectionRefusedError):
         socket.create_connection(where)
+    with socket.socket() as program, pytest.raises(OSError, match="in use"):
+        program.bind(where)
     for _ in range(2):
         with socket.create_server(where) as node, socket.create_connection(where) as client:
             accepted, _ = node.accept()
             accepted.close()  # close this side first, to leave the port in TIME_WAIT
             assert client.recv(1) == b""
-    held.close()
 
 
-def test_reserved_port_is_not_assigned_to_another_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
-    spec = numbered_cluster(1, 1, combined=True)
-    given = assign_addresses(spec, HOST, 0)
-    ports = sorted((given["b1"].kafka_port, given["b1"].rpc_port))
-    held = HeldPorts(given)
-    monkeypatch.setattr(addresses, "_FREE_PORT_FIRST", ports[0])
-    monkeypatch.setattr(addresses, "_FREE_PORT_LAST", ports[0] + 1)
+def test_chosen_port_is_not_chosen_again_until_it_is_released(held, other, monkeypatch) -> None:
+    port = held.choose(HOST)
+    monkeypatch.setattr(addresses, "_FREE_PORT_FIRST", port)
+    monkeypatch.setattr(addresses, "_FREE_PORT_LAST", port + 1)
+    monkeypatch.setattr(addresses, "_ATTEMPTS_MAX", 1)
     with pytest.raises(LabError, match="No free port"):
-        assign_addresses(spec, HOST, ports[1])
+        other.choose(HOST)
     held.close()
-    assert assign_addresses(spec, HOST, ports[1])["b1"].rpc_port == ports[0]
+    assert other.choose(HOST) == port
+
+
+def test_program_can_listen_on_a_chosen_port_without_reusing_addresses(held) -> None:
+    with socket.socket() as program:
+        program.bind((HOST, held.choose(HOST)))
+        program.listen()
+        socket.create_connection(program.getsockname()).close()
+
+
+def test_restarted_cluster_leaves_its_previous_port_to_a_node_that_is_about_to_listen(held, other) -> None:
+    spec = numbered_cluster(1, 1)
+    port = assign_addresses(spec, HOST, 0, held=held)["c1"].rpc_port
+    assert assign_addresses(spec, HOST, 0, {"b1": port}, held=other)["b1"].kafka_port != port
+    held.close()
+    assert assign_addresses(spec, HOST, 0, {"b1": port}, held=other)["b1"].kafka_port == port
 
 
 def test_ports_of_apache_kafka_are_reserved_until_its_cluster_stops(tmp_path: Path) -> None:
     cluster = KafkaCluster(KafkaDistribution(tmp_path, "java"), tmp_path, free_ports(2))
-    with socket.socket() as other:
+    with socket.socket() as server:
         for port in cluster.ports:
             with pytest.raises(OSError, match="in use"):
-                other.bind((HOST, port))
+                server.bind((HOST, port))
         cluster.stop()
-        other.bind((HOST, cluster.ports[0]))
+        server.bind((HOST, cluster.ports[0]))

@@ -13,7 +13,7 @@ import secrets
 import socket
 import subprocess
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -22,7 +22,7 @@ import psutil
 from fencepost.base.security.listeners import Listener
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.spec import ClusterSpec
-from fencepost.lab.targets.local.ports import free_port_range
+from fencepost.lab.targets.local.ports import HeldPorts
 from fencepost.scenario.language.programs.program import DockerNetwork
 from fencepost.service.compose.relay import DEFAULT_IMAGE, IMAGE_VARIABLE, Relay, relay_command, running_relay
 from fencepost.service.processes.commands import with_output
@@ -76,8 +76,8 @@ def private_network(cluster: ClusterSpec, first_port: int) -> Iterator[PrivateNe
         if not image and is_local(gateway, description.get("Id", "")):
             yield PrivateNetwork(name, gateway, {"kafka_host": gateway})
             return
-        with running_relay(relay_command(name, image or DEFAULT_IMAGE)) as relay:
-            yield relayed_network(name, relay, cluster, first_port)
+        with running_relay(relay_command(name, image or DEFAULT_IMAGE)) as relay, closing(HeldPorts()) as ports:
+            yield relayed_network(name, relay, cluster, first_port, ports)
 
 
 def gateway_of(network: Mapping[str, Any]) -> str:
@@ -87,14 +87,14 @@ def gateway_of(network: Mapping[str, Any]) -> str:
     return next((each for each in gateways if each and ":" not in each), "")
 
 
-def relayed_network(name: str, relay: Relay, cluster: ClusterSpec, first_port: int) -> PrivateNetwork:
+def relayed_network(name: str, relay: Relay, cluster: ClusterSpec, first_port: int, ports: HeldPorts) -> PrivateNetwork:
     """Give each broker a listener for this machine and one that advertises the relay. Raises LabError."""
     if cluster.has_stable_bootstrap:
         cause = "Containers that reach the brokers through a relay cannot have a stable bootstrap address."
         raise LabError(cause, "Remove cluster.network.stable_bootstrap, or use a Docker engine on Linux.", USAGE)
     count = len(cluster.brokers)
-    own_port = first_port or free_port_range(_LOOPBACK, count)
-    relay_port = free_port_range(_LOOPBACK, count, range(own_port, own_port + count))
+    own_port = first_port or ports.choose(_LOOPBACK, count)
+    relay_port = ports.choose(_LOOPBACK, count, range(own_port, own_port + count))
     relayed = {
         Address(_LOOPBACK, own_port + number): relay.expose(port, Address(_LOOPBACK, port))
         for number, port in enumerate(range(relay_port, relay_port + count))

@@ -7,7 +7,6 @@ dependency itself, so that no fault affects the evidence.
 from __future__ import annotations
 
 import os
-import random
 import re
 import secrets
 from collections.abc import Mapping, Sequence
@@ -15,7 +14,7 @@ from contextlib import AsyncExitStack
 from pathlib import Path
 
 from fencepost.lab.http_proxy import loopback_exemptions
-from fencepost.lab.targets.local.ports import free_port
+from fencepost.lab.targets.local.ports import HeldPorts
 from fencepost.scenario.language.programs.program import ANY_PORT, REGISTRY, DockerNetwork, Program
 from fencepost.service.compose.network import PrivateNetwork
 from fencepost.service.compose.project import ComposeProject, read_model
@@ -44,6 +43,7 @@ class Surroundings:
         self.registry_url = ""
         self.proxies: dict[str, Proxy] = {}
         self.ports: list[int] = []
+        self._chosen_ports = HeldPorts()
         self._program = program
         self._bootstrap = bootstrap
         self._network = network
@@ -57,6 +57,7 @@ class Surroundings:
         program = self._program
         self.scratch.mkdir(parents=True, exist_ok=True)
         self.registry_url = registry_url
+        resources.callback(self._chosen_ports.close)
         for number in range(1, program.instances + 1):
             ports = {f"{name}.port": self._new_port() for name in program.processes}
             self._instance_values.append({"instance": number, "port": next(iter(ports.values()), self._new_port())})
@@ -175,7 +176,7 @@ class Surroundings:
         return [Address.parse(text) for text in self._bootstrap.split(",")]
 
     def _new_port(self) -> int:
-        self.ports.append(free_port(_LOOPBACK, random.SystemRandom(), self.ports))
+        self.ports.append(self._chosen_ports.choose(_LOOPBACK))
         return self.ports[-1]
 
 

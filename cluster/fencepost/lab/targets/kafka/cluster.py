@@ -79,7 +79,7 @@ class KafkaCluster:
         assert self.nodes, "a node has two ports"
         self._children: dict[int, subprocess.Popen[bytes]] = {}
         self._archiver: KafkaNode | None = None  # writes a class archive when it stops, to speed up later starts
-        self._held_ports = HeldPorts({})  # a JVM takes seconds to listen, and a fault may keep it down for longer
+        self._held_ports = HeldPorts()  # a JVM takes seconds to listen, and a fault may keep it down for longer
         for node in self.nodes:
             for port in node.ports:
                 self._held_ports.hold_port(HOST, port)

@@ -1,19 +1,17 @@
 """Assigns a local cluster's ports: the requested ones, or free ones.
 
 Free ports come from below the ephemeral range, in which an outgoing connection could take a port at any moment. They
-stay reserved while a node is down, so that another cluster does not take them.
+are reserved from the moment of their choice, also while a node is down, so that another cluster does not take them.
 """
 
 from __future__ import annotations
 
 import errno
-import os
 import random
 import socket
 import sys
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
-from dataclasses import replace
+from contextlib import ExitStack, suppress
 
 from fencepost.base.addresses import (
     host_and_port,
@@ -37,17 +35,17 @@ def assign_addresses(
     first_kafka_port: int,
     ports_before: Mapping[str, int] | None = None,
     *,
+    held: HeldPorts,
     taken: Sequence[int] = (),
     kafka_host: str = "",
 ) -> Mapping[str, NodeAddress]:
     """Assign every node's ports. Brokers' Kafka ports count up from the first, or are free ports if that is 0.
 
-    Among free ports, the brokers' previous ones are preferred, so that clients can reconnect. `taken` are the ports of
-    the cluster's other listeners. `kafka_host` is where brokers listen for clients, if not on `host`. Raises LabError
-    if a requested port is in use, and LabError (usage) if it is invalid.
+    Among free ports, the brokers' previous ones are preferred, so that clients can reconnect. `held` reserves the
+    assigned ports. `taken` are the ports of the cluster's other listeners. `kafka_host` is where brokers listen for
+    clients, if not on `host`. Raises LabError if a requested port is in use, and LabError (usage) if it is invalid.
     """
     check_range(first_kafka_port, len(spec.brokers))
-    rng = random.Random(os.urandom(8))
     kafka_host = kafka_host or host
     given = [*taken, *spec.controller_ports.values()]
     addresses = {}
@@ -58,13 +56,13 @@ def assign_addresses(
             before = 0 if ports_before is None else ports_before.get(name, 0)
             if first_kafka_port:
                 kafka_port = first_kafka_port + brokers.index(name)
-            elif before and before not in given and _bind_error(kafka_host, before, reuse=True) is None:
+            elif before and before not in given and held.choose_again(kafka_host, before):
                 kafka_port = before
             else:
-                kafka_port = free_port(kafka_host, rng, given)
+                kafka_port = held.choose(kafka_host, given=given)
             check_port(kafka_host, kafka_port, name)
             given.append(kafka_port)
-        rpc_port = free_port(host, rng, given)
+        rpc_port = held.choose(host, given=given)
         given.append(rpc_port)
         addresses[name] = NodeAddress(host, rpc_port, kafka_port, kafka_host)
     for name, port in spec.controller_ports.items():
@@ -74,13 +72,8 @@ def assign_addresses(
             raise LabError(
                 f"{name} cannot listen on {host_and_port(host, port)}: {reason}.", f"Change {CONTROLLER_PORT}."
             )
+    held.hold(addresses)
     return addresses
-
-
-def with_free_kafka_port(address: NodeAddress) -> NodeAddress:
-    """Return a broker's address with another port for clients. Raises LabError if none is free."""
-    port = free_port(address.kafka_host or address.host, random.Random(os.urandom(8)), [address.kafka_port])
-    return replace(address, kafka_port=port)
 
 
 def bootstrap_servers(spec: ClusterSpec, addresses: Mapping[str, NodeAddress]) -> str:
@@ -90,15 +83,36 @@ def bootstrap_servers(spec: ClusterSpec, addresses: Mapping[str, NodeAddress]) -
 
 
 class HeldPorts:
-    """Reserves a cluster's ports by binding them alongside the nodes that listen on them.
+    """Chooses free ports and reserves them until `close`. There are two kinds of reservation.
 
-    Linux lets several sockets with SO_REUSEADDR bind an address as long as only one listens. Other systems do not, so
-    nothing is reserved there, and a restarting node may find its port taken.
+    A *claim* is an abstract Unix socket named after the port. Only one can exist, so no two choices by Fencepost's
+    processes give the same port, even if they are simultaneous. A claim does not hinder any server from listening.
+
+    A *hold* binds the port alongside the node that listens on it, and so also keeps out other programs and outgoing
+    connections. Several sockets with SO_REUSEADDR can bind an address as long as only one listens.
+
+    Both work only on Linux. Elsewhere, a starting node may find its port taken.
     """
 
-    def __init__(self, addresses: Mapping[str, NodeAddress]) -> None:
+    def __init__(self) -> None:
         self._sockets: list[socket.socket] = []
-        self.hold(addresses)
+        self._chosen: set[int] = set()
+
+    def choose(self, host: str, count: int = 1, given: Sequence[int] = ()) -> int:
+        """Claim `count` consecutive free ports that are not among `given`, and return the first. Raises LabError."""
+        rng = random.SystemRandom()
+        for _ in range(_ATTEMPTS_MAX):
+            first = rng.randrange(_FREE_PORT_FIRST, _FREE_PORT_LAST - count + 1)
+            ports = range(first, first + count)
+            if not any(port in given for port in ports) and self._claim_if_free(host, ports, reuse=False):
+                return first
+        wanted = "free port was" if count == 1 else f"{count} consecutive free ports were"
+        cause = f"No {wanted} found between {_FREE_PORT_FIRST} and {_FREE_PORT_LAST}."
+        raise LabError(cause, "Stop some of the processes that listen there.")
+
+    def choose_again(self, host: str, port: int) -> bool:
+        """Claim a port of a cluster's previous run. Return False if it is in use, or was chosen for something else."""
+        return self._claim_if_free(host, [port], reuse=True)
 
     def hold(self, addresses: Mapping[str, NodeAddress]) -> None:
         """Hold the ports of more nodes."""
@@ -121,32 +135,32 @@ class HeldPorts:
         for held in self._sockets:
             held.close()
 
+    def _claim_if_free(self, host: str, ports: Sequence[int], *, reuse: bool) -> bool:
+        """Claim all of the ports or none. The claim comes first, because a probe would disturb the port's owner."""
+        with ExitStack() as on_failure:
+            claims = []
+            for port in ports:
+                claims.append(on_failure.enter_context(socket.socket(socket.AF_UNIX)))
+                if port in self._chosen or not _claim(claims[-1], port) or _bind_error(host, port, reuse=reuse):
+                    return False
+            on_failure.pop_all()
+        self._sockets += claims
+        self._chosen.update(ports)
+        return True
+
+
+def _claim(claim: socket.socket, port: int) -> bool:
+    """Return False if the port has been claimed already. Where claims are not permitted, none can exist."""
+    if sys.platform.startswith("linux"):
+        try:
+            claim.bind(f"\0fencepost-port-{port}")
+        except OSError as error:
+            return error.errno != errno.EADDRINUSE
+    return True
+
 
 def _socket(host: str) -> socket.socket:
     return socket.socket(socket.AF_INET6 if is_ipv6(host) else socket.AF_INET)
-
-
-def free_port(host: str, rng: random.Random, given: list[int]) -> int:
-    """Return a port that is free and not among `given`. Raises LabError."""
-    for _ in range(_ATTEMPTS_MAX):
-        port = rng.randrange(_FREE_PORT_FIRST, _FREE_PORT_LAST)
-        if port not in given and _bind_error(host, port, reuse=False) is None:
-            return port
-    cause = f"No free port was found between {_FREE_PORT_FIRST} and {_FREE_PORT_LAST}."
-    raise LabError(cause, "Stop some of the processes that listen there.")
-
-
-def free_port_range(host: str, count: int, given: Sequence[int] = ()) -> int:
-    """Return the first of `count` consecutive ports that are free and not among `given`. Raises LabError."""
-    rng = random.SystemRandom()
-    for _ in range(_ATTEMPTS_MAX):
-        first = rng.randrange(_FREE_PORT_FIRST, _FREE_PORT_LAST - count)
-        if all(
-            port not in given and _bind_error(host, port, reuse=False) is None for port in range(first, first + count)
-        ):
-            return first
-    cause = f"No {count} consecutive free ports were found between {_FREE_PORT_FIRST} and {_FREE_PORT_LAST}."
-    raise LabError(cause, "Stop some of the processes that listen there.")
 
 
 def check_range(first: int, count: int) -> None:

@@ -32,7 +32,7 @@ from fencepost.lab.targets.local.listeners import ListenerPlan
 from fencepost.lab.targets.local.node_poller import NodePoller
 from fencepost.lab.targets.local.node_status import Observation, unready_brokers
 from fencepost.lab.targets.local.node_tracing import NodeTracing
-from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses, bootstrap_servers, with_free_kafka_port
+from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses, bootstrap_servers
 from fencepost.lab.targets.local.processes import NodeProcesses
 from fencepost.lab.targets.local.provisioning import Provisioner
 from fencepost.lab.targets.local.rpc import NodeCalls
@@ -107,10 +107,13 @@ class LocalTarget:
         plan = ListenerPlan(spec, host, listeners)
         taken = plan.ports
         kafka_port = taken[0] if taken else kafka_port
+        self._ports = HeldPorts()
         if addresses is None:
             kafka_host = listeners[0].reached_at(host) if listeners else kafka_host or host
             # Before anything is written: ports may be taken.
-            addresses = assign_addresses(spec, host, kafka_port, ports_before, taken=taken, kafka_host=kafka_host)
+            addresses = assign_addresses(
+                spec, host, kafka_port, ports_before, held=self._ports, taken=taken, kafka_host=kafka_host
+            )
         self._scratch = None if directory else Path(tempfile.mkdtemp(prefix="fencepost-"))
         self._data = DataDirectory(directory or self._scratch or Path(), spec, name)
         self.spec = spec
@@ -119,7 +122,6 @@ class LocalTarget:
         self.cluster_id = cluster_id or self._data.cluster_id
         self.addresses = addresses
         self._first_kafka_port = kafka_port
-        self._ports = HeldPorts(addresses if self.is_ours else {})
         self.bootstrap = bootstrap_servers(spec, addresses)
         self.broker_addresses: Mapping[str, str] = {
             name: one.kafka for name, one in addresses.items() if one.kafka_port
@@ -244,12 +246,12 @@ class LocalTarget:
         spec, first = self.spec.with_broker(name), self.spec.brokers[0].name
         port = self._first_kafka_port and self._first_kafka_port + len(self.spec.brokers)
         model = self.addresses[first]
-        added = assign_addresses(ClusterSpec(spec.brokers[-1:], ()), model.host, port, kafka_host=model.kafka_host)
+        alone = ClusterSpec(spec.brokers[-1:], ())
+        added = assign_addresses(alone, model.host, port, held=self._ports, kafka_host=model.kafka_host)
         self._data.record_shape(spec)
         self.spec, self.node_names, self.node_ids = spec, spec.node_names, spec.node_ids
         self.addresses = {**self.addresses, **added}
         self.broker_addresses = {**self.broker_addresses, name: added[name].kafka}
-        self._ports.hold(added)
         self._configs[name] = new_broker_config(self._configs[first], spec, added[name])
         self._calls.add(name, spec.node_ids[name], added[name])
         self.tracing.add_node(name)
@@ -265,7 +267,8 @@ class LocalTarget:
         self._configs[name] = with_version(self._configs[name], version)
 
     def _use_free_port(self, name: str) -> None:
-        address = with_free_kafka_port(self.addresses[name])
+        old = self.addresses[name]
+        address = replace(old, kafka_port=self._ports.choose(old.kafka_host or old.host))
         is_stable = self.spec.has_stable_bootstrap
         self._configs[name] = readdressed(self._configs[name], address.kafka_port, has_stable_bootstrap=is_stable)
         self._ports.hold({name: address})
