@@ -116,7 +116,7 @@ class Incarnations:
         return self._by_name[topic][-1]
 
     def name_of(self, topic: str) -> str:
-        """Return the name of a topic in a rejected request. A broker that did not know the topic traced its ID instead."""
+        """Return the name of a rejected request's topic. A broker that did not know the topic traced its ID."""
         by_id = self._by_id.get(id_text(UUID(topic))) if _UUID.fullmatch(topic) else None
         return topic if by_id is None else by_id.topic
 
