@@ -16,7 +16,9 @@ from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.protocol.wire import ApiKey
 from fencepost.runtime.sim import run_simulation
+from fencepost.server.broker.loggers import BROKER_LOGGER_RESOURCE
 from fencepost.server.broker.registry import CONTROLLER_APIS
+from fencepost.server.metadata import BROKER_RESOURCE
 
 pytestmark = pytest.mark.thorough
 
@@ -81,13 +83,18 @@ def on_cluster(test):
     run_simulation(main, seed=1)
 
 
-async def send(address, api, user="admin", password="secret"):
+async def send(address, api, user="admin", password="secret", fields=None):
     with KafkaClient("tool", ClientSecurity(None, "PLAIN" if user else "", user, password)) as client:
-        return await client.request(address, api, REQUESTS.get(api, {}))
+        return await client.request(address, api, fields or REQUESTS.get(api, {}))
 
 
-async def errors(address, api, user="admin"):
-    return {each.code.name for each in errors_in(api, await send(address, api, user))}
+async def errors(address, api, user="admin", fields=None):
+    return {each.code.name for each in errors_in(api, await send(address, api, user, fields=fields))}
+
+
+def config_change(resource_type, node_id, name, value):
+    resource = {"resource_type": resource_type, "resource_name": str(node_id)}
+    return {"resources": [{**resource, "configs": [{"name": name, "value": value}]}]}
 
 
 async def active_controller(address="c1:9192"):
@@ -125,6 +132,36 @@ def test_acl_changes_apply_at_every_controller():
             for address in ADDRESSES.values():
                 assert await errors(address, ApiKey.DESCRIBE_ACLS, "alice") == expected
                 assert await errors(address, ApiKey.DESCRIBE_CLUSTER, "alice") == {"CLUSTER_AUTHORIZATION_FAILED"}
+
+    on_cluster(test)
+
+
+def test_changing_a_controllers_loggers_needs_cluster_action():
+    async def test(target):
+        change = {**config_change(BROKER_LOGGER_RESOURCE, 101, "root", "INFO"), "validate_only": True}
+        for operation, expected in (
+            (Operation.ALTER_CONFIGS, {"CLUSTER_AUTHORIZATION_FAILED"}),
+            (Operation.CLUSTER_ACTION, set()),
+        ):
+            grant = {"creations": [{**ALICE_MAY_DESCRIBE, "operation": operation}]}
+            assert not await errors(target.bootstrap, ApiKey.CREATE_ACLS, fields=grant)
+            await asyncio.sleep(1)
+            assert await errors("c1:9192", ApiKey.INCREMENTAL_ALTER_CONFIGS, "alice", change) == expected
+
+    on_cluster(test)
+
+
+def test_controller_has_dynamic_configs_of_its_own():
+    async def test(target):
+        active = await active_controller()
+        (node_id,) = (number for number, address in ADDRESSES.items() if address == active)
+        change = config_change(BROKER_RESOURCE, node_id, "log.retention.ms", "9000")
+        assert not await errors(active, ApiKey.INCREMENTAL_ALTER_CONFIGS, fields=change)
+        await asyncio.sleep(1)
+        for address in ADDRESSES.values():
+            described = (await send(address, ApiKey.DESCRIBE_CONFIGS)).results[0].configs
+            (retention,) = (each for each in described if each.name == "retention.ms")
+            assert (retention.value == "9000") == (address == active)
 
     on_cluster(test)
 

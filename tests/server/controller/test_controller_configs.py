@@ -228,6 +228,25 @@ def test_config_that_kafka_accepts_is_accepted(resource: tuple[int, str], name: 
     assert cluster.image.configs[resource] == {name: value}
 
 
+@pytest.mark.parametrize(("node", "leader"), [("101", 2), ("102", NO_NODE), ("2", NO_NODE)])
+def test_active_controllers_own_config_allows_an_unclean_election(node: str, leader: int) -> None:
+    """`ConfigurationControlManager.getTopicConfig` reads the dynamic configs of no other node."""
+    cluster = SmallCluster()
+    own = {
+        "node.id": "101",
+        "controller.quorum.voters": "101@c1:1,102@c2:1",
+        "eligible.leader.replicas.enable": "false",
+    }
+    cluster.configs = Configs(own)
+    cluster.add_brokers(1, 2)
+    cluster.create("orders", (1, 2))
+    assert alter(cluster, (BROKER_RESOURCE, node), "unclean.leader.election.enable", SET, "true") is ErrorCode.NONE
+    cluster.apply(fence_broker(cluster.image, cluster.configs, NodeId(2)))
+    cluster.heartbeat(2)
+    cluster.apply(fence_broker(cluster.image, cluster.configs, NodeId(1)))
+    assert cluster.partition().leader == leader
+
+
 def test_invalid_value_from_older_release_does_not_block_other_changes() -> None:
     cluster = two_brokers()
     cluster.apply((config_record(TOPIC_RESOURCE, "orders", "segment.bytes", "1024"),))

@@ -214,8 +214,8 @@
   fencepost: Not supported
   why: Nodes do not run in a JVM
 
-- kafka: Admin tools can always connect to controllers (KIP-919). Controllers have their own dynamic configs, and check the ACLs of forwarded requests
-  fencepost: '`--bootstrap-controller` needs `fencepost.controller.port`. Controllers have no dynamic configs of their own, and the node that receives a request checks its ACLs'
+- kafka: Admin tools can always connect to controllers (KIP-919). Controllers check the ACLs of forwarded requests, and fill in the configs of a CreateTopics response
+  fencepost: '`--bootstrap-controller` needs `fencepost.controller.port`. The node that receives a request checks its ACLs, and fills in those configs'
   why: Nodes use gRPC with each other
 
 - kafka: Groups, their members and their topics are listed in no particular order

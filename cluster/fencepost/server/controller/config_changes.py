@@ -138,8 +138,9 @@ def _check_well_formed(resource: rpc.AlterConfigsResource) -> None:
 def _resource_configs(image: MetadataImage, configs: Configs, kind: int, name: str) -> tuple[Table, Configs]:
     """Return a resource's config definitions and defaults. Raises KafkaError for an invalid resource."""
     if kind == BROKER_RESOURCE:
-        if name and not any(str(broker) == name for broker in image.brokers):  # broker 1 would not read "01"
-            raise KafkaError(ErrorCode.BROKER_ID_NOT_REGISTERED, f"There is no broker {name}.")
+        controllers = [voter.partition("@")[0] for voter in configs.text("controller.quorum.voters").split(",")]
+        if name and name not in (*map(str, image.brokers), *controllers):  # as text: broker 1 would not read "01"
+            raise KafkaError(ErrorCode.BROKER_ID_NOT_REGISTERED, f"There is no broker or controller {name}.")
         return DEFINITIONS, Configs({**configs.values, **image.broker_configs(None)}) if name else configs
     if kind not in _TABLES:
         raise KafkaError(ErrorCode.INVALID_REQUEST, f"Unknown resource type {kind}")

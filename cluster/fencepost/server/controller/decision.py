@@ -28,9 +28,11 @@ class ControllerResult(Struct, Generic[Reply], frozen=True):
 def topic_settings(
     image: MetadataImage, configs: Configs, topic: str, overrides: Mapping[str, str] | None = None
 ) -> Configs:
-    """Return a topic's effective configs: topic overrides, then dynamic cluster defaults, then static configs.
+    """Return a topic's effective configs: topic overrides, then dynamic configs, then static configs.
 
+    The dynamic configs are this controller's own and the cluster's defaults. A broker's own have no effect here.
     `overrides` replaces the topic's stored overrides, to evaluate a change before it is applied.
     """
-    defaults = Configs({**configs.values, **image.broker_configs(None)})
+    own = image.broker_configs(configs.integer("node.id")) if "node.id" in configs.values else {}
+    defaults = Configs({**configs.values, **image.broker_configs(None), **own})
     return defaults.for_topic(image.topic_configs(topic) if overrides is None else overrides)

@@ -132,7 +132,8 @@ def topic_entries(context: BrokerContext, overrides: Mapping[str, str]) -> list[
     """Return all configs of a topic with the given overrides."""
     defaults = context.replicas.configs
     if context.is_controller:  # it has no replicas that apply the dynamic configs
-        defaults = Configs({**defaults.values, **context.image().broker_configs(None)})
+        image = context.image()
+        defaults = Configs({**defaults.values, **image.broker_configs(None), **image.broker_configs(context.node_id)})
     effective = defaults.for_topic(overrides)
     entries = []
     for name, definition in sorted(TOPIC_DEFINITIONS.items()):

@@ -21,6 +21,7 @@ from fencepost.protocol.wire import ApiKey, Message, decode_request
 from fencepost.protocol.wire.messages import encode_message, read_response_body
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
+from fencepost.server.broker.loggers import BROKER_LOGGER_RESOURCE
 from fencepost.server.broker.requests.error_responses import error_response
 from fencepost.server.broker.requests.request import Request, ResponseSlot, Serve
 from fencepost.server.broker.security.visibility import RESPONSE_FILTERS, resource_name
@@ -240,6 +241,12 @@ def _split_by_error(context: BrokerContext, request: Request, message: Message) 
 
 
 def _item_error(context: BrokerContext, key: int, message: Message, rule: ElementRequirement, item: Any) -> ErrorCode:
+    if (
+        key == ApiKey.INCREMENTAL_ALTER_CONFIGS
+        and context.is_controller
+        and item.resource_type == BROKER_LOGGER_RESOURCE
+    ):
+        return _check(context, CLUSTER_ACTION, CLUSTER)
     if rule.field == "resources":  # topics and groups have their own ACLs; all other configs are the cluster's
         resource = {TOPIC_RESOURCE: TOPIC, GROUP_RESOURCE: GROUP}.get(item.resource_type, CLUSTER)
         return _check(context, rule.operation, resource, item.resource_name)

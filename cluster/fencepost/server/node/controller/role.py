@@ -24,6 +24,7 @@ class ControllerRole:
     def __init__(
         self, config: NodeConfig, runtime: Runtime, configs: Configs, rules: ReplicationRules = KAFKA_RULES
     ) -> None:
+        configs = Configs({**configs.values, "node.id": str(config.node_id)})  # it selects the node's dynamic configs
         self.controller = ActiveController(config, runtime, configs, rules)
         self.quorum = Quorum(config, runtime, configs, self.controller, rules.raft)
         self.controller.attach(self.quorum)
