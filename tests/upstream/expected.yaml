@@ -28,19 +28,14 @@
     kafka.server.DescribeUserScramCredentialsRequestNotAuthorizedTest:
       - testDescribeNotAuthorized
 
-- kind: different
-  reason: A controller has no dynamic configs of its own, which Kafka uses as defaults in a CreateTopics response
-  failure: 'There is no broker 1000'
-  tests:
-    kafka.api.PlaintextAdminIntegrationTest:
-      - testCreateTopicsReturnsConfigs
-
 - kind: wording
   reason: An error has the same code and another message
   assertions:
     - AddPartitionsTest.scala:89
     - AddPartitionsTest.scala:93
     - AlterUserScramCredentialsRequestTest.scala:401
+    - BootstrapControllersIntegrationTest.java:103
+    - BootstrapControllersIntegrationTest.java:180
     - ConfigCommandIntegrationTest.java:104
     - DescribeUserScramCredentialsRequestTest.scala:93
     - FeatureCommandTest.java:253
@@ -76,6 +71,10 @@
       - testOverlyLargeCreateTopics
     kafka.server.ProduceRequestTest:
       - testProduceWithInvalidTimestamp
+    org.apache.kafka.server.BootstrapControllersIntegrationTest:
+      - testPutBrokersInBootstrapControllersConfig
+      - testUpdateFeatures
+      - testUpdateFeaturesByControllers
     org.apache.kafka.tools.ConfigCommandIntegrationTest:
       - testExitWithNonZeroStatusOnUpdatingUnallowedConfig
     org.apache.kafka.tools.FeatureCommandTest:
@@ -141,40 +140,6 @@
       - testClientQuotas
 
 - kind: unsupported
-  reason: The adapter does not start the controllers' Kafka listeners
-  failure: 'a controller listener|registrationsPublisher'
-  tests:
-    kafka.server.ApiVersionsRequestTest:
-      - testApiVersionsRequestThroughControllerListener
-      - testApiVersionsRequestValidationV0ThroughControllerListener
-    kafka.server.DeleteTopicsRequestWithDeletionDisabledTest:
-      - testDeleteRecordsRequest
-    kafka.server.KRaftClusterTest:
-      - testCreateClusterAndRestartControllerNode
-      - testDescribeQuorumRequestToControllers
-      - testDirectToControllerCommunicationFailsOnOlderMetadataVersion
-      - testRegisteredControllerEndpoints
-    org.apache.kafka.tools.AclCommandTest:
-      - testAclCliWithAdminAPIAndBootstrapController
-      - testAclCliWithClientIdAndBootstrapController
-      - testAclCliWithMisusingBootstrapControllerToServer
-      - testAclsOnPrefixedResourcesWithAdminAPIAndBootstrapController
-      - testPatternTypesWithAdminAPIAndBootstrapController
-      - testProducerConsumerCliWithAdminAPIAndBootstrapController
-    org.apache.kafka.tools.ClusterToolTest:
-      - testClusterIdWithBootstrapController
-      - testListEndpointsArgumentWithBootstrapController
-      - testListEndpointsWithBootstrapController
-      - testUnregisterWithBootstrapController
-    org.apache.kafka.tools.FeatureCommandTest:
-      - testDescribeWithKRaftAndBootstrapControllers
-      - testDescribeWithUnstableApiVersions
-    org.apache.kafka.tools.MetadataQuorumCommandTest:
-      - testOnlyOneBrokerAndOneController
-    org.apache.kafka.tools.reassign.ReassignPartitionsCommandTest:
-      - testCancellationWithBootstrapController
-
-- kind: unsupported
   reason: Java plugins in the broker
   failure: 'the plugin in'
   tests:
@@ -202,6 +167,20 @@
       - testApiVersionsRequestWithUnsupportedVersion
 
 - kind: unsupported
+  reason: A controller's ApiVersions lacks the APIs for delegation tokens, and those for which nodes use gRPC
+  failure: 'API keys in ApiVersionsResponse.*expected: <41> but was: <23>'
+  tests:
+    kafka.server.ApiVersionsRequestTest:
+      - testApiVersionsRequestValidationV0ThroughControllerListener
+
+- kind: unsupported
+  reason: Controllers do not register. Their addresses come from the configuration
+  failure: 'cannot provide ControllerServer.registrationsPublisher'
+  tests:
+    kafka.server.KRaftClusterTest:
+      - testRegisteredControllerEndpoints
+
+- kind: unsupported
   reason: The config accepts only its default
   failure: 'the connection limit is fixed'
   tests:
@@ -215,8 +194,17 @@
     kafka.server.ApiVersionsRequestTest:
       - testApiVersionsRequest
       - testApiVersionsRequestIncludesUnreleasedApis
+      - testApiVersionsRequestThroughControllerListener
     org.apache.kafka.tools.BrokerApiVersionsCommandTest:
       - testBrokerApiVersionsCommandOutput
+
+- kind: unsupported
+  reason: They expect an unreleased metadata.version
+  failure: 'expected: <FinalizedVersionRange.min_version_level:30, .* but was: <FinalizedVersionRange.min_version_level:29,'
+  tests:
+    org.apache.kafka.server.BootstrapControllersIntegrationTest:
+      - testDescribeFeatures
+      - testDescribeFeaturesByControllers
 
 - kind: unsupported
   reason: They wait for a quota on request time
@@ -240,6 +228,8 @@
   tests:
     org.apache.kafka.tools.FeatureCommandTest:
       - testDescribeWithKRaft
+      - testDescribeWithKRaftAndBootstrapControllers
+      - testDescribeWithUnstableApiVersions
       - testDescribeWithUnstableFeatureVersions
       - testDowngradeWithReleaseVersion
     org.apache.kafka.tools.MetadataQuorumCommandTest:
@@ -299,9 +289,11 @@
       - testCorruptLz4ProduceRequest
 
 - kind: adapter
-  reason: It waits for a change in the broker's KafkaConfig object
-  failure: 'ConfigCommandIntegrationTest.java:503'
+  reason: They wait for a change in the broker's KafkaConfig object
+  failure: 'ConfigCommandIntegrationTest.java:503|Timed out waiting for change to log.cleaner.delete.retention.ms'
   tests:
+    kafka.api.PlaintextAdminIntegrationTest:
+      - testCreateTopicsReturnsConfigs
     org.apache.kafka.tools.ConfigCommandIntegrationTest:
       - testUpdateBrokerConfigNotAffectedByInvalidConfig
 
@@ -640,30 +632,9 @@
       - testGetOffsetsByLatestTieredSpec
 
 - kind: unsupported
-  reason: The adapter does not start the controllers' Kafka listeners
+  reason: They send a request that nodes send each other, for which Fencepost uses gRPC
   omitted: true
   tests:
-    kafka.api.SslAdminIntegrationTest:
-      - testListNodesFromControllers
-      - testListNodesFromControllersIncludingFencedBrokers
-    org.apache.kafka.server.BootstrapControllersIntegrationTest:
-      - testAcls
-      - testAclsByControllers
-      - testAlterReassignmentsWithBootstrapControllers
-      - testDescribeCluster
-      - testDescribeClusterByControllers
-      - testDescribeConfigs
-      - testDescribeFeatures
-      - testDescribeFeaturesByControllers
-      - testDescribeMetadataQuorum
-      - testDescribeMetadataQuorumByControllers
-      - testIncrementalAlterConfigs
-      - testIncrementalAlterConfigsByControllers
-      - testPutBrokersInBootstrapControllersConfig
-      - testPutControllersInBootstrapBrokersConfig
-      - testUpdateFeatures
-      - testUpdateFeaturesByControllers
-      - testUsingBootstrapControllersOnUnsupportedAdminApi
     unit.kafka.server.AllocateProducerIdsRequestTest:
       - testAllocateProducersIdSentToController
       - testAllocateProducersIdSentToNonController

@@ -27,6 +27,8 @@ from fencepost.runtime.live.processes.launch_spec import LaunchSpec
 from fencepost.runtime.live.processes.node_process import CRASHED, run_node
 from fencepost.server.node.config import NodeConfig, Voter
 
+_ADVERTISED_HOST = "localhost"  # as in the tests' listeners and voters
+
 
 def check(configs):
     """Return the names of the configs that a node would reject."""
@@ -77,7 +79,7 @@ def _prepare_log_dirs(directory, log_dirs):
 
 def _run(spec):
     _prepare_log_dirs(spec["directory"], spec["log_dirs"])
-    listeners = tuple(Listener(**listener, advertised_host="localhost") for listener in spec["listeners"])
+    listeners = tuple(Listener(**listener, advertised_host=_ADVERTISED_HOST) for listener in spec["listeners"])
     config = NodeConfig(
         cluster_id=spec["cluster"],
         node_id=spec["id"],
@@ -86,8 +88,8 @@ def _run(spec):
         is_controller=spec["is_controller"],
         host=HOST,
         rpc_port=spec["rpc_port"],
-        voters=tuple(Voter(int(number), HOST, port) for number, port in spec["voters"].items()),
-        kafka_port=listeners[0].port if listeners else 0,
+        voters=tuple(Voter(int(number), _ADVERTISED_HOST, port) for number, port in spec["voters"].items()),
+        kafka_port=listeners[0].port if spec["is_broker"] else 0,
         rack=spec["rack"],
         properties=spec["configs"],
         listeners=listeners,

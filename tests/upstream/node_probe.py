@@ -69,6 +69,10 @@ class Probe:
         if node.broker_role is not None:
             self._context = node.broker_role._context
             self._logins = Logins(self._context, principal_ports)
+        else:
+            admin = node.controller_role.admin_listener
+            ports = dict(zip([admin._listener.name], principal_ports.values(), strict=False))  # its name can differ
+            self._logins = Logins(admin._context, ports)
 
     # --- metadata ---------------------------------------------------------------------------------
 

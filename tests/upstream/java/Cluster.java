@@ -16,6 +16,7 @@ import org.apache.kafka.metadata.bootstrap.BootstrapMetadata;
 final class Cluster {
     private static final Map<String, Cluster> ALL = new ConcurrentHashMap<>();
     private static final AtomicInteger PORTS_USED = new AtomicInteger();
+    private static final AtomicInteger CLUSTERS_STARTED = new AtomicInteger();
 
     final String id;
     final Path directory;
@@ -46,6 +47,11 @@ final class Cluster {
     /** The JVM has its own network namespace, so every port below the ephemeral range is free. */
     int port(int node, String purpose) {
         return ports.computeIfAbsent(node + "/" + purpose, key -> 20_000 + PORTS_USED.getAndIncrement() % 10_000);
+    }
+
+    /** The first of ten consecutive ports, above those of {@link #port}, for the controllers' Kafka listeners. */
+    int firstControllerPort() {
+        return ports.computeIfAbsent("controllers", key -> 30_000 + 10 * (CLUSTERS_STARTED.getAndIncrement() % 250));
     }
 
     Node node(int nodeId) {

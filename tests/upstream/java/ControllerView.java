@@ -21,6 +21,12 @@ record ControllerView(Node node) implements View.Backing {
     int nodeId() { return node.id; }
     void shutdown() throws Exception { node.stop(true); }
 
+    /** Stops the Raft client, which cannot stop without its node. */
+    CompletableFuture<Void> shutdown(int timeoutMs) throws Exception {
+        shutdown();
+        return CompletableFuture.completedFuture(null);
+    }
+
     org.apache.kafka.raft.LogOffsetMetadata endOffset() {
         return new org.apache.kafka.raft.LogOffsetMetadata(node.status().get("offset").asLong() + 1);
     }

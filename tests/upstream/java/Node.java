@@ -19,6 +19,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import kafka.server.KafkaConfig;
+import org.apache.kafka.common.Endpoint;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.RequestHeader;
@@ -50,7 +51,11 @@ final class Node {
         id = config.nodeId();
         isBroker = config.getList("process.roles").contains("broker");
         isController = config.getList("process.roles").contains("controller");
-        if (!isBroker) return;
+        if (!isBroker) {
+            Endpoint endpoint = controllerEndpoint();
+            addListener(endpoint.listener(), controllerPort(), endpoint.securityProtocol());
+            return;
+        }
         for (var endpoint : CollectionConverters.asJava(config.dataPlaneListeners())) {
             addListener(endpoint.listener(), endpoint.port(), endpoint.securityProtocol());
         }
@@ -59,6 +64,16 @@ final class Node {
 
     private void addListener(String name, int port, SecurityProtocol protocol) {
         listeners.put(name, new Listener(name, port > 0 ? port : cluster.port(id, name), protocol));
+    }
+
+    /** A Fencepost controller has one Kafka listener. If the test has a secured one, it is that. */
+    Endpoint controllerEndpoint() {
+        List<Endpoint> endpoints = CollectionConverters.asJava(config.controllerListeners());
+        return endpoints.stream().filter(each -> each.securityProtocol() != SecurityProtocol.PLAINTEXT).findFirst().orElse(endpoints.get(0));
+    }
+
+    int controllerPort() {
+        return cluster.firstControllerPort() + List.copyOf(voters().keySet()).indexOf(id);
     }
 
     /** Calls a function of node_launcher.py. */

@@ -34,6 +34,7 @@ final class NodeConfigs {
             if (isKnown && value != null && !WIRING.contains(name)) configs.put(name, text(value));
         });
         if (node.isBroker) configs.put("log.dirs", String.join(",", node.logDirs()));
+        if (node.isController) configs.put("fencepost.controller.port", text(node.cluster.firstControllerPort()));
         if (configs.remove("group.share.persister.class.name", "")) {  // Kafka then needs no state topic, so one broker is enough
             for (String name : List.of("replication.factor", "min.isr", "num.partitions")) {
                 configs.putIfAbsent("share.coordinator.state.topic." + name, "1");

@@ -83,7 +83,8 @@ record ServerView(Object server, SharedServer shared, Node node) implements View
     }
 
     int boundPort(ListenerName name) {
-        if (!node.listeners.containsKey(name.value())) throw Result.unavailable("a controller listener");
+        if (node.isController && node.controllerEndpoint().listener().equals(name.value())) return node.controllerPort();
+        if (!node.listeners.containsKey(name.value())) throw Result.unavailable("the listener " + name.value());
         return node.listeners.get(name.value()).port();
     }
 
