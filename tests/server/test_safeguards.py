@@ -105,10 +105,12 @@ def test_first_lookups_get_retriable_errors_unless_safeguarded(safeguards):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("level", "warns"), [(0, True), (1, False)])
-def test_result_warns_of_kafkas_failure_after_a_downgrade_of_transactions(level, warns):
+@pytest.mark.parametrize(("level", "safeguards", "stops"), [(0, False, True), (0, True, False), (1, False, False)])
+def test_producer_stops_at_transaction_version_0_unless_safeguarded(level, safeguards, stops):
     step = f"steps: [{{id: down, at: 2s, feature: {{downgrade: transaction.version, to: {level}}}}}]"
-    assert any("UNSUPPORTED_VERSION" in one for one in run(TRANSACTIONS + step).result.warnings) == warns
+    finished = run(TRANSACTIONS + step, safeguards)
+    errors = {one.event.error for one in select(finished.trace, RequestFailed)}
+    assert ("UNSUPPORTED_VERSION" in errors, finished.result.acked < 6) == (stops, stops)
 
 
 @pytest.mark.thorough

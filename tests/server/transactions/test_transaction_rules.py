@@ -77,7 +77,9 @@ class Coordinator:
     """A shard whose decisions are committed immediately, and a manual clock."""
 
     def __init__(self) -> None:
-        self.shard = TransactionShard(TransactionSettings(id_expiration_ms=10_000), SilentTracer())
+        self.transaction_version = 2
+        settings = TransactionSettings(id_expiration_ms=10_000)
+        self.shard = TransactionShard(settings, SilentTracer(), lambda: self.transaction_version > 0)
         self.now_ms = 1_000_000
         self.log: list[LogRecord] = []
 
@@ -370,6 +372,29 @@ def test_idle_transactional_id_expires_unless_transaction_is_ongoing() -> None:
     assert [value for _, value in decision.records] == [None]
     coordinator.shard.accept(decision)
     assert coordinator.shard.get("t") is None
+
+
+@pytest.mark.parametrize(
+    ("state", "request_name"), [("Ongoing", "commit-2"), ("CompleteCommit", "add"), ("CompleteAbort", "init")]
+)
+def test_id_that_used_version_2_is_stuck_after_its_first_change_at_level_0(state: str, request_name: str) -> None:
+    coordinator = in_state(state, 2)
+    producer, written = (7, coordinator.state.epoch), list(coordinator.log)
+    coordinator.transaction_version = 0
+    assert send_request(coordinator, request_name, producer) is ErrorCode.UNSUPPORTED_VERSION
+    coordinator.transaction_version = 2
+    assert send_request(coordinator, request_name, producer) is ErrorCode.CONCURRENT_TRANSACTIONS
+    assert coordinator.apply(coordinator.shard.fence(1, "t", 2, coordinator.now)).ending is None
+    assert coordinator.shard.expire(coordinator.now_ms + 10**9).records == ()
+    assert (coordinator.log, coordinator.state.state.value) == (written, state)
+
+
+def test_transaction_that_is_fenced_at_level_0_is_stored_without_the_version_of_its_client() -> None:
+    coordinator = with_ongoing_transaction(2)
+    coordinator.transaction_version = 0
+    coordinator.apply(coordinator.shard.fence(1, "t", 0, coordinator.now))
+    coordinator.complete()
+    assert coordinator.init().error is ErrorCode.NONE
 
 
 def test_replay_rebuilds_state_and_pending_markers() -> None:

@@ -15,13 +15,11 @@ from fencepost.base.capacity import HANDLER_COUNT, QUEUE_LIMIT
 from fencepost.base.config.configs import DEFINITIONS, GROUP_DEFINITIONS, SAFEGUARDS, TOPIC_DEFINITIONS, ignored_configs
 from fencepost.base.config.presets import INITIAL_DELAY, REPLICATION_FACTORS
 from fencepost.base.fault_catalogue import CATALOGUE
-from fencepost.base.features import INITIAL_LEVEL_CONFIGS, TRANSACTION_FEATURE
 from fencepost.base.ids import METADATA_TOPIC, NO_NODE
 from fencepost.base.trace.capacity import LoadMeasured
 from fencepost.base.trace.events import (
     BrokerConfigApplied,
     ControllerActivated,
-    FeatureApplied,
     LogStartMoved,
     NodeConfigured,
     NodeFaulted,
@@ -35,7 +33,6 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.groups import GroupConfigApplied
 from fencepost.base.trace.log_dirs import ReplicaPlaced
 from fencepost.base.trace.selection import select
-from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.server.restart_times import STARTUP_TIME
 
 _CORRUPTING = frozenset(("damage", "bit-rot", "disk-misread"))
@@ -185,27 +182,6 @@ def _interrupted_move(run: _Run) -> Iterator[str]:
             return
 
 
-def _transaction_downgrade(run: _Run) -> Iterator[str]:
-    config = INITIAL_LEVEL_CONFIGS[TRANSACTION_FEATURE]
-    level, offset = int(run.configs.get(config, DEFINITIONS[config].default)), -1
-    used_at_level_2: set[str] = set()
-    for traced in select(run.trace, FeatureApplied, TransactionStateChanged):
-        event = traced.event
-        if isinstance(event, FeatureApplied):
-            if event.name == TRANSACTION_FEATURE and event.metadata_offset > offset:
-                level, offset = event.level, event.metadata_offset
-            continue
-        assert isinstance(event, TransactionStateChanged)
-        if level == 2:
-            used_at_level_2.add(event.transactional_id)
-        elif level == 0 and event.transactional_id in used_at_level_2 and traced.time_us >= run.since_us:
-            yield (
-                f"{TRANSACTION_FEATURE} went from 2 to 0 while a transactional ID was in use. "
-                "On Kafka 4.2, its producer can then fail with UNSUPPORTED_VERSION, and the ID stays unusable"
-            )
-            return
-
-
 DETECTORS: Mapping[str, Callable[[_Run], Iterator[str]]] = {
     "raft-push": _raft_push,
     "shared-connections": _shared_connections,
@@ -213,6 +189,5 @@ DETECTORS: Mapping[str, Callable[[_Run], Iterator[str]]] = {
     "corrupt-files": _corrupt_files,
     "startup-time": _startup_time,
     "interrupted-move": _interrupted_move,
-    "transaction-downgrade": _transaction_downgrade,
 }
 """The detector of each difference, by the `warning` of its entry."""

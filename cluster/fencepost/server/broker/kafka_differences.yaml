@@ -123,12 +123,6 @@
   why: Each directory gets as many leaders and followers as on Kafka
   internal: true
 
-- kafka: After you lower the feature `transaction.version` from 2 to 0, a transactional producer that was in use gets UNSUPPORTED_VERSION
-  fencepost: Its transactions continue
-  why: It looks like a bug, because the coordinator can no longer write its own state
-  risk: That producer stops on Kafka
-  warning: transaction-downgrade
-
 - kafka: A queued verification is replaced by a later one with the same transactional ID
   fencepost: Both are sent
   why: The later one gets the same response

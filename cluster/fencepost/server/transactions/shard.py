@@ -5,14 +5,19 @@ the previous state, and other changes get CONCURRENT_TRANSACTIONS. So a request 
 
 A write that times out is forgotten, although it stays in the log. A commit that could not be replicated in time can
 therefore still be aborted by this coordinator, or be completed by the next one.
+
+At `transaction.version` 0, Kafka writes a record format that has no field for the client's version (Kafka:
+`TransactionLog.valueToBytes`). So after a downgrade, a change that would store version 2 fails with
+UNSUPPORTED_VERSION. Kafka never clears that pending change, and the ID is stuck until the partition is loaded again.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ports import Tracer
@@ -44,6 +49,7 @@ from fencepost.server.transactions.states import TransactionState
 from fencepost.server.transactions.transaction import Transaction
 
 _CONCURRENT = RuleResult(ErrorCode.CONCURRENT_TRANSACTIONS)
+_NEVER_COMMITTED = 2**63
 
 
 class _PendingWrite(Struct, frozen=True):
@@ -57,10 +63,13 @@ class TransactionShard(Shard):
     """The transaction metadata of each transactional ID.
 
     As in Kafka, errors come from this state alone. A coordinator that has been replaced without knowing it may
-    reject a valid producer.
+    reject a valid producer. `stores_client_version` returns whether the current record format has that field.
     """
 
-    def __init__(self, settings: TransactionSettings, tracer: Tracer) -> None:
+    def __init__(
+        self, settings: TransactionSettings, tracer: Tracer, stores_client_version: Callable[[], bool] = lambda: True
+    ) -> None:
+        self._stores_client_version = stores_client_version
         self.settings = settings
         self._tracer = tracer
         self._transactions: dict[str, Transaction] = {}  # including uncommitted writes
@@ -92,7 +101,9 @@ class TransactionShard(Shard):
             before = self._transactions.pop(transactional_id, None)
             if after is not None:
                 self._transactions[transactional_id] = after
-            if not decision.records:
+            if after is not None and after.is_stuck:
+                self._pending[transactional_id] = _PendingWrite(_NEVER_COMMITTED, after)
+            elif not decision.records:
                 self._pending.pop(transactional_id, None)
             elif self._position.committed < self._position.written:
                 visible = visible_while_pending(before, after)
@@ -204,6 +215,10 @@ class TransactionShard(Shard):
         response = TransactionResponse(result.error, result.producer_id, result.epoch, ending)
         if after is None or after is current:
             return reply_now(token, response)
+        if after.client_version and not self._stores_client_version():
+            assert current is not None, "a new transactional ID has client version 0"
+            rejected = reply_now(token, TransactionResponse(ErrorCode.UNSUPPORTED_VERSION))
+            return replace(rejected, after=((transactional_id, replace(current, is_stuck=True)),))
         records, completions = (_record(transactional_id, after),), (Completion(token, response),)
         # The markers of a completed transaction are written, so its state stays pending until it is committed.
         forget = None if current is not None and current.is_ending else partial(self._forget, after)

@@ -27,7 +27,8 @@ class Transaction(Struct, frozen=True):
 
     When epochs are exhausted, `next_producer_id` replaces `producer_id` once the transaction completes, and
     `previous_producer_id` is then the replaced ID. `last_epoch` is the previous epoch, kept for retries after a lost
-    response. `client_version` is 2 if every transaction bumps the epoch (KIP-890), and otherwise 0.
+    response. `client_version` is 2 if every transaction bumps the epoch (KIP-890), and otherwise 0. `is_stuck`
+    marks an ID whose next state could not be encoded. It is not stored, so a reload of the log clears it.
     """
 
     transactional_id: str
@@ -42,6 +43,7 @@ class Transaction(Struct, frozen=True):
     start_ms: int = NO_TIMESTAMP
     update_ms: int = NO_TIMESTAMP
     client_version: int = 0
+    is_stuck: bool = False
 
     @property
     def is_ending(self) -> bool:

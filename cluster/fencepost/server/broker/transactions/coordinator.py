@@ -20,7 +20,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Protocol
 
-from fencepost.base.config.configs import Configs
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_NODE, NodeId, TopicPartition, partition_key
 from fencepost.rpc import transactions_pb2 as rpc
@@ -76,7 +76,9 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
 
     def __init__(self, host: TransactionHost) -> None:
         settings = settings_of(host.configs)
-        super().__init__(host, TRANSACTION_STATE, lambda: TransactionShard(settings, host.tracer))
+        super().__init__(
+            host, TRANSACTION_STATE, lambda: TransactionShard(settings, host.tracer, self._stores_client_version)
+        )
         self._broker = host
         self._started_ms = host.clock.monotonic_ms()
         self._ending: dict[tuple[str, Hosted], None] = {}
@@ -101,6 +103,9 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
     def transaction_version(self) -> int:
         """Return the level of `transaction.version`. From 2 on, every transaction bumps the producer epoch."""
         return feature_level(self._broker.image(), self._broker.configs, "transaction.version")
+
+    def _stores_client_version(self) -> bool:
+        return self.transaction_version() > 0 or self._broker.configs.flag(SAFEGUARDS)
 
     async def decide(
         self, transactional_id: str, decide: Callable[[TransactionShard, int, Moment], Decision]
