@@ -14,6 +14,8 @@ in these ways, for speed and convenience:
   or one that subscribes to a pattern, gets its partitions as soon as it joins.
 - Admin requests. A broker applies a change before it responds, so the next request sees it. Listing reassignments needs
   no controller.
+- Failover. A broker sends its next request to a new active controller as soon as it knows of one. In Kafka, each kind
+  of request first has to fail at the old controller.
 - Fencing. If all brokers are fenced, each still lists itself to clients. Kafka lists none, which can stall librdkafka
   for minutes.
 - Shutdown. A stopping broker asks the controller every 50 ms whether it may exit. Stopping a broker that is still

@@ -111,14 +111,13 @@ def _raft_push(run: _Run) -> Iterator[str]:
     later_controllers = list(select(run.trace, ControllerActivated))[1:]
     if run.has_controller_step(("slow", "throttle")) and any(one.time_us >= run.since_us for one in later_controllers):
         yield "on slow links between controllers, Kafka may elect a new one at another time"
+    if len(run.controllers) > 1 and any(_silences_controllers(run, step) for step in run.steps):
+        yield "after connections between controllers fall silent, Kafka may elect a new one at another time"
 
 
-def _shared_connections(run: _Run) -> Iterator[str]:
-    nodes = {one.node for one in select(run.trace, NodeConfigured)}
-    for step in run.steps:
-        if step.action == "blackhole" and all(nodes.issuperset(side.split(",")) for side in step.sides):
-            yield "Kafka's nodes have more connections, each with its own timeout, so recovery can take 30 s longer"
-            return
+def _silences_controllers(run: _Run, step: StepFired) -> bool:
+    sides = (set(side.split(",")) for side in step.sides)
+    return step.action == "blackhole" and not any(side.isdisjoint(run.controllers) for side in sides)
 
 
 def _metadata_in_memory(run: _Run) -> Iterator[str]:
@@ -184,7 +183,6 @@ def _interrupted_move(run: _Run) -> Iterator[str]:
 
 DETECTORS: Mapping[str, Callable[[_Run], Iterator[str]]] = {
     "raft-push": _raft_push,
-    "shared-connections": _shared_connections,
     "metadata-in-memory": _metadata_in_memory,
     "corrupt-files": _corrupt_files,
     "startup-time": _startup_time,

@@ -37,14 +37,8 @@
 - kafka: Controllers and brokers fetch the metadata log from the active controller (KIP-595)
   fencepost: The active controller sends it to them, as in the Raft paper
   why: Standard Raft is easier to learn
-  risk: On Kafka, a slow disk can make another controller take over. On a slow network, the active controller can be replaced at another time. Neither has a quorum while a round trip exceeds `controller.quorum.request.timeout.ms`
+  risk: On Kafka, a slow disk can make another controller take over. On a slow network, or if connections between controllers fall silent, the active controller can be replaced at another time. Neither has a quorum while a round trip exceeds `controller.quorum.request.timeout.ms`
   warning: raft-push
-
-- kafka: A node has a connection for each kind of request, and replaces it when one of those requests times out
-  fencepost: A broker's requests to a controller share a connection, and so do its requests for transactions and share groups to another broker
-  why: gRPC carries many requests on one connection
-  risk: After connections between nodes fall silent, Kafka's next ISR change, admin request or transaction can wait 30 s longer. The controllers' elections can differ too
-  warning: shared-connections
 
 - kafka: Brokers store the metadata log on disk
   fencepost: Brokers keep metadata in memory and fetch it again at startup
@@ -58,7 +52,7 @@
 
 - kafka: A node that is behind fetches up to 8 MiB of metadata at a time, which can time out again and again on a slow link
   fencepost: It gets 64 KiB at a time, so it catches up on slower links, but needs more round trips
-  why: Metadata shares its connection with heartbeats, which a large message would delay
+  why: A small message arrives within the request timeout
 
 - kafka: Brokers use the Kafka protocol with each other
   fencepost: Brokers use gRPC. So a Kafka broker cannot join the cluster, and a client that poses as a follower is treated as a consumer

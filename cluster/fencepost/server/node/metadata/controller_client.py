@@ -1,6 +1,8 @@
-"""Finds the active controller and sends requests to it, until a deadline.
+"""Finds the active controller and sends requests to it, until a deadline (Kafka: `NodeToControllerChannelManager`).
 
-As in Kafka, a failed request is retried at the same voter until `metadata_follower` or a leader hint names another.
+Each kind of request has a *channel*, with a connection of its own that its first request opens. A channel learns
+nothing from the others. It notices a silent connection, or a new controller, only when one of its own requests fails.
+The retry goes to the controller that the metadata follower or a leader hint has named by then.
 """
 
 from __future__ import annotations
@@ -11,13 +13,13 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from fencepost.base.config.configs import Configs
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId
 from fencepost.rpc.controller_pb2 import HandshakeRequest, Status
 from fencepost.rpc.controller_pb2_grpc import ControllerStub
 from fencepost.server.node.config import NodeConfig
-from fencepost.server.node.peers.link import Lease, PeerLink
+from fencepost.server.node.peers.link import Lease, PeerLink, is_timeout
 from fencepost.server.node.peers.recipient import Recipient
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.node.waiting.idle_timeout import reraise_if_task_cancelled
@@ -28,16 +30,38 @@ _logger = logging.getLogger(__name__)
 _BACKOFF_MS_MIN = 10
 _BACKOFF_MS_MAX = 100
 
-_CHANNELS = {"RegisterBroker": "heartbeat", "BrokerHeartbeat": "heartbeat", "AlterPartition": "alter-partition"}
-"""The methods for which Kafka has a separate connection to the controller. All others share one."""
+_FORWARDING = "forwarding"
+_CHANNELS = {
+    "RegisterBroker": "heartbeat",
+    "BrokerHeartbeat": "heartbeat",
+    "AlterPartition": "alter-partition",
+    "AssignReplicasToDirs": "directory-assignments",
+}
+"""The channel of each method, by Kafka's name for it. All other methods use `_FORWARDING`."""
+
+
+def links_to_voters(config: NodeConfig, runtime: Runtime) -> dict[NodeId, PeerLink]:
+    """Return a new link to each voter. None of them connects before its first request."""
+    return {
+        voter.node_id: PeerLink.of(runtime, Recipient(config.cluster_id, voter.node_id), voter.host, voter.rpc_port)
+        for voter in config.voters
+    }
+
+
+@dataclass(eq=False, slots=True)
+class _Channel:
+    links: dict[NodeId, PeerLink]
+    controller: NodeId | None = None
+    """The voter that gets the requests until one fails: the first leader that was known after the last failure."""
+    connected_to: NodeId | None = None
+    """The voter that has completed a handshake since the last failure."""
 
 
 @dataclass(eq=False, slots=True)
 class _ForwardedRequest:
-    link: PeerLink
     lease: Lease
     call: Any
-    overtaken_ms: int | None = None
+    is_abandoned: bool = False
 
 
 class ControllerClient:
@@ -50,19 +74,20 @@ class ControllerClient:
         self._target = config.voters[0].node_id
         self._epoch = 0
         self._socket_timeout_ms = max(configs.integer("controller.socket.timeout.ms"), 1)
-        self._connected_to: dict[str, NodeId] = {}  # by channel: the voter that completed a handshake
+        self._has_safeguards = configs.flag(SAFEGUARDS)
+        self._channels = {
+            name: _Channel(links_to_voters(config, runtime)) for name in (*_CHANNELS.values(), _FORWARDING)
+        }
         self._heartbeats = _HeartbeatSender()
         self._forwarded: list[_ForwardedRequest] = []
         self._retrying: dict[asyncio.Event, None] = {}
         """The forwarded requests that have failed or wait for one that has, in order. Each event is set at the end."""
-        self.links = {
-            voter.node_id: PeerLink.of(runtime, Recipient(config.cluster_id, voter.node_id), voter.host, voter.rpc_port)
-            for voter in config.voters
-        }
+        self.metadata_links = links_to_voters(config, runtime)
+        """The links on which the metadata log is fetched."""
 
     @property
     def target(self) -> NodeId:
-        """The voter that gets the next request: the active controller, or a guess."""
+        """The active controller, or a guess."""
         return self._target
 
     def on_not_controller(self, status: Status) -> None:
@@ -77,6 +102,9 @@ class ControllerClient:
     def confirm(self, leader_id: NodeId, status: Status) -> None:
         """Record the leader of the epoch in `status`."""
         self.has_leader, self._target, self._epoch = True, leader_id, status.controller_epoch
+        for channel in self._channels.values():
+            if channel.controller is None or self._has_safeguards:
+                channel.controller = leader_id
 
     async def call(self, method: str, request: Any, *, timeout_ms: int) -> Any:
         """Return the active controller's response, whose status may still be an error.
@@ -107,16 +135,15 @@ class ControllerClient:
         self, deadline_ms: int, method: str, request: Any, timeout_ms: int, on_failure: Callable[[], object]
     ) -> Any:
         attempt_s = min(timeout_ms, self._socket_timeout_ms) / 1000
-        channel = _CHANNELS.get(method, "forwarding")
+        channel = self._channels[_CHANNELS.get(method, _FORWARDING)]
         backoff_ms = _BACKOFF_MS_MIN
         while (remaining_ms := deadline_ms - self._runtime.clock.monotonic_ms()) > 0:
-            voter_id = self._target
-            link = self.links[voter_id]
-            is_connected = self._connected_to.get(channel) == voter_id
+            voter_id = self._target if channel.controller is None else channel.controller
+            link = channel.links[voter_id]
+            is_connected = channel.connected_to == voter_id
             try:
                 if is_connected and method == "BrokerHeartbeat":
                     reply = await self._heartbeats.send(link, request, attempt_s)
-                    self._abandon_overtaken(link, timeout_ms)
                 elif is_connected and method not in _CHANNELS:
                     reply = await self._forward(link, method, request, attempt_s)
                 elif is_connected:
@@ -130,69 +157,62 @@ class ControllerClient:
                 _logger.debug("%s to controller %d timed out", method, voter_id)
             else:
                 if reply.status.error_code != ErrorCode.NOT_CONTROLLER:
-                    self.confirm(voter_id, reply.status)
+                    if reply.status.controller_epoch >= self._epoch:  # a deposed controller may not know it yet
+                        self.confirm(voter_id, reply.status)
                     if is_connected:
                         return reply
-                    self._connected_to[channel] = voter_id
+                    channel.connected_to = voter_id
                     continue
                 self.on_not_controller(reply.status)
-            self._connected_to.pop(channel, None)
+            channel.controller = channel.connected_to = None
             on_failure()
             await asyncio.sleep(min(backoff_ms, max(remaining_ms, 0)) / 1000)
             backoff_ms = min(2 * backoff_ms, _BACKOFF_MS_MAX)
         raise KafkaError(ErrorCode.REQUEST_TIMED_OUT, f"no active controller responded to {method} in {timeout_ms} ms")
 
     async def _forward(self, link: PeerLink, method: str, request: Any, timeout_s: float) -> Any:
-        """Return the response to one attempt. Raises `rpc_error`, or TimeoutError if the attempt is abandoned."""
+        """Return the response to one attempt. Raises `rpc_error`, or TimeoutError if the attempt is abandoned.
+
+        A timeout abandons the other attempts on its connection. In Kafka, they would have been queued behind this one,
+        and would now use the next connection.
+        """
         async with link.lease() as lease:
             call = getattr(lease.stub(ControllerStub), method)(request, timeout=timeout_s)
-            forwarded = _ForwardedRequest(link, lease, call)
+            forwarded = _ForwardedRequest(lease, call)
             self._forwarded.append(forwarded)
             try:
                 return await call
+            except self._runtime.rpc_error as error:
+                if is_timeout(error):
+                    self._abandon_requests_on(lease)
+                raise
             except asyncio.CancelledError as error:
                 reraise_if_task_cancelled(error)
-                if forwarded.overtaken_ms is None:  # this client was closed
+                if not forwarded.is_abandoned:  # this client was closed
                     raise
                 raise TimeoutError from None
             finally:
                 self._forwarded.remove(forwarded)
 
-    def _abandon_overtaken(self, link: PeerLink, grace_ms: int) -> None:
-        """Cancel the forwarded requests on a retired connection, once heartbeats have used another for `grace_ms`.
-
-        That connection is dead, since a controller that was only slow or paused would have responded on both.
-        """
-        now_ms = self._runtime.clock.monotonic_ms()
+    def _abandon_requests_on(self, lease: Lease) -> None:
         for forwarded in self._forwarded:
-            if forwarded.link is not link or not forwarded.lease.is_retired or self._heartbeats.shares(forwarded.lease):
-                continue
-            if forwarded.overtaken_ms is None:
-                forwarded.overtaken_ms = now_ms
-            elif now_ms - forwarded.overtaken_ms >= grace_ms:
+            if forwarded.lease.channel is lease.channel:
+                forwarded.is_abandoned = True
                 forwarded.call.cancel()
 
     async def close(self) -> None:
         await self._heartbeats.cancel()
-        for link in self.links.values():
-            await link.close()
+        for links in (self.metadata_links, *(channel.links for channel in self._channels.values())):
+            for link in links.values():
+                await link.close()
 
 
 class _HeartbeatSender:
-    """Sends one heartbeat at a time.
-
-    Kafka gives heartbeats a connection of their own. Here they keep theirs for as long as they succeed, so that another
-    request's timeout cannot delay them.
-    """
+    """Sends one heartbeat at a time."""
 
     def __init__(self) -> None:
         self._sent: asyncio.Future[Any] | None = None
         self._lease: Lease | None = None
-        self._succeeded_on: PeerLink | None = None
-
-    def shares(self, lease: Lease) -> bool:
-        """Whether the last heartbeat used the connection of this lease."""
-        return self._lease is not None and self._lease.channel is lease.channel
 
     async def send(self, link: PeerLink, request: Any, timeout_s: float) -> Any:
         """Send a heartbeat that stays valid after its timeout, until the next one is sent. Raises TimeoutError.
@@ -200,7 +220,7 @@ class _HeartbeatSender:
         A paused Kafka controller finds the request in its socket buffer when it resumes, and extends the session. gRPC
         would discard a request that is cancelled or past its deadline.
         """
-        lease = self._lease.renew() if self._lease is not None and link is self._succeeded_on else link.lease()
+        lease = link.lease()
 
         async def send() -> Any:
             return await lease.stub(ControllerStub).BrokerHeartbeat(request)
@@ -213,13 +233,10 @@ class _HeartbeatSender:
         if not sent.done():
             lease.on_timeout()
             raise TimeoutError
-        response = sent.result()
-        self._succeeded_on = link
-        return response
+        return sent.result()
 
     async def cancel(self) -> None:
         """Cancel the last heartbeat, and release its connection."""
-        self._succeeded_on = None
         if self._sent is not None:
             self._sent.cancel()
         lease, self._lease = self._lease, None

@@ -98,7 +98,7 @@ class MetadataFollower:
             leader_id = self._client.target
             is_probe = (leader_failed or not self._client.has_leader) and len(self._voter_ids) > 1
             voter_id = self._runtime.rng.choice(self._voter_ids) if is_probe else leader_id
-            async with self._client.links[voter_id].lease() as lease:
+            async with self._client.metadata_links[voter_id].lease() as lease:
                 is_due_for_renewal = await self._follow(voter_id, lease)
             if is_due_for_renewal:
                 backoff_ms, leader_failed = _BACKOFF_MS_MIN, False

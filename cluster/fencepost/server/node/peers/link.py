@@ -4,8 +4,8 @@ A network fails silently, and a gRPC deadline ends only the call. So a request t
 The next request opens another, which resolves the name again. The same happens when a request reaches another node than
 its recipient, because that connection would otherwise stay open after the name has been corrected.
 
-Requests share a connection where Kafka has several. One timeout must not fail the others, so each request holds a
-lease, and a retired connection is closed when its last lease is released.
+As in Kafka, each kind of request has its own link to a node. Several requests of one kind can be in flight, so each
+holds a lease, and a retired connection is closed when its last lease is released.
 """
 
 from __future__ import annotations
@@ -103,9 +103,6 @@ class PeerLink:
             self._address = (host, port)
             self._current = None
 
-    def is_current(self, connection: _Connection) -> bool:
-        return connection is self._current
-
     def retire(self, connection: _Connection) -> None:
         """Send no further request on a connection."""
         if connection is self._current:
@@ -157,11 +154,6 @@ class Lease:
         connection.leases += 1
 
     @property
-    def is_retired(self) -> bool:
-        """Whether new requests use another connection."""
-        return not self._link.is_current(self._connection)
-
-    @property
     def headers(self) -> tuple[tuple[str, str], ...]:
         """The gRPC metadata that names the recipient. A call that passes its own metadata must include it."""
         return () if self._link.recipient is None else (self._link.recipient.header,)
@@ -175,10 +167,6 @@ class Lease:
                 for name, method in list(vars(stub).items()):
                     setattr(stub, name, partial(method, metadata=metadata))
         return stubs[stub_type]
-
-    def renew(self) -> Lease:
-        """Return another lease on the same connection, even if that is retired."""
-        return Lease(self._link, self._connection)
 
     def on_connected(self) -> None:
         """Record that a stream's connection is established, so that a later timeout retires it."""

@@ -12,6 +12,17 @@ from fencepost.server.node.peers.link import PeerLink, StubType
 from fencepost.server.node.peers.recipient import Recipient
 from fencepost.server.node.runtime import Runtime
 
+_CHANNELS = {
+    "WriteMarkers": "markers",
+    "AddPartitions": "verification",
+    "ReadState": "share-state",
+    "WriteState": "share-state",
+    "BeginState": "share-state",
+    "DeleteState": "share-state",
+    "LatestOffset": "share-lag",
+}
+"""The channel of each method. Each has its own connection to a broker, because Kafka has a `NetworkClient` for each."""
+
 
 class PeerClient:
     """Sends requests to other brokers. Construct it on the event loop, and call `close` when done."""
@@ -20,7 +31,7 @@ class PeerClient:
         self._node_id = node_id
         self._runtime = runtime
         self._image = image
-        self._links: dict[NodeId, PeerLink] = {}
+        self._links: dict[tuple[NodeId, str], PeerLink] = {}
         self._services: dict[str, tuple[StubType, object]] = {}
 
     def register_service(self, stub: StubType, local_service: object, methods: Sequence[str]) -> None:
@@ -36,7 +47,7 @@ class PeerClient:
         if broker == self._node_id:
             return await getattr(local_service, method)(request, None)
         try:
-            return await self._link(broker).call(stub_type, method, request, timeout_ms / 1000)
+            return await self._link(broker, _CHANNELS[method]).call(stub_type, method, request, timeout_ms / 1000)
         except self._runtime.rpc_error as error:
             raise KafkaError(ErrorCode.NETWORK_EXCEPTION, f"broker {broker} did not respond to {method}") from error
 
@@ -45,13 +56,13 @@ class PeerClient:
         for link in links.values():
             await link.close()
 
-    def _link(self, broker: NodeId) -> PeerLink:
+    def _link(self, broker: NodeId, channel: str) -> PeerLink:
         registration = self._image().brokers.get(broker)
         if registration is None:
             raise KafkaError(ErrorCode.NETWORK_EXCEPTION, f"broker {broker} is not registered")
         host, port = registration.rpc.host, registration.rpc.port
-        if broker not in self._links:
+        if (broker, channel) not in self._links:
             recipient = Recipient(self._image().cluster_id, broker)
-            self._links[broker] = PeerLink.of(self._runtime, recipient, host, port)
-        self._links[broker].move(host, port)
-        return self._links[broker]
+            self._links[broker, channel] = PeerLink.of(self._runtime, recipient, host, port)
+        self._links[broker, channel].move(host, port)
+        return self._links[broker, channel]

@@ -26,7 +26,9 @@ from fencepost.server.replication import FutureReplica, Replicas
 _REPORT_DELAY_S = 0.1
 """How long assignments are collected for one request, as in Kafka."""
 
-_REPORT_TIMEOUT_MS = 2000
+_REPORT_TIMEOUT_MS = 60_000
+"""How long one request is retried, as in Kafka. `controller.socket.timeout.ms` limits each attempt."""
+
 _COPY_PAUSE_S = 0.002
 _ASSIGNMENT_POLL_S = 0.05
 
