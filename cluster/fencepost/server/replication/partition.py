@@ -463,7 +463,7 @@ class Partition:
         """Set the leader's state, which is None in every other role."""
         self.leadership = leadership
         self.is_leader = leadership is not None  # according to this broker's own, possibly stale, metadata
-        self.completed_end = self._written_end()  # kept up to date only on a leader
+        self.completed_end: int = self._written_end()  # kept up to date only on a leader
 
     def not_leader_error(self) -> ErrorCode:
         """Return the error for a request that only the leader can serve."""
