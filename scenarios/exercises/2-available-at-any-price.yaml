@@ -40,3 +40,4 @@ steps:
   - {id: crash, at: 3s, kill: leader(orders-0), for: 15s}
 expect:
   - {id: an-acknowledged-record-is-lost, finally: lost > 0}
+  - {id: the-topic-accepts-records, eventually: acked(p1) > 10}
