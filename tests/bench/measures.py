@@ -10,6 +10,7 @@ import ctypes
 import os
 import re
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -42,7 +43,8 @@ def _raise_on_error(error: KafkaError | None, message: Message) -> None:
         raise DeliveryFailed(f"{message.topic()}-{message.partition()}: {error}")
 
 
-def _producer(peer: Peer, load: Load, linger_ms: int) -> Producer:
+def producer_for(peer: Peer, load: Load, linger_ms: int) -> Producer:
+    """Return a producer with acks=all."""
     return Producer(
         {
             "bootstrap.servers": peer.bootstrap,
@@ -60,7 +62,7 @@ def _producer(peer: Peer, load: Load, linger_ms: int) -> Producer:
 
 def produced_mb_per_s(peer: Peer, topic: str, load: Load) -> float:
     """Produce with acks=all over all partitions; return MB/s until everything is acknowledged."""
-    producer = _producer(peer, load, linger_ms=5)
+    producer = producer_for(peer, load, linger_ms=5)
     producer.list_topics(topic, timeout=10)
     # Producing small records one by one would measure Python's call overhead.
     records = [{"value": b"x" * load.record_bytes} for _ in range(RECORDS_AT_ONCE)]
@@ -88,16 +90,22 @@ def java_produced_mb_per_s(peer: Peer, topic: str) -> float:
     return float(summary[1]) * 1024 / 1e6
 
 
+def produce_and_wait(producer: Producer, topic: str, partition: int, values: Sequence[bytes]) -> None:
+    """Send records to one partition, and wait until they are acknowledged."""
+    for value in values:
+        producer.produce(topic, value, partition=partition, on_delivery=_raise_on_error)
+    if producer.flush(30) > 0:
+        raise DeliveryFailed(f"{topic}: a request was not acknowledged in 30 s")
+
+
 def latencies_ms(peer: Peer, topic: str) -> list[float]:
     """Send single records with acks=all, one in flight; return the sorted times until each was acknowledged."""
-    producer = _producer(peer, Load("", 1024, 16_384), linger_ms=0)
+    producer = producer_for(peer, Load("", 1024, 16_384), linger_ms=0)
     producer.list_topics(topic, timeout=10)
     times: list[float] = []
     begun = time.perf_counter()
     while (sent := time.perf_counter()) - begun < MEASURED_S:
-        producer.produce(topic, b"x" * 1024, partition=len(times) % PARTITIONS, on_delivery=_raise_on_error)
-        if producer.flush(30) > 0:
-            raise DeliveryFailed(f"{topic}: a single record was not acknowledged in 30 s")
+        produce_and_wait(producer, topic, len(times) % PARTITIONS, [b"x" * 1024])
         times.append((time.perf_counter() - sent) * 1000)
     return sorted(times)
 
@@ -107,7 +115,7 @@ def consumed_mb_per_s(peer: Peer, topic: str) -> float:
 
     Only the first half is read, because a fetch at the end of a partition waits for more data.
     """
-    producer = _producer(peer, Load("", 1024, 1_000_000), linger_ms=5)
+    producer = producer_for(peer, Load("", 1024, 1_000_000), linger_ms=5)
     records = READ_BYTES // 1024
     for number in range(2 * records):
         while True:
@@ -144,7 +152,7 @@ def consumed_mb_per_s(peer: Peer, topic: str) -> float:
 
 def first_response(peer: Peer) -> None:
     """Wait until one record with acks=all is acknowledged."""
-    producer = _producer(peer, Load("", 1, 16_384), linger_ms=0)
+    producer = producer_for(peer, Load("", 1, 16_384), linger_ms=0)
     producer.produce("first", b"x", on_delivery=_raise_on_error)
     if producer.flush(60) > 0:
         raise DeliveryFailed(f"{peer.name} did not respond in 60 s")

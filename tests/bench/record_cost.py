@@ -1,0 +1,98 @@
+"""Compares the CPU time that clusters spend on a record, between installations of Fencepost.
+
+    python -m tests.bench.record_cost /path/to/another/fencepost ...
+
+Elapsed time depends on what else the machine runs, and CPU time much less so. What remains is cancelled out by pairing:
+all clusters run at once, and take turns at a load that lasts some tens of milliseconds. A process can also be
+faster than its twin throughout its life, so the clusters are started several times. Each start gives one ratio, the
+median of its turns, and the confidence interval is computed from those.
+"""
+
+from __future__ import annotations
+
+import argparse
+import math
+import os
+import statistics
+from collections.abc import Sequence
+from contextlib import ExitStack
+
+from confluent_kafka import Producer
+from tests.bench.baseline import in_turn, programs
+from tests.bench.clusters import PARTITIONS, Peer, create_topic, fencepost_cluster
+from tests.bench.measures import Load, processor_s, produce_and_wait, producer_for
+
+STARTS = 6
+TURNS = 30
+WARM_UP_TURNS = 3
+REQUESTS_PER_TURN = 8 * PARTITIONS
+RECORDS_PER_BATCH = 15
+TOPIC = "cost"
+
+_T_975 = (12.71, 4.30, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26)
+"""Student's t for a 95 % interval, from one degree of freedom. With more, the last gives a slightly wider interval."""
+
+
+def _turn_us(peer: Peer, producer: Producer, values: Sequence[bytes]) -> float:
+    """Send a turn's requests one at a time, and return the cluster's CPU time for each."""
+    before_s = processor_s(peer)
+    for number in range(REQUESTS_PER_TURN):
+        produce_and_wait(producer, TOPIC, number % PARTITIONS, values)
+    return (processor_s(peer) - before_s) / REQUESTS_PER_TURN * 1e6
+
+
+def _one_start(commands: Sequence[str], repeat: int, turns: int, *, in_batches: bool) -> list[list[float]]:
+    """Start a cluster of each installation, and return the costs of each cluster's turns."""
+    load = Load("", 1024, 16_384, is_idempotent=in_batches)
+    values = [b"x" * load.record_bytes] * (RECORDS_PER_BATCH if in_batches else 1)
+    costs_us: list[list[float]] = [[] for _ in commands]
+    clusters: dict[int, tuple[Peer, Producer]] = {}
+    with ExitStack() as stack:
+        for index in in_turn(len(commands), repeat):
+            peer = stack.enter_context(fencepost_cluster(program=commands[index]))
+            create_topic(peer, TOPIC)
+            clusters[index] = peer, producer_for(peer, load, linger_ms=1000 if in_batches else 0)
+            clusters[index][1].list_topics(TOPIC, timeout=10)
+        for number in range(WARM_UP_TURNS + turns):
+            for index in in_turn(len(commands), number):
+                costs_us[index].append(_turn_us(*clusters[index], values))
+        clusters.clear()  # a producer that outlives its cluster logs errors
+    return [seen[WARM_UP_TURNS:] for seen in costs_us]
+
+
+def _with_interval(ratios: Sequence[float]) -> str:
+    """Format the geometric mean, with its 95 % confidence interval."""
+    logs = [math.log(ratio) for ratio in ratios]
+    mean = statistics.fmean(logs)
+    if len(logs) == 1:
+        return f"{math.exp(mean):.3f}"
+    margin = _T_975[min(len(logs) - 1, len(_T_975)) - 1] * statistics.stdev(logs) / math.sqrt(len(logs))
+    return f"{math.exp(mean):.3f} ({math.exp(mean - margin):.3f} to {math.exp(mean + margin):.3f})"
+
+
+def main() -> None:
+    """Measure and print a table."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("others", nargs="*", metavar="COMMAND", help="other installations, in addition to BASELINE")
+    parser.add_argument("--batches", action="store_true", help="send idempotent 16 KiB batches, not single records")
+    parser.add_argument("--starts", type=int, default=STARTS)
+    parser.add_argument("--turns", type=int, default=TURNS)
+    options = parser.parse_args()
+    commands = [*programs(), *options.others]
+    starts = [
+        _one_start(commands, repeat, options.turns, in_batches=options.batches) for repeat in range(options.starts)
+    ]
+    print("| installation | CPU time for a request, µs | this installation's, as a multiple (95 % interval) |")
+    print("| --- | ---: | ---: |")
+    for index, command in enumerate(commands):
+        cost_us = statistics.median(cost for start in starts for cost in start[index])
+        ratios = [
+            statistics.median(ours / theirs for ours, theirs in zip(start[0], start[index], strict=True))
+            for start in starts
+        ]
+        print(f"| {command} | {cost_us:.0f} | {_with_interval(ratios) if index else ''} |")
+    print(f"\n{os.cpu_count()} cores, load average {os.getloadavg()[0]:.1f}")
+
+
+if __name__ == "__main__":
+    main()
