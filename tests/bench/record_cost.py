@@ -2,10 +2,10 @@
 
     python -m tests.bench.record_cost /path/to/another/fencepost ...
 
-Elapsed time depends on what else the machine runs, and CPU time much less so. What remains is cancelled out by pairing:
-all clusters run at once, and take turns at a load that lasts some tens of milliseconds. A process can also be
-faster than its twin throughout its life, so the clusters are started several times. Each start gives one ratio, the
-median of its turns, and the confidence interval is computed from those.
+Elapsed time depends on what else the machine runs, and CPU time much less so. Pairing cancels most of the rest: all
+clusters run at once, and take turns at a few requests each. They share one core, because the cost of waking a thread
+depends on where it runs. A process can also be faster than its twin throughout its life, so the clusters are started
+several times. Each start gives one ratio, the median of its turns, and the confidence interval is computed from those.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ from tests.bench.baseline import in_turn, programs
 from tests.bench.clusters import PARTITIONS, Peer, create_topic, fencepost_cluster
 from tests.bench.measures import Load, processor_s, produce_and_wait, producer_for
 
-STARTS = 6
-TURNS = 30
-WARM_UP_TURNS = 3
-REQUESTS_PER_TURN = 8 * PARTITIONS
+STARTS = 12
+TURNS = 50
+WARM_UP_TURNS = 10
+REQUESTS_PER_TURN = 2 * PARTITIONS
 RECORDS_PER_BATCH = 15
 TOPIC = "cost"
 
@@ -41,23 +41,27 @@ def _turn_us(peer: Peer, producer: Producer, values: Sequence[bytes]) -> float:
     return (processor_s(peer) - before_s) / REQUESTS_PER_TURN * 1e6
 
 
-def _one_start(commands: Sequence[str], repeat: int, turns: int, *, in_batches: bool) -> list[list[float]]:
-    """Start a cluster of each installation, and return the costs of each cluster's turns."""
+def _take_turns(peers: Sequence[Peer], turns: int, *, in_batches: bool) -> list[list[float]]:
+    """Return the costs of each cluster's turns. The order is fixed: a second turn in a row would find warm caches."""
     load = Load("", 1024, 16_384, is_idempotent=in_batches)
     values = [b"x" * load.record_bytes] * (RECORDS_PER_BATCH if in_batches else 1)
-    costs_us: list[list[float]] = [[] for _ in commands]
-    clusters: dict[int, tuple[Peer, Producer]] = {}
-    with ExitStack() as stack:
-        for index in in_turn(len(commands), repeat):
-            peer = stack.enter_context(fencepost_cluster(program=commands[index]))
-            create_topic(peer, TOPIC)
-            clusters[index] = peer, producer_for(peer, load, linger_ms=1000 if in_batches else 0)
-            clusters[index][1].list_topics(TOPIC, timeout=10)
-        for number in range(WARM_UP_TURNS + turns):
-            for index in in_turn(len(commands), number):
-                costs_us[index].append(_turn_us(*clusters[index], values))
-        clusters.clear()  # a producer that outlives its cluster logs errors
+    producers = [producer_for(peer, load, linger_ms=1000 if in_batches else 0) for peer in peers]
+    for peer, producer in zip(peers, producers, strict=True):
+        create_topic(peer, TOPIC)
+        producer.list_topics(TOPIC, timeout=10)
+    costs_us: list[list[float]] = [[] for _ in peers]
+    for _ in range(WARM_UP_TURNS + turns):
+        for peer, producer, seen in zip(peers, producers, costs_us, strict=True):
+            seen.append(_turn_us(peer, producer, values))
     return [seen[WARM_UP_TURNS:] for seen in costs_us]
+
+
+def _one_start(commands: Sequence[str], repeat: int, turns: int, *, in_batches: bool) -> dict[int, list[float]]:
+    """Start a cluster of each installation, and return the costs of its turns by the installation's index."""
+    order = in_turn(len(commands), repeat)
+    with ExitStack() as stack:
+        peers = [stack.enter_context(fencepost_cluster(program=commands[index])) for index in order]
+        return dict(zip(order, _take_turns(peers, turns, in_batches=in_batches), strict=True))
 
 
 def _with_interval(ratios: Sequence[float]) -> str:
