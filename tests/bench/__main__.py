@@ -121,6 +121,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rows", nargs="*", metavar="TEXT")
     parser.add_argument("--repeats", type=int, default=REPEATS)
+    parser.add_argument("--starts", type=int, help="how many new clusters to measure; by default, the repeats")
     parser.add_argument("--warm-up", type=float, default=WARM_UP_S, metavar="SECONDS")
     parser.add_argument("--no-kafka", action="store_true", help="compare with BASELINE only")
     options = parser.parse_args()
@@ -141,7 +142,7 @@ def main() -> None:
             clusters.append(partial(kafka_cluster, find_distribution(fetch=True)))
         except LabError as missing:
             _log(f"Apache Kafka is not measured. {missing}")
-    _compare(clusters, rows, options.repeats, options.warm_up)
+    _compare(clusters, rows, options.starts or options.repeats, options.repeats, options.warm_up)
     if options.rows is not None:
         return
     tracing_cost()
@@ -151,10 +152,14 @@ def main() -> None:
 
 
 def _compare(
-    clusters: Sequence[Callable[[], AbstractContextManager[Peer]]], rows: Sequence[Row], repeats: int, warm_up_s: float
+    clusters: Sequence[Callable[[], AbstractContextManager[Peer]]],
+    rows: Sequence[Row],
+    start_count: int,
+    repeats: int,
+    warm_up_s: float,
 ) -> None:
     starts, cold, warm = Comparison(), Comparison(), Comparison()
-    for repeat in range(repeats):
+    for repeat in range(start_count):
         with ExitStack() as stack:
             peers = []
             for start in clusters:
@@ -167,7 +172,7 @@ def _compare(
             if not has_kafka:  # a new JVM is still compiling, and is not idle
                 _measure_idle(peers, starts)
             cold.measure(peers, rows, "cold", repeat)
-            if has_kafka and repeat == repeats - 1:
+            if has_kafka and repeat == start_count - 1:
                 _warm_up(peers[-1], rows, warm_up_s)
                 for again in range(repeats):
                     warm.measure(peers, rows, "warm", again)
