@@ -110,12 +110,13 @@ class LinkedServer:
         """Ignore these: `add_registered_method_handlers` receives the same methods and applies the rules to them."""
 
     def add_registered_method_handlers(self, service_name: str, method_handlers: Mapping[str, Any]) -> None:
-        """Register each method, wrapped so that link rules apply to its responses."""
+        """Register each method, wrapped so that link rules apply to its responses.
+
+        They become generic handlers. For each new call, grpc.aio would otherwise wait on one future per method.
+        """
         linked = {name: _linked_handler(self._table, name, handler) for name, handler in method_handlers.items()}
         self.services.append(service_name)
-        generic = grpc.method_handlers_generic_handler(service_name, linked)
-        self._server.add_generic_rpc_handlers((generic,))
-        self._server.add_registered_method_handlers(service_name, linked)
+        self._server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler(service_name, linked),))
 
 
 def _linked_handler(table: LinkTable, api: str, handler: Any) -> grpc.RpcMethodHandler[Any, Any]:
