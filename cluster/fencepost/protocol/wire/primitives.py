@@ -66,6 +66,9 @@ class Cursor:
 
     def unsigned_varint(self) -> int:
         """Read an unsigned varint of at most 32 bits."""
+        if self.position < self.end and (byte := self.buffer[self.position]) < 0x80:  # nearly all have one byte
+            self.position += 1
+            return byte
         value = shift = 0
         while shift < _VARINT_BITS_MAX:
             if self.position >= self.end:

@@ -195,7 +195,7 @@ class FetcherState:
 
     def receive(self, response: FetchResponse, now_ms: int, wall_ms: int) -> None:
         """Apply a fetch response, skipping partitions for which it is stale."""
-        for data in response.partitions:
+        for data in response.partitions[:]:  # without the slice, protobuf ends the loop with a costly IndexError
             key = (data.topic_id, data.partition)
             partition = self._followed.get(key)
             if partition is None or key not in self._sent or not _matches_position(partition, data):

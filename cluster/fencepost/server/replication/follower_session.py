@@ -94,9 +94,9 @@ class FollowerSession:
             self.is_urgent = True
             return
         self._fetch_time.last_fetch_ms = self._now_ms = now_ms
-        for name in request.forgotten:
+        for name in request.forgotten[:]:  # without the slice, protobuf ends each loop with a costly IndexError
             self._remove((name.topic_id, name.partition))
-        for row in request.partitions:
+        for row in request.partitions[:]:
             self._update_position(row, now_ms)
         self._fetch_time.notify()
         if self._in_flight or self._throttled:

@@ -246,9 +246,9 @@ class Log:
         if leader_epoch is not None and view.nbytes > self._settings.segment_bytes:
             text = f"{view.nbytes} fetched bytes exceed segment.bytes; raise it, then restart this broker"
             raise KafkaError(ErrorCode.RECORD_LIST_TOO_LARGE, text)
-        headers = [header for _, header in check_copied_batches(view)]
+        headers = []
         expected = self.log_end_offset
-        for header in headers:
+        for _, header in check_copied_batches(view):
             if header.base_offset < self.log_end_offset < header.next_offset:
                 text = f"{self.directory} ends at {expected}, within the batch at {header.base_offset}; reassign it"
                 raise KafkaError(ErrorCode.POSITION_OUT_OF_RANGE, text)
@@ -257,6 +257,7 @@ class Log:
             if header.base_offset > expected:
                 self.cleaning.allow_gaps()
             expected = header.next_offset
+            headers.append(header)
         appended = Appended(self.log_end_offset, expected - 1, NO_TIMESTAMP, False, tuple(headers))
         if headers:
             self.expire_producers(now_ms)

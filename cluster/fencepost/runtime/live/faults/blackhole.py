@@ -99,14 +99,22 @@ class _Call:
         return True
 
     def __await__(self) -> Generator[Any, None, Any]:
-        return self._receive(is_stream=False).__await__()
+        return self.read(is_stream=False).__await__()
 
     async def __aiter__(self) -> AsyncIterator[Any]:
         while (response := await self.read()) is not grpc.aio.EOF:
             yield response
 
-    def read(self) -> Any:
-        return self._receive(is_stream=True)
+    async def read(self, *, is_stream: bool = True) -> Any:
+        """Return the next response of a stream, or the only response of another call."""
+        if self._silence is None:
+            try:
+                return await (self._real.read() if is_stream else self._real)
+            except (asyncio.CancelledError, grpc.aio.AioRpcError) as error:
+                self._reraise_unless_silenced(error)
+        if self._awaits_response:
+            self._count_hit()
+        raise await self._error()
 
     async def write(self, request: Any) -> None:
         if self._silence is None:
@@ -144,18 +152,6 @@ class _Call:
             self._real.add_done_callback(on_real_call_done)
         else:
             on_real_call_done(None)
-
-    async def _receive(self, *, is_stream: bool) -> Any:
-        if self._silence is None:
-            try:
-                response = await (self._real.read() if is_stream else self._real)
-            except (asyncio.CancelledError, grpc.aio.AioRpcError) as error:
-                self._reraise_unless_silenced(error)
-            else:
-                return response
-        if self._awaits_response:
-            self._count_hit()
-        raise await self._error()
 
     def _reraise_unless_silenced(self, error: BaseException) -> None:
         if self._silence is None:

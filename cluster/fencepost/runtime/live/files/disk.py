@@ -38,9 +38,7 @@ class LiveDisk:
     def append(self, path: str, chunks: Sequence[Buffer]) -> None:
         """Write all chunks at the end of the file, creating it and its directories when missing."""
         try:  # inlined here and in `read`: a context manager costs a tenth of a small append
-            descriptor = self._descriptor(path, create=True)
-            for first in range(0, len(chunks), _CHUNKS_PER_WRITE_MAX):
-                _write_all(descriptor, chunks[first : first + _CHUNKS_PER_WRITE_MAX])
+            _write_all(self._descriptor(path, create=True), chunks)
         except OSError as error:
             raise self._failure(error, path) from error
 
@@ -254,12 +252,12 @@ def _directories_of(path: str) -> Iterator[str]:
 
 
 def _write_all(descriptor: int, chunks: Sequence[Buffer]) -> None:
-    left = sum(len(chunk) for chunk in chunks)
-    written = os.writev(descriptor, chunks) if left else 0
-    while written < left:  # rare: a full disk, or more than 2 GiB
+    left = sum(map(len, chunks))
+    while left:
+        written = os.writev(descriptor, chunks[:_CHUNKS_PER_WRITE_MAX])
         left -= written
-        chunks = _after(chunks, written)
-        written = os.writev(descriptor, chunks)
+        if left:  # rare: a full disk, very many chunks, or more than 2 GiB
+            chunks = _after(chunks, written)
 
 
 def _after(chunks: Sequence[Buffer], size_bytes: int) -> list[Buffer]:

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import asyncio
 import signal
-import time
 from collections.abc import Callable
 from math import ceil, floor
+from time import monotonic
 from typing import Any
 
 import uvloop
@@ -20,15 +20,13 @@ _DELAY_S_MAX = 1e9
 class NodeLoop(uvloop.Loop):
     """uvloop's own clock counts whole milliseconds, which is too coarse for request latencies and injected delays."""
 
-    def time(self) -> float:
-        """Return the monotonic time at full resolution."""
-        return time.monotonic()
+    time = staticmethod(monotonic)
 
     def call_later(  # type: ignore[override]  # uvloop's stubs differ from asyncio's
         self, delay: float, callback: Callable[..., object], *args: Any, context: Any = None
     ) -> asyncio.TimerHandle:
         """Round up, so that a timer is not early. For 0 ms, uvloop would return a handle without `when`."""
-        now_ms = time.monotonic() * 1000
+        now_ms = monotonic() * 1000
         delay_ms = ceil(now_ms + min(delay, _DELAY_S_MAX) * 1000) - floor(now_ms)
         return super().call_later(max(delay_ms, 1) / 1000, callback, *args, context=context)
 
