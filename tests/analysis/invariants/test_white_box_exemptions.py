@@ -26,6 +26,7 @@ from tests.analysis.outcomes.traced_partition import (
 
 from fencepost.analysis.cluster.setting import ClientSetting, TopicSetting
 from fencepost.base.trace.events import (
+    LogStartMoved,
     StepFired,
     TopicConfigApplied,
     TopicDeleted,
@@ -175,3 +176,17 @@ def test_follower_may_catch_up_to_what_was_committed_before_the_trace(high_water
     fetches = [role("b2", "follower", 0, 0), append("b2", "follower", 0, 9)]
     trace = [*state, *fetches, commit("b2", high_watermark, what="follower")]
     assert check_invariant("log-matching", trace).count == violations
+
+
+@pytest.mark.parametrize(("leader_start", "violations"), [(0, 1), (11, 1), (12, 0)])
+def test_follower_may_rejoin_with_records_that_differ_below_the_leaders_log_start(leader_start, violations) -> None:
+    trace = [
+        *UNCOMMITTED,
+        metadata("b3", 3, 1, (3,), at=2),
+        role("b3", "leader", 1, 10),
+        append("b3", "leader", 10, 11, 1),
+        commit("b3", 12, 1),
+        ("b3", LogStartMoved("orders", 0, "leader", leader_start, "retention")),
+        metadata("b3", 3, 1, (3, 2), at=3),
+    ]
+    assert check_invariant("isr-has-all-committed", trace).count == violations

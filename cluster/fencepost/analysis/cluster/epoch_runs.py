@@ -84,9 +84,9 @@ class EpochRuns:
         held = Ranges(*(range(first, end) for first, end, own in self.runs() if own == epoch))
         return offsets.within(self.start) - held
 
-    def first_difference(self, other: EpochRuns, end: int) -> int | None:
-        """Return the lowest offset below `end` at which both logs are known and differ, or None."""
-        offset = max(self.start, other.start)
+    def first_difference(self, other: EpochRuns, end: int, *, since: int = 0) -> int | None:
+        """Return the lowest offset in [`since`, `end`) at which both logs are known and differ, or None."""
+        offset = max(self.start, other.start, since)
         end = min(end, self.end, other.end)
         while offset < end:
             (epoch, run_end), (other_epoch, other_end) = self._run_at(offset), other._run_at(offset)

@@ -3,6 +3,9 @@
 StrongIsr of the 2018 specification of Kafka's replication: below a leader's high watermark, the members of the
 *controller's* ISR have identical records. Running members are checked whenever the high watermark advances or the ISR
 changes.
+
+Records that the leader has deleted may differ. As in Kafka, the leader has forgotten their epochs, so it cannot tell a
+follower to truncate them (`LeaderEpochFileCache.endOffsetFor`). The follower deletes them after its next fetch.
 """
 
 from __future__ import annotations
@@ -59,11 +62,13 @@ class IsrHasAllCommitted(Invariant):
         if end == 0:
             return
         epoch = committed.epoch_at(end - 1)
+        leader = partition.members.get(newest.leader)
+        deleted_below = 0 if leader is None else leader.log_start_offset
         for broker_id in newest.electable if self.with_elr else newest.isr:
             member = partition.members.get(broker_id)
             if member is None or (member.log.end >= end and member.log.epoch_at(end - 1) == epoch):
                 continue  # it is down, or has the last committed record and therefore all before it
-            missing = member.log.first_difference(committed, end)
+            missing = member.log.first_difference(committed, end, since=deleted_below)
             if missing is None:
                 missing = member.log.end
             replica = self.model.incarnations.partition_of(traced), member.node
