@@ -21,7 +21,13 @@ from fencepost.cli import _run as command_line
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.protocol.wire import encode_response
 from fencepost.tools.admin.cluster import describe_log_dirs
-from fencepost.tools.admin.quorum_text import QuorumInfo, QuorumReplica, replication_lines, status_lines
+from fencepost.tools.admin.quorum_text import (
+    ControllerEndpoint,
+    QuorumInfo,
+    QuorumReplica,
+    replication_lines,
+    status_lines,
+)
 from fencepost.tools.admin.reassignments import (
     PartitionReassignment,
     listing,
@@ -124,9 +130,10 @@ def test_list_shows_adding_and_removing_replicas() -> None:
     ]
 
 
+ENDPOINT = ControllerEndpoint("CONTROLLER", "h", 1)
 QUORUM = QuorumInfo(
     "c", 101, 7, 50,
-    (QuorumReplica(100, 48, 900, 800), QuorumReplica(101, 51, 1000, 1000, "CONTROLLER://h:1", UUID(int=5))),
+    (QuorumReplica(100, 48, 900, 800), QuorumReplica(101, 51, 1000, 1000, ENDPOINT, UUID(int=5))),
     (QuorumReplica(1, 51, -1, 990),),
 )  # fmt: skip
 

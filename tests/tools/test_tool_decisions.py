@@ -117,3 +117,14 @@ def test_replica_that_is_being_added_does_not_make_a_partition_under_replicated(
 def test_lag_time_is_that_of_the_voter_with_the_shortest_log(end_offset, caught_up_ms, shown):
     voters = QuorumReplica(1, 9, 1000, 1000), QuorumReplica(2, end_offset, caught_up_ms, caught_up_ms)
     assert ["MaxFollowerLagTimeMs:", shown] in map(str.split, status_lines(QuorumInfo("c", 1, 1, 9, voters, ())))
+
+
+def test_plan_is_not_generated_for_brokers_of_which_only_some_have_a_rack(broker, tool, tmp_path):
+    topics = tmp_path / "topics.json"
+    topics.write_text('{"topics": [{"topic": "t"}]}')
+    brokers = [broker.node, broker.node | {"node_id": 2, "rack": "a"}]
+    broker.script[ApiKey.METADATA] = [{"brokers": brokers} | for_partition(leader_id=1, replica_nodes=[1])]
+    broker.script[ApiKey.DESCRIBE_LOG_DIRS] = [{}]
+    command = f"reassign-partitions --generate --topics-to-move-json-file {topics} --broker-list 1,2"
+    assert "Proposed" not in [row[0] for row in tool(command, exit_code=1)]
+    assert "Proposed" in [row[0] for row in tool(f"{command} --disable-rack-aware")]

@@ -71,6 +71,16 @@ def acls(
 
     action = kafka_options.only_action({"--list": list_, "--add": add, "--remove": remove})
     pattern = _pattern(resource_pattern_type, is_new=add)
+    if list_:
+        principals = {"--allow-principal": allow_principal, "--deny-principal": deny_principal}
+        hosts = {"--allow-host": allow_host, "--deny-host": deny_host}
+        kafka_options.reject_with(action, {**principals, **hosts, "--producer": producer, "--consumer": consumer})
+    elif principal:
+        raise usage("--principal belongs to --list.", "Use --allow-principal or --deny-principal.")
+    if producer or consumer:
+        kafka_options.reject_with("--producer" if producer else "--consumer", {"--operation": operation})
+    if idempotent and not producer:
+        raise usage("--idempotent needs --producer.", "Add --producer, or use --cluster --operation IdempotentWrite.")
     resources = [
         *((Resource.TOPIC, name) for name in topic or ()),
         *((Resource.GROUP, name) for name in group or ()),
@@ -94,7 +104,7 @@ def acls(
             found = [acl for acl in acl_calls.find(client, filters) if not principal or acl.principal in principal]
             show_lines(acl_calls.lines("Current", found))
             return
-        operations = _operations(operation, producer=producer, consumer=consumer)
+        operations = _operations(operation, producer=producer, consumer=consumer, idempotent=idempotent)
         if add:
             entries = _entries(resources, pattern, grants, operations)
             show_lines(acl_calls.lines("Adding", entries))
@@ -116,13 +126,16 @@ def _pattern(text: str, *, is_new: bool) -> Pattern:
     return found
 
 
-def _operations(texts: Names, *, producer: bool, consumer: bool) -> Sequence[Mapping[Resource, Sequence[Operation]]]:
+def _operations(
+    texts: Names, *, producer: bool, consumer: bool, idempotent: bool
+) -> Sequence[Mapping[Resource, Sequence[Operation]]]:
     """Return the requested operations by resource type. Raises LabError (usage)."""
     from fencepost.base.security.acls import Operation, Resource
-    from fencepost.tools.admin.acls import CONSUMER, PRODUCER
+    from fencepost.tools.admin.acls import CONSUMER, IDEMPOTENT, PRODUCER
 
     if producer or consumer:
-        return [each for each, is_requested in ((PRODUCER, producer), (CONSUMER, consumer)) if is_requested]
+        roles = (PRODUCER, producer), (IDEMPOTENT, idempotent), (CONSUMER, consumer)
+        return [each for each, is_requested in roles if is_requested]
     by_name = {each.name.replace("_", ""): each for each in Operation if each is not Operation.ANY}
     for text in texts or ():
         if text.replace("_", "").upper() not in by_name:
@@ -146,10 +159,12 @@ def _entries(
             if operation not in (Operation.ALL, *SUPPORTED[resource]):
                 names = ", ".join(each.name for each in SUPPORTED[resource])
                 raise usage(f"Resources of type {resource.name} have no operation {operation.name}.", f"{names}, ALL.")
-            own = Pattern.LITERAL if resource is Resource.CLUSTER else pattern
+            own = Pattern.LITERAL if resource is Resource.CLUSTER and pattern is Pattern.PREFIXED else pattern
             entries |= {
                 Acl(resource, own, name, user, host, operation, allowed): None for user, host, allowed in grants
             }
+    if not entries:
+        raise usage("--producer and --consumer have no operation for these resources.", "Add --topic.")
     return list(entries)
 
 
@@ -165,6 +180,6 @@ def _filters(
     if not grants:
         return [AclFilter(resource, pattern, name) for resource, name in resources]
     return [
-        AclFilter(acl.resource, pattern, acl.name, acl.principal, acl.host, acl.operation, acl.permission)
+        AclFilter(acl.resource, acl.pattern, acl.name, acl.principal, acl.host, acl.operation, acl.permission)
         for acl in _entries(resources, pattern, grants, operations)
     ]

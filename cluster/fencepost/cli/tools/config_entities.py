@@ -76,8 +76,6 @@ def _check(kind: str, name: str | None) -> None:
         )
     if name == "" and kind in ("topics", "groups"):
         raise usage(f"The entity type {kind} has no default entity.", "Add --entity-name.")
-    if name is None and kind == "groups":
-        raise usage("Describing group configs requires a group name.", "Add --entity-name.")
     if name and kind == "brokers" and not name.isdecimal():
         raise usage(
             f"The entity name for brokers must be a valid integer broker id, found: {name}", "`fencepost ps` shows ids."

@@ -131,9 +131,10 @@ def _check_groups(action: str, groups: list[str], all_groups: bool, topics: list
 
 
 def _list(calls: GroupCalls, types: str | None, states: str | None) -> None:
-    from fencepost.tools.admin.group_text import list_groups
+    from fencepost.tools.admin.group_text import STATES, TYPES, list_groups
 
-    wanted_types, wanted_states = group_commands.listed_words(types), group_commands.listed_words(states)
+    wanted_types = group_commands.listed_words(types, "type", TYPES)
+    wanted_states = group_commands.listed_words(states, "state", STATES)
     found = [
         listing
         for listing in calls.listings()

@@ -15,7 +15,7 @@ DataOption = Annotated[bool, typer.Option("--print-data-log", help="Show every r
 DeepOption = Annotated[bool, typer.Option("--deep-iteration", help="Show every record, without keys and values.")]
 SkipOption = Annotated[bool, typer.Option("--skip-record-metadata", help="Show only the keys and values of records.")]
 VerifyOption = Annotated[bool, typer.Option("--verify-index-only", help="Verify indexes without printing them.")]
-SanityOption = Annotated[bool, typer.Option("--index-sanity-check", help="As --verify-index-only.")]
+SanityOption = Annotated[bool, typer.Option("--index-sanity-check", help="Verify indexes, and say which passed.")]
 BytesOption = Annotated[int | None, typer.Option(help="Maximum number of bytes to read from a log.", min=1)]
 SizeOption = Annotated[int | None, typer.Option(help="Has no effect: batches may have any size.")]
 
@@ -48,6 +48,7 @@ def dump_log(
         skip_metadata=skip_record_metadata,
         bytes_max=BYTES_MAX if max_bytes is None else max_bytes,
         verify_only=verify_index_only or index_sanity_check,
+        confirms=index_sanity_check,
     )
     errors = []
     for name in files.split(","):

@@ -9,6 +9,8 @@ import typer
 from fencepost.cli.tools import kafka_options
 from fencepost.tools.errors import usage
 
+ACTIONS = ("describe", "upgrade", "downgrade", "disable")
+
 ActionArgument = Annotated[str, typer.Argument(help="describe, upgrade, downgrade or disable.")]
 FeatureOption = Annotated[list[str] | None, typer.Option(help="Feature to change: name=level; repeatable.")]
 UnsafeOption = Annotated[bool, typer.Option("--unsafe", help="Downgrade even if metadata may be lost.")]
@@ -52,7 +54,7 @@ def features(
     """Describe or change features, as kafka-features does."""
     from fencepost.tools.admin.cluster import describe_features, update_features
 
-    if action != "describe" and action not in _WORDS:
+    if action not in ACTIONS:
         raise usage(f"Unknown action {action}.", "Write describe, upgrade, downgrade or disable.")
     levels = {} if action == "describe" else _levels(feature or [], disable=action == "disable")
     with kafka_options.admin_client(
@@ -92,5 +94,7 @@ def _levels(texts: list[str], *, disable: bool) -> dict[str, int]:
         if disable != (not equals) or (equals and not level.strip().isdigit()):
             form = "name" if disable else "name=level, the level a number"
             raise usage(f"Can't parse feature {text!r}.", f"Write {form}; `fencepost features describe` shows them.")
+        if name.strip() in levels:
+            raise usage(f"Feature {name.strip()} is named more than once.", "Give each feature one level.")
         levels[name.strip()] = 0 if disable else int(level)
     return levels

@@ -35,9 +35,12 @@ def check_reset_scope(topics: Sequence[str] | None, *, all_topics: bool) -> None
         raise usage("One of the reset scopes should be defined: --all-topics, --topic.", "Add one of them.")
 
 
-def listed_words(text: str | None) -> list[str]:
-    """Parse a comma-separated option such as `Stable,Empty` into lower-case words."""
-    return [word.strip().lower() for word in (text or "").split(",") if word.strip()]
+def listed_words(text: str | None, noun: str, valid: Sequence[str]) -> list[str]:
+    """Parse a filter such as `Stable,Empty` into lower-case words. Raises LabError (usage) for an invalid one."""
+    words = [word.strip().lower() for word in (text or "").split(",") if word.strip()]
+    if not {*words} <= {each.lower() for each in valid}:
+        raise usage(f"Invalid {noun} list '{text}'.", f"Valid {noun}s are: {', '.join(valid)}.")
+    return words
 
 
 def print_deleted(kind: str, names: Sequence[str], outcomes: Mapping[str, str]) -> None:

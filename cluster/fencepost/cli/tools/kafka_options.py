@@ -187,6 +187,13 @@ def only_action(actions: Mapping[str, bool]) -> str:
     return chosen[0]
 
 
+def reject_with(option: str, others: Mapping[str, object]) -> None:
+    """Raise LabError (usage) if any of the options that conflict with `option` has a value."""
+    for other, value in others.items():
+        if value:
+            raise usage(f'Option "[{other[2:]}]" can\'t be used with option "[{option[2:]}]"', f"Leave {other} out.")
+
+
 def admin_client(
     server: str | None,
     config: Path | None,

@@ -12,6 +12,8 @@ from fencepost.cli.show import show_lines
 from fencepost.cli.tools import kafka_options
 from fencepost.tools.errors import usage
 
+ACTIONS = ("describe", "add-controller", "remove-controller")
+
 ActionArgument = Annotated[str, typer.Argument(help="describe, add-controller or remove-controller.")]
 ControllerOption = Annotated[
     int | None,
@@ -70,7 +72,7 @@ def metadata_quorum(
         with connect() as client:
             show_lines([changes[action](client, controller_id, directory_id, is_dry_run=dry_run)])
         return
-    if action != "describe":
+    if action not in ACTIONS:
         raise usage(f"Unknown action {action!r}.", "Write describe, add-controller or remove-controller.")
     if controller_id is not None or controller_directory_id is not None or dry_run:
         raise usage("describe shows the whole quorum.", "Remove the options that name a controller, and --dry-run.")

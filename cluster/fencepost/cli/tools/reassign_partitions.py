@@ -133,7 +133,8 @@ def _execute(client: ProtocolClient, calls: ReassignmentCalls, plan: Plan, addit
             "Use --additional to override this and create a new partition assignment in addition to the existing one.",
         )
     current = calls.current(sorted({key.topic for key in plan}))
-    before = {key: current[key] for key in plan if key in current}
+    calls.check_plan(plan, current)
+    before = {key: current[key] for key in plan}
     typer.echo(f"Current partition replica assignment\n\n{_current_json(client, before)}\n")
     typer.echo("Save this to use as the --reassignment-json-file option during rollback")
     if rate is not None and rate >= 0:  # -1 is Kafka's default, and means no throttle

@@ -114,9 +114,7 @@ def _check_groups(action: str, groups: list[str], all_groups: bool) -> None:
 def _list(calls: ShareGroupCalls, states: str | None) -> None:
     from fencepost.tools.admin.share_group_text import STATES, list_lines
 
-    wanted = group_commands.listed_words(states)
-    if not {*wanted} <= {state.lower() for state in STATES}:
-        raise usage(f"Invalid state list '{states}'.", f"Valid states are: {', '.join(STATES)}.")
+    wanted = group_commands.listed_words(states, "state", STATES)
     found = [listing for listing in calls.listings() if not wanted or listing.state.lower() in wanted]
     show_lines(list_lines(found, with_state=states is not None))
 
@@ -178,8 +176,8 @@ def _reset(
     from fencepost.tools.admin.group_text import parse_topics
     from fencepost.tools.admin.share_group_text import reset_lines
 
-    group = calls.describe(name)
-    if group.state not in ("Empty", "Dead"):
+    group = calls.find(name)  # a reset creates a missing group
+    if group is not None and group.state not in ("Empty", "Dead"):
         raise failure(
             f"Share group '{name}' is not empty: its state is {group.state}.", "Stop the group's consumers first."
         )

@@ -89,6 +89,12 @@ def topics(
 
     actions = {"--create": create, "--list": list_, "--describe": describe, "--alter": alter, "--delete": delete}
     action = kafka_options.only_action(actions)
+    filters = {
+        "--under-replicated-partitions": under_replicated_partitions,
+        "--unavailable-partitions": unavailable_partitions,
+        "--under-min-isr-partitions": under_min_isr_partitions,
+        "--at-min-isr-partitions": at_min_isr_partitions,
+    }
     _check(
         action,
         {
@@ -99,11 +105,26 @@ def topics(
             "--if-not-exists": (if_not_exists, ("--create",)),
             "--if-exists": (if_exists, ("--alter", "--delete", "--describe")),
             "--exclude-internal": (exclude_internal, ("--list", "--describe")),
+            "--topics-with-overrides": (topics_with_overrides, ("--describe",)),
+            **{option: (is_given, ("--describe",)) for option, is_given in filters.items()},
         },
     )
+    if topics_with_overrides:
+        kafka_options.reject_with("--topics-with-overrides", filters)
     if action not in ("--list", "--describe"):
         kafka_options.required_topic(topic)
+    if alter and partitions is None:
+        raise usage(
+            'Missing required argument "[partitions]"',
+            "--alter adds partitions; `fencepost configs --alter` changes a topic's configs.",
+        )
     assignment = None if replica_assignment is None else parse_assignment(replica_assignment)
+    if create and assignment:
+        contradicts = {
+            "--partitions": partitions not in (None, len(assignment)),
+            "--replication-factor": replication_factor not in (None, len(assignment[0])),
+        }
+        kafka_options.reject_with("--replica-assignment", contradicts)
 
     def chosen(known: list[str]) -> list[str]:
         names = matching(known, topic, exclude_internal=exclude_internal)
@@ -133,24 +154,15 @@ def topics(
             )
             _describe(client, names, report, topics_with_overrides)
         elif names and alter:
-            add_partitions(client, names, _required_partitions(partitions), assignment)
+            assert partitions is not None, "the options were validated above"
+            add_partitions(client, names, partitions, assignment)
         elif names:
             delete_topics(client, names)
 
 
 def _check(action: str, options: dict[str, tuple[bool, tuple[str, ...]]]) -> None:
-    for option, (given, allowed) in options.items():
-        if given and action not in allowed:
-            raise usage(f'Option "[{option[2:]}]" can\'t be used with option "[{action[2:]}]"', f"Leave {option} out.")
-
-
-def _required_partitions(partitions: int | None) -> int:
-    if partitions is None:
-        raise usage(
-            'Missing required argument "[partitions]"',
-            "--alter adds partitions; `fencepost configs --alter` changes a topic's configs.",
-        )
-    return partitions
+    misplaced = {option: given and action not in allowed for option, (given, allowed) in options.items()}
+    kafka_options.reject_with(action, misplaced)
 
 
 def _describe(client: ProtocolClient, names: list[str], report: Report, only_overridden: bool) -> None:

@@ -14,11 +14,22 @@ from fencepost.tools.errors import usage
 if TYPE_CHECKING:
     from fencepost.tools.admin.transactions import TransactionCalls
 
-ACTIONS = ("list", "describe", "describe-producers", "abort", "find-hanging", "force-terminate")
-_ACTIONS_ON_ONE_ID = ("describe", "force-terminate")
+ACTIONS = (
+    "list",
+    "describe",
+    "describe-producers",
+    "abort",
+    "find-hanging",
+    "force-terminate",
+    "forceTerminateTransaction",
+)
+"""The last is Kafka's name for force-terminate."""
+_ACTIONS_ON_ONE_ID = ("describe", "force-terminate", "forceTerminateTransaction")
 
 ActionArgument = Annotated[str, typer.Argument(help=", ".join(ACTIONS), metavar="ACTION")]
-TransactionalIdOption = Annotated[str | None, typer.Option(help="Transactional ID.")]
+TransactionalIdOption = Annotated[
+    str | None, typer.Option("--transactional-id", "--transactionalId", help="Transactional ID.")
+]
 DurationOption = Annotated[int, typer.Option(help="Only transactions open for longer than this many ms.")]
 PatternOption = Annotated[str | None, typer.Option(help="Only ids that match a regular expression.")]
 BrokerOption = Annotated[int | None, typer.Option(help="ID of the broker to query.")]

@@ -46,13 +46,13 @@ SUPPORTED: Mapping[Resource, Sequence[Operation]] = {
 PRODUCER: Mapping[Resource, Sequence[Operation]] = {
     Resource.TOPIC: (Operation.WRITE, Operation.DESCRIBE, Operation.CREATE),
     Resource.TRANSACTIONAL_ID: (Operation.WRITE, Operation.DESCRIBE),
-    Resource.CLUSTER: (Operation.IDEMPOTENT_WRITE,),
 }
+IDEMPOTENT: Mapping[Resource, Sequence[Operation]] = {Resource.CLUSTER: (Operation.IDEMPOTENT_WRITE,)}
 CONSUMER: Mapping[Resource, Sequence[Operation]] = {
     Resource.TOPIC: (Operation.READ, Operation.DESCRIBE),
     Resource.GROUP: (Operation.READ,),
 }
-"""The operations that `--producer` and `--consumer` grant."""
+"""The operations that `--producer`, `--idempotent` and `--consumer` grant."""
 
 
 def create(client: ProtocolClient, acls: Sequence[Acl]) -> None:

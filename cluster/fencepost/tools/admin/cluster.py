@@ -8,13 +8,10 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
-from fencepost.base.addresses import (
-    host_and_port,
-)
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import METADATA_TOPIC, TopicPartition
 from fencepost.protocol.wire import ApiKey
-from fencepost.tools.admin.quorum_text import QuorumInfo, QuorumReplica
+from fencepost.tools.admin.quorum_text import ControllerEndpoint, QuorumInfo, QuorumReplica
 from fencepost.tools.client.protocol_client import ProtocolClient, check
 from fencepost.tools.errors import failure
 
@@ -30,7 +27,7 @@ def describe_quorum(client: ProtocolClient) -> QuorumInfo:
     (part,) = response.topics[0].partitions
     check(part.error_code, getattr(part, "error_message", None), error_prefix)
     endpoints = {
-        node.node_id: f"{listener.name}://{host_and_port(listener.host, listener.port)}"
+        node.node_id: ControllerEndpoint(listener.name, listener.host, listener.port)
         for node in getattr(response, "nodes", ())
         for listener in node.listeners[:1]
     }
@@ -41,12 +38,12 @@ def describe_quorum(client: ProtocolClient) -> QuorumInfo:
         part.leader_id,
         part.leader_epoch,
         part.high_watermark,
-        tuple(_replica(voter, endpoints.get(voter.replica_id, "")) for voter in part.current_voters),
-        tuple(_replica(observer, endpoints.get(observer.replica_id, "")) for observer in part.observers),
+        tuple(_replica(voter, endpoints.get(voter.replica_id)) for voter in part.current_voters),
+        tuple(_replica(observer, endpoints.get(observer.replica_id)) for observer in part.observers),
     )
 
 
-def _replica(found: Any, endpoint: str) -> QuorumReplica:
+def _replica(found: Any, endpoint: ControllerEndpoint | None) -> QuorumReplica:
     return QuorumReplica(
         found.replica_id,
         found.log_end_offset,

@@ -131,6 +131,8 @@ class ConfigCalls:
         """Return all entities of a type."""
         if entity_type == "topics":
             return self._client.topics()
+        if entity_type == "groups":
+            return self._groups()
         return [*(str(node.node_id) for node in self._client.nodes()), BROKER_DEFAULTS]
 
     def settings(self, entity: Entity) -> list[ConfigEntry]:
@@ -166,6 +168,21 @@ class ConfigCalls:
         (result,) = self._send(entity, ApiKey.INCREMENTAL_ALTER_CONFIGS, request).responses
         is_invalid = result.error_code in (ErrorCode.INVALID_CONFIG, ErrorCode.INVALID_REQUEST)
         check_result(result, self._error_prefix, rejection_remedy(entity) if is_invalid else None)
+
+    def _groups(self) -> list[str]:
+        """Return the groups that exist, and those that only have configs if the cluster lists them for this user."""
+        names: set[str] = set()
+        for response in self._client.send_to_all(ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": ()}):
+            check_result(response, self._error_prefix)
+            names |= {each.group_id for each in response.groups}
+        if self._client.serves(ApiKey.LIST_CONFIG_RESOURCES):
+            kind = _RESOURCE_TYPES["groups"]
+            response = self._client.send(ApiKey.LIST_CONFIG_RESOURCES, {"resource_types": (kind,)})
+            if response.error_code != ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
+                check_result(response, self._error_prefix)
+                listed = response.config_resources  # version 0 has only client metrics, without a type
+                names |= {each.resource_name for each in listed if getattr(each, "resource_type", None) == kind}
+        return sorted(names)
 
     def _send(self, entity: Entity, api_key: int, request: Fields) -> Any:
         """Send a request about one broker to that broker, which alone knows its static configs."""

@@ -14,6 +14,10 @@ from fencepost.tools.errors import usage
 
 MISSING = "-"
 
+_REBALANCING = ("PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling")
+STATES = ("Stable", "Empty", "Dead", *_REBALANCING)
+TYPES = ("Classic", "Consumer")
+
 TopicAndPartition = tuple[str, int]
 """A topic name and a partition number."""
 
@@ -184,7 +188,7 @@ def state_warning(group: GroupDescription) -> tuple[str, bool]:
         return f"Consumer group '{group.name}' does not exist.", False
     if group.state == "Empty":
         return f"Consumer group '{group.name}' has no active members.", True
-    if group.state in ("PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"):
+    if group.state in _REBALANCING:
         return f"Warning: Consumer group '{group.name}' is rebalancing.", True
     return "", True
 

@@ -7,10 +7,23 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from uuid import UUID
 
+from fencepost.base.addresses import host_and_port
 from fencepost.base.ids import id_text
 
 _NO_DIRECTORY = UUID(int=0)
 """Printed for brokers, which have no directory ID here."""
+
+
+@dataclass(frozen=True, slots=True)
+class ControllerEndpoint:
+    """The listener at which other nodes reach a controller."""
+
+    name: str
+    host: str
+    port: int
+
+    def __str__(self) -> str:
+        return f"{self.name}://{host_and_port(self.host, self.port)}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,7 +34,7 @@ class QuorumReplica:
     log_end_offset: int
     last_fetch_ms: int
     last_caught_up_ms: int
-    endpoint: str = ""
+    endpoint: ControllerEndpoint | None = None
     directory_id: UUID | None = None
 
 
@@ -72,7 +85,7 @@ def _lag_time_ms(leader: QuorumReplica, voter: QuorumReplica) -> int:
 def _members(replicas: Sequence[QuorumReplica]) -> str:
     members = []
     for replica in replicas:
-        endpoints = {"endpoints": [replica.endpoint]} if replica.endpoint else {}
+        endpoints = {"endpoints": [str(replica.endpoint)]} if replica.endpoint else {}
         directory = None if replica.directory_id is None else id_text(replica.directory_id)
         members.append({"id": replica.node_id, "directoryId": directory, **endpoints})
     return json.dumps(members)

@@ -122,6 +122,21 @@ class ReassignmentCalls:
             for part in topic.partitions
         }
 
+    def check_plan(self, plan: Plan, current: Plan) -> None:
+        """Reject a plan with an unknown partition or broker. The controller would still start its other moves."""
+        if missing := sorted(plan.keys() - current.keys()):
+            cause = f"There is no partition {', '.join(map(str, missing))}."
+            raise failure(cause, "Correct the plan. `fencepost topics --describe` shows the partitions.")
+        if not self._client.serves(ApiKey.DESCRIBE_CLUSTER):
+            return
+        response = self._client.send(ApiKey.DESCRIBE_CLUSTER, {"endpoint_type": 1, "include_fenced_brokers": True})
+        check(response.error_code, response.error_message, "The brokers could not be listed")
+        known = sorted(each.broker_id for each in response.brokers)
+        for key, replicas in sorted(plan.items()):
+            if unknown := {*replicas} - {*known}:
+                remedy = f"The brokers are {', '.join(map(str, known))}."
+                raise failure(f"Unknown broker id {min(unknown)} for {key}.", remedy)
+
     def alter(self, wanted: Mapping[TopicPartition, tuple[int, ...] | None]) -> dict[TopicPartition, str]:
         """Start reassignments, or cancel those whose replicas are None. Return the errors by partition."""
         topics: dict[str, list[dict[str, object]]] = {}
@@ -149,6 +164,8 @@ class ReassignmentCalls:
             raise failure(
                 f"Broker {unavailable[0]} is not available.", f"Available brokers: {', '.join(map(str, nodes))}."
             )
+        if rack_aware and len({not nodes[broker].rack for broker in brokers}) > 1:
+            raise failure("Only some of these brokers have a rack.", "Add --disable-rack-aware to ignore racks.")
         usable = [
             UsableBroker(NodeId(broker), (nodes[broker].rack or "") if rack_aware else "", fenced=False)
             for broker in brokers

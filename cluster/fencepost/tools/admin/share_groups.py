@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from fencepost.base.errors import ErrorCode
+from fencepost.lab.errors import LabError
 from fencepost.protocol.wire import ApiKey, Fields
 from fencepost.tools.admin.group_text import GroupListing, TopicAndPartition
 from fencepost.tools.admin.share_group_text import DescribedShareGroup, ShareMember, ShareStart
@@ -40,8 +41,17 @@ class ShareGroupCalls:
 
     def describe(self, name: str) -> DescribedShareGroup:
         """Fetch a group's description from its coordinator."""
+        group = self.find(name)
+        if group is None:
+            raise _not_found(name)
+        return group
+
+    def find(self, name: str) -> DescribedShareGroup | None:
+        """Fetch a group's description, or return None if there is no such share group."""
         request = {"group_ids": (name,), "include_authorized_operations": False}
         group = self._send_to_coordinator(name, ApiKey.SHARE_GROUP_DESCRIBE, request).groups[0]
+        if group.error_code == ErrorCode.GROUP_ID_NOT_FOUND:
+            return None
         self._check(name, group.error_code, group.error_message)
         members = tuple(
             ShareMember(
@@ -118,11 +128,13 @@ class ShareGroupCalls:
     def _check(self, name: str, error_code: Any, message: str | None) -> None:
         error = ErrorCode(error_code)
         if error is ErrorCode.GROUP_ID_NOT_FOUND:
-            raise failure(
-                f"{ERROR_PREFIX}: there is no share group '{name}'",
-                "`fencepost share-groups --list` lists the groups.",
-            )
+            raise _not_found(name)
         check(error, message, f"{ERROR_PREFIX}: {name}")
+
+
+def _not_found(name: str) -> LabError:
+    cause = f"{ERROR_PREFIX}: there is no share group '{name}'"
+    return failure(cause, "`fencepost share-groups --list` lists the groups.")
 
 
 def _reason(error_code: Any, message: str | None) -> str:

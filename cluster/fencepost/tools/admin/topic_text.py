@@ -38,6 +38,7 @@ class PartitionFacts:
     elr: tuple[int, ...] | None = None
     last_known_elr: tuple[int, ...] | None = None
     adding: tuple[int, ...] = ()
+    removing: tuple[int, ...] = ()
 
     @property
     def replication_factor(self) -> int:
@@ -103,9 +104,12 @@ def describe_topic(
 
 def _partition(topic: str, partition: PartitionFacts) -> str:
     leader = "none" if partition.leader is None else partition.leader
+    move = ""
+    if partition.adding or partition.removing:
+        move = f"\tAdding Replicas: {_joined(partition.adding)}\tRemoving Replicas: {_joined(partition.removing)}"
     return (
         f"\tTopic: {topic}\tPartition: {partition.partition}\tLeader: {leader}"
-        f"\tReplicas: {_joined(partition.replicas)}\tIsr: {_joined(partition.isr)}"
+        f"\tReplicas: {_joined(partition.replicas)}\tIsr: {_joined(partition.isr)}{move}"
         f"\tElr: {_joined(partition.elr)}\tLastKnownElr: {_joined(partition.last_known_elr)}"
     )
 

@@ -86,7 +86,7 @@ def describe_topics(client: ProtocolClient, names: Sequence[str]) -> list[TopicF
 
 
 def with_reassignments(client: ProtocolClient, topics: Sequence[TopicFacts]) -> list[TopicFacts]:
-    """Return the topics with the replicas that reassignments are adding. Raises LabError.
+    """Return the topics with the replicas that reassignments are adding and removing. Raises LabError.
 
     The request needs an active controller. It is skipped if all replicas are in sync, which ends a reassignment.
     """
@@ -99,7 +99,7 @@ def with_reassignments(client: ProtocolClient, topics: Sequence[TopicFacts]) -> 
 
     def completed(topic: str, partition: PartitionFacts) -> PartitionFacts:
         move = moves.get(TopicPartition(topic, partition.partition))
-        return partition if move is None else replace(partition, adding=move.adding)
+        return partition if move is None else replace(partition, adding=move.adding, removing=move.removing)
 
     return _map_partitions(topics, completed)
 

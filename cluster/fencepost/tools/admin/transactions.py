@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
@@ -14,6 +15,8 @@ from fencepost.tools.client.protocol_client import TRANSACTION_KEY, ProtocolClie
 from fencepost.tools.errors import failure
 
 ERROR_PREFIX = "The command failed"
+
+_RETRY_S = 0.05
 
 LIST_COLUMNS = ("TransactionalId", "Coordinator", "ProducerId", "TransactionState")
 DESCRIBE_COLUMNS = (
@@ -122,13 +125,18 @@ class TransactionCalls:
         check(response.markers[0].topics[0].partitions[0].error_code, None, f"{ERROR_PREFIX}: {topic}-{partition}")
 
     def force_terminate(self, transactional_id: str) -> None:
-        """Fence the producer of a transactional ID, which aborts its open transaction."""
+        """Fence the producer of a transactional ID, and wait until its open transaction is aborted."""
         fields = {"transactional_id": transactional_id, "transaction_timeout": timedelta(minutes=1)}
-        response = self._client.send_to_transaction_coordinator(
-            transactional_id, ApiKey.INIT_PRODUCER_ID, {**fields, "producer_id": -1, "producer_epoch": -1}, ERROR_PREFIX
-        )
-        if response.error_code != ErrorCode.CONCURRENT_TRANSACTIONS:  # the abort is in progress
-            check(response.error_code, None, f"{ERROR_PREFIX}: {transactional_id}")
+        request = {**fields, "producer_id": -1, "producer_epoch": -1}
+        deadline_s = time.monotonic() + self._client.timeout_s
+        while True:
+            response = self._client.send_to_transaction_coordinator(
+                transactional_id, ApiKey.INIT_PRODUCER_ID, request, ERROR_PREFIX
+            )
+            if response.error_code != ErrorCode.CONCURRENT_TRANSACTIONS or time.monotonic() >= deadline_s:
+                break
+            time.sleep(_RETRY_S)
+        check(response.error_code, None, f"{ERROR_PREFIX}: {transactional_id}")
 
     def hanging(
         self, partitions: Sequence[TopicPartition], broker: int | None, longest_ms: int

@@ -7,9 +7,6 @@ from base64 import urlsafe_b64decode
 from datetime import timedelta
 from uuid import UUID
 
-from fencepost.base.addresses import (
-    split_host_and_port,
-)
 from fencepost.base.ids import id_text
 from fencepost.protocol.wire import ApiKey
 from fencepost.tools.admin.cluster import describe_quorum
@@ -29,21 +26,19 @@ def parse_directory_id(text: str) -> UUID:
 def add_controller(client: ProtocolClient, node_id: int, directory_id: UUID, *, is_dry_run: bool) -> str:
     """Make an observer a voter, at the address that the quorum reports for it. Return the line to print."""
     quorum = describe_quorum(client)
-    endpoints = [each.endpoint for each in (*quorum.voters, *quorum.observers) if each.node_id == node_id]
-    if not any(endpoints):
+    endpoint = next((each.endpoint for each in (*quorum.voters, *quorum.observers) if each.node_id == node_id), None)
+    if endpoint is None:
         remedy = "Start the controller first. For Apache Kafka, use its own tool, which reads the controller's files."
         raise failure(f"The quorum reports no address for a controller {node_id}.", remedy)
     if not is_dry_run:
-        name, _, address = endpoints[0].partition("://")
-        host, port = split_host_and_port(address)
         request = {
             **_key(node_id, directory_id),
             "timeout": timedelta(seconds=client.timeout_s),
-            "listeners": [{"name": name, "host": host, "port": port}],
+            "listeners": [{"name": endpoint.name, "host": endpoint.host, "port": endpoint.port}],
         }
         check_result(client.send(ApiKey.ADD_RAFT_VOTER, request, max_version=0), "add-controller failed", _DESCRIBE)
     action = "DRY RUN of adding" if is_dry_run else "Added"
-    return f"{action} controller {node_id} with directory id {id_text(directory_id)} and endpoints: {endpoints[0]}"
+    return f"{action} controller {node_id} with directory id {id_text(directory_id)} and endpoints: {endpoint}"
 
 
 def remove_controller(client: ProtocolClient, node_id: int, directory_id: UUID, *, is_dry_run: bool) -> str:

@@ -42,6 +42,8 @@ class DumpOptions:
     bytes_max: int = BYTES_MAX
     verify_only: bool = False
     """Print only the errors in indexes, not their entries."""
+    confirms: bool = False
+    """Print a line for an index without errors (`--index-sanity-check`)."""
 
 
 def dump_file(path: Path, options: DumpOptions) -> Iterator[tuple[bool, str]]:
@@ -173,6 +175,8 @@ def _dump_index(path: Path, content: bytes, options: DumpOptions) -> Iterator[tu
         yield True, f"Mismatches in :{path.absolute()}"
         for index_offset, log_offset in reversed(mismatches):
             yield True, f"  Index offset: {index_offset}, log offset: {log_offset}"
+    elif options.confirms:
+        yield False, f"{path} passed sanity check."
 
 
 def _dump_time_index(path: Path, content: bytes, options: DumpOptions) -> Iterator[tuple[bool, str]]:
@@ -196,6 +200,8 @@ def _dump_time_index(path: Path, content: bytes, options: DumpOptions) -> Iterat
     if wrong:
         yield True, f"Found timestamp mismatch in :{path.absolute()}"
         yield from ((True, line) for line in wrong)
+    elif options.confirms:
+        yield False, f"{path} passed sanity check."
 
 
 def _dump_producers(path: Path, content: bytes) -> Iterator[tuple[bool, str]]:
