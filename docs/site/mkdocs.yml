@@ -56,6 +56,7 @@ nav:
       - reference/restarts.md
       - reference/capacity.md
       - reference/log-directories.md
+      - reference/tool-differences.md
       - reference/runs.md
       - reference/figures.md
       - reference/experiments.md

@@ -11,7 +11,9 @@ import os
 import shutil
 import subprocess
 import threading
-from collections.abc import Sequence
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -34,12 +36,14 @@ _POM = """<project xmlns="http://maven.apache.org/POM/4.0.0">
 _DEPENDENCY = "<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>"
 
 TOOLS = {
+    "acls": "org.apache.kafka.tools.AclCommand",
     "cluster": "org.apache.kafka.tools.ClusterTool",
     "configs": "kafka.admin.ConfigCommand",
     "console-consumer": "org.apache.kafka.tools.consumer.ConsoleConsumer",
     "console-producer": "org.apache.kafka.tools.ConsoleProducer",
     "console-share-consumer": "org.apache.kafka.tools.consumer.ConsoleShareConsumer",
     "consumer-groups": "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+    "consumer-perf-test": "org.apache.kafka.tools.ConsumerPerformance",
     "dump-log": "kafka.tools.DumpLogSegments",
     "features": "org.apache.kafka.tools.FeatureCommand",
     "get-offsets": "org.apache.kafka.tools.GetOffsetShell",
@@ -85,6 +89,30 @@ class JavaTools:
             partial.replace(archive)
         assert done.returncode == exit_code, f"{tool} {words} ended with {done.returncode}: {done.stdout}"
         return "\n".join(line for line in done.stdout.splitlines() if not _is_slf4j_warning(line)) + "\n"
+
+
+@contextmanager
+def tools_in_one_jvm(version: str) -> Iterator[Callable[[Sequence[str], str], tuple[int, str, str]]]:
+    """Yield a function that runs a command with some input, and returns its exit code, stdout and stderr.
+
+    All commands share one JVM, so each takes milliseconds. The command's first word is a key of `TOOLS`.
+    """
+    java = java_command("kafka", ("kafka_2.13", "kafka-tools"), version)
+    source = Path(__file__).with_name("ManyTools.java")
+    with subprocess.Popen([*java, source], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
+
+        def run(words: Sequence[str], lines: str) -> tuple[int, str, str]:
+            fields = (lines, TOOLS[words[0]], *words[1:])
+            process.stdin.write(b",".join(b64encode(each.encode()) for each in fields) + b"\n")
+            response = process.stdout.readline()
+            assert response, f"the JVM ended during {words}"
+            code, out, err = response.split(b",")
+            return int(code), b64decode(out).decode(), b64decode(err).decode()
+
+        try:
+            yield run
+        finally:
+            process.kill()
 
 
 @cache
