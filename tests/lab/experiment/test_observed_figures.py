@@ -163,7 +163,8 @@ def test_batch_may_have_expired_during_the_request_that_succeeded(was_rejected):
         (NodeFaulted("b1", "killed"), 2.1, 1, 2, None, False),
         (NodeFaulted("b1", "killed"), 2.1, -1, 2, 0, True),
         (NodeFaulted("b1", "powered-off"), 2.1, -1, 1, 1, False),
-        (NodeFaulted("b1", "killed"), 5, 1, 1, 1, True),
+        (NodeFaulted("b1", "killed"), 5, 1, 1, 1, False),  # the first write after a lull can go unseen too
+        (NodeFaulted("b1", "killed"), 5, 1, 2, None, False),
         (NodeFaulted("b3", "killed"), 2.1, 1, 1, 1, True),
         (TraceInterrupted("b1", "it does not respond"), 7, 1, 2, None, False),
     ],
@@ -179,12 +180,32 @@ def test_loss_is_a_minimum_if_acknowledgements_may_be_missing(*, fault, at_s, ac
     assert (experiment.lost, experiment.is_loss_complete) == (lost, is_complete)
 
 
-def test_leader_was_busy_even_if_its_exit_is_noticed_late():
+def test_former_leader_may_have_acknowledged_writes_until_it_was_killed():
     partition = Partition()
     partition.write(1, 1, 1, acks=1)
-    partition.recording.layouts.append(partition.observer.layout(BEGAN_S + 1.1))
-    partition.emit(5, ("lab", NodeFaulted("b1", "killed")))
-    assert not partition.saved().is_loss_complete
+    partition.elect(3)
+    partition.emit(9, ("lab", NodeFaulted("b1", "killed")))
+    assert partition.saved().lost is None
+
+
+@pytest.mark.parametrize(
+    ("isr", "faults", "lost"),
+    [
+        ((1, 2), [("b1", "killed")], 0),
+        ((1,), [("b1", "killed")], None),
+        ((1, 2), [("b1", "powered-off")], 0),
+        ((1, 2), [("b1", "powered-off"), ("b2", "powered-off")], None),
+        ((1,), [("b1", "paused")], None),
+        ((1,), [("b1", "paused"), ("b1", "resumed")], 0),
+    ],
+)
+def test_unseen_write_with_acks_all_is_safe_only_on_an_intact_member_of_its_isr(isr, faults, lost):
+    partition = Partition()
+    partition.write(1, 1, 1)
+    partition.emit(2, metadata("b1", 1, 0, isr, at=1))
+    partition.emit(5, *(("lab", NodeFaulted(*fault)) for fault in faults))
+    partition.elect(10)
+    assert partition.saved().lost == lost
 
 
 def test_late_response_of_a_former_leader_is_no_wait():

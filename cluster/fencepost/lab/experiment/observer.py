@@ -30,9 +30,6 @@ _ACTIVE_S = 6.0
 _STEADY_S = 2
 """A producer is steady if it also wrote in each of this many seconds before its last write."""
 
-_BUSY_S = 1.0
-"""A leader counts as busy if it served one this recently. A node sends its first event after a lull at once."""
-
 _BLOCK_ANY_WRITE = (
     Condition.NO_LEADER,
     Condition.LEADER_DOWN,
@@ -63,14 +60,16 @@ class ExperimentObserver:
         self.traffic = TrafficObserver(model, self.monitor.waits, recording, self.origin_s, now_s)
         self._duplicates = DuplicateCounter(model.ledger, recording, self.origin_s)
         self._lost: dict[TopicPartition, int] = {}
+        self._silenced: dict[TopicPartition, tuple[str, tuple[str, ...]]] = {}
+        """The leader whose last events may be missing, and its ISR at the time, until the next election."""
         applied = [traced.event for traced in snapshot if isinstance(traced.event, events.TopicConfigApplied)]
         self._configs = {event.topic: event for event in sorted(applied, key=attrgetter("metadata_offset"))}
         model.subscribe(self.monitor.handlers)
         model.ledger.clients.on.attempted.append(lambda _: self._count_late_losses())
+        model.subscribe_first({events.NodeFaulted.kind: self._on_node_faulted})
         model.subscribe(
             {
                 events.PartitionRoleChanged.kind: LeaderOnly(self._on_elected),
-                events.NodeFaulted.kind: self._on_node_faulted,
                 TraceInterrupted.kind: self._on_gap,
                 TraceResumed.kind: self._on_gap,
                 events.TopicConfigApplied.kind: self._on_config,
@@ -164,16 +163,29 @@ class ExperimentObserver:
         if partition is not None and event.leader_epoch >= partition.acting_epoch:
             self._count_lost(partition.key, traced.node)
             self._duplicates.on_elected()
+            silenced = self._silenced.pop(partition.key, None)
+            if silenced is not None and (traced.node not in silenced[1] or self._may_have_lost_data(traced.node)):
+                # Even a write with acks=all may be lost, and its acknowledgement may not have been seen.
+                self._recording.incomplete_s = max(self._recording.incomplete_s, self._seconds(traced.time_us))
+
+    def _may_have_lost_data(self, node: str) -> bool:
+        return node in self._cluster.lost_unsynced or any(node == name for name, _ in self._cluster.damaged)
 
     def _on_node_faulted(self, traced: Traced, event: events.NodeFaulted) -> None:
+        """A node sends its summary with a delay, so even an idle leader may have acknowledged a write unseen.
+
+        This is called before the state has closed the node's replicas.
+        """
+        if event.state == "resumed":  # it sends the rest now
+            self._silenced = {key: known for key, known in self._silenced.items() if known[0] != event.target}
         if not self.is_summarized or event.state not in ("killed", "powered-off", "paused"):
             return
-        now_s, layouts = self._seconds(traced.time_us), self._recording.layouts
-        step_began_s = min(now_s, layouts[-1].at_s) if layouts else now_s  # a process's exit may be noticed late
-        for progress in self.monitor.waits.progress.values():
-            for broker, served_us in progress.served.values():
-                if broker == event.target and self._seconds(served_us) > step_began_s - _BUSY_S:
-                    self._recording.leader_silenced_s = now_s
+        for key, partition in self._cluster.partitions.items():
+            replica = partition.replicas.get(event.target)
+            if replica is not None and replica.role == "leader" and not key.topic.startswith("__"):
+                self._recording.leader_silenced_s = self._seconds(traced.time_us)
+                if replica.leader_epoch >= partition.acting_epoch:
+                    self._silenced[key] = event.target, tuple(self._cluster.named(replica.isr))
 
     def _on_gap(self, traced: Traced, event: TraceInterrupted | TraceResumed) -> None:
         """A broker that the watcher cannot reach may still serve clients."""
@@ -209,6 +221,7 @@ class ExperimentObserver:
         if not self._cluster.partition_count(event.topic):
             self._configs.pop(event.topic, None)
             self._lost = {key: lost for key, lost in self._lost.items() if key.topic != event.topic}
+            self._silenced = {key: known for key, known in self._silenced.items() if key.topic != event.topic}
 
     def _seconds(self, time_us: int) -> float:
         return self.origin_s + time_us / US_PER_SECOND

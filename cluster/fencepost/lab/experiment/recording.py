@@ -103,7 +103,7 @@ class ExperimentRecording:
     incomplete_s: float = 0.0
     """The last time at which harm could have gone unseen, because events were missing or an election was due."""
     leader_silenced_s: float = 0.0
-    """When a leader last died or was paused while it took writes. The trace may lack its last acknowledgements."""
+    """When a leader last died or was paused. The trace may lack its last acknowledgements."""
 
     def release(self, changed_s: float) -> None:
         """Release old observations. `changed_s` is the time of the latest fault or heal."""

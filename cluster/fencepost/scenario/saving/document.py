@@ -178,6 +178,6 @@ def _is_loss_complete(recording: ExperimentRecording, period: SavedPeriod, lost:
     acks = {writer.acks for writer in recording.writers if writer.last_s >= period.begin_s - 1}
     has_gap = recording.incomplete_s >= period.measured_from_s
     may_lack_last_writes = recording.leader_silenced_s >= period.measured_from_s
-    # With acks=all, a leader's last writes are on the same replicas as the ones before them.
+    # With acks=all, a leader's last writes are on its whole ISR. If another replica is elected, that counts as a gap.
     are_last_writes_at_risk = 1 in acks or lost > 0
     return 0 not in acks and not has_gap and not (may_lack_last_writes and are_last_writes_at_risk)
