@@ -116,6 +116,9 @@ NODE_LOG_BYTES_MAX = 8 << 20
 NODE_LOG_LINES_KEPT = 2_000
 """The latest lines of its log that a node keeps in memory, for watchers on other hosts."""
 
+IDLE_CLIENT_IDS_MAX = 10_000
+"""Client IDs that a supervisor remembers once they have been idle for an hour. Each takes about 4 KB."""
+
 WATCHERS_MAX = 8
 """Trace streams that one node serves at a time."""
 

@@ -14,7 +14,7 @@ from fencepost.analysis.clients.activity import Clients
 from fencepost.analysis.clients.model import Client
 from fencepost.analysis.cluster.entities import WorkloadReport
 from fencepost.analysis.cluster.meters import RATE_WINDOW_US, Timer, quantile_ms
-from fencepost.analysis.cluster.observed_clients import ObservedClient
+from fencepost.analysis.cluster.observed_clients import RECORD_COUNTS, ObservedClient
 from fencepost.analysis.cluster.state import ClusterState
 
 _RECORDED_LATENCY_MS_MIN = 1000
@@ -27,14 +27,21 @@ def _observed(state: ClusterState, name: str) -> list[ObservedClient]:
     return [client for client in present if client.name == name or name in client.owners]
 
 
+def _counted(state: ClusterState, name: str) -> list[ObservedClient]:
+    """Return the same client IDs, or none if the name may also mean one whose counts have been evicted."""
+    clients = _observed(state, name)
+    may_mean_evicted = bool(state.evicted_counts) and any(one.may_lack_counts or one.name != name for one in clients)
+    return [] if may_mean_evicted else clients
+
+
 def _sources(state: ClusterState, name: str) -> Sequence[WorkloadReport | ObservedClient]:
     """Return the counts to use for a name: a workload's own report, or else those of the brokers."""
-    return [state.client(name)] if state.reports_itself(name) else _observed(state, name)
+    return [state.client(name)] if state.reports_itself(name) else _counted(state, name)
 
 
 def count(state: ClusterState, name: str, counter: str) -> int | None:
     """Return a client's sent, acked, failed, unknown or consumed records, or its `size_bytes` or `batches`."""
-    sources = _observed(state, name) if counter == "batches" else _sources(state, name)
+    sources = _counted(state, name) if counter == "batches" else _sources(state, name)
     return sum(getattr(source, counter) for source in sources) if sources else None
 
 
@@ -53,6 +60,7 @@ def total(state: ClusterState, counter: str) -> int:
     any other by what the brokers saw.
     """
     counted: int = sum(getattr(client, counter) for client in (*_workloads(state), *_applications(state)))
+    counted += state.evicted_counts[counter]
     # A producer that records its own calls can report failures before its client ID is known. Brokers may have counted
     # the same failures under that ID, so the result is the larger of the two numbers, and not their sum.
     unidentified = sum(errors["failed"] for errors in state.unidentified_errors.values()) if counter == "failed" else 0
@@ -65,7 +73,7 @@ def result_totals(state: ClusterState) -> dict[str, int]:
     Brokers count such a send as failed if they rejected its last attempt, although an earlier one may be stored.
     Conditions keep the brokers' count, so that a rejection still violates `failed == 0`.
     """
-    totals = {counter: total(state, counter) for counter in ("sent", "acked", "failed", "unknown", "consumed")}
+    totals = {counter: total(state, counter) for counter in RECORD_COUNTS}
     applications = _applications(state)
     rejected_but_unknown = sum(max(0, seen.send_errors["unknown"] - seen.unknown) for seen in applications)
     # Brokers may have counted the sends of a history without a client ID, under an ID that has no reported errors.
@@ -138,7 +146,7 @@ def _with_pending_ms(
 
 def errors(state: ClusterState, name: str, wanted: Collection[str]) -> int | None:
     """Count the error responses to a client that match all API and error names in `wanted`."""
-    clients = _observed(state, name)
+    clients = _counted(state, name)
     counts = (
         number
         for client in clients

@@ -7,6 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import count, takewhile
+from operator import attrgetter
 from typing import Any
 
 from fencepost.analysis.cluster.entities import (
@@ -21,7 +22,7 @@ from fencepost.analysis.cluster.incarnations import Incarnations
 from fencepost.analysis.cluster.leader_gaps import LeaderGaps
 from fencepost.analysis.cluster.log_directories import ObservedDirectories
 from fencepost.analysis.cluster.meters import Meter, Timer
-from fencepost.analysis.cluster.observed_clients import ObservedClient
+from fencepost.analysis.cluster.observed_clients import RECORD_COUNTS, ObservedClient
 from fencepost.analysis.cluster.setting import Setting
 from fencepost.base.ids import NO_EPOCH, NO_NODE, TopicPartition
 from fencepost.base.trace.events import (
@@ -65,6 +66,8 @@ class ClusterView:
         self.declared = frozenset(self.workloads)
         self.observed: dict[str, ObservedClient] = {}
         """Every client by its client ID, as brokers saw it. This includes the built-in workloads."""
+        self.evicted_counts: Counter[str] = Counter()
+        """The sums of the `RECORD_COUNTS` of the client IDs that were active in this test, and have been evicted."""
         self.unidentified_errors: dict[str, Counter[str]] = {}
         """By instance: the outcomes of the unsuccessful sends in a history whose client ID is not known yet."""
 
@@ -129,11 +132,22 @@ class ClusterView:
 
     def observed_client(self, client_id: str) -> ObservedClient:
         """Return the brokers' view of a client, and mark the client as active."""
-        if client_id not in self.observed:
-            self.observed[client_id] = ObservedClient(client_id, is_verifier=self.is_verifying)
-        known = self.observed[client_id]
-        known.is_current = True
+        known = self.observed.get(client_id)
+        if known is None:
+            known = self.observed[client_id] = ObservedClient(client_id, is_verifier=self.is_verifying)
+            known.may_lack_counts = bool(self.evicted_counts)
+        known.is_current, known.active_us = True, self.now_us
         return known
+
+    def compact_clients(self, idle_max: int) -> None:
+        """Release the details of idle client IDs, and evict all but the latest `idle_max`. Totals do not change."""
+        for client in self.observed.values():
+            client.compact(self.now_us)
+        idle = [client for client in self.observed.values() if client.is_idle(self.now_us)]
+        for client in sorted(idle, key=attrgetter("active_us"), reverse=True)[idle_max:]:
+            del self.observed[client.name]
+            if client.is_current and not (client.is_verifier or self.reports_itself(client.name)):
+                self.evicted_counts.update({name: getattr(client, name) for name in RECORD_COUNTS})
 
     def group(self, name: str) -> ObservedGroup:
         known = self.groups.get(name)

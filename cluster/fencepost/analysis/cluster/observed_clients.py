@@ -11,6 +11,9 @@ from fencepost.analysis.cluster.retries import RETRYABLE_BATCHES_MAX, RETRYABLE_
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 
+RECORD_COUNTS = ("sent", "acked", "failed", "unknown", "consumed")
+"""The attributes of a client that count its records."""
+
 
 class _Unacknowledged(Struct):
     """Records that are counted as failed (if `batch` was rejected) or unknown until the client sends them again."""
@@ -163,11 +166,18 @@ class ObservedClient(Struct):
     latency: Timer = field(default_factory=Timer)
     is_current: bool = True
     """Whether the client has been active since its counts were reset."""
+    active_us: int = 0
+    may_lack_counts: bool = False
+    """Whether it appeared after idle client IDs were evicted, and so may be one of them."""
 
     def saw_offset(self, key: TopicPartition, offset: int) -> None:
         """Record an offset that the client has looked up, or at which it has fetched."""
         if 0 <= offset < self.first_offsets.get(key, offset + 1):
             self.first_offsets[key] = offset
+
+    def is_idle(self, now_us: int) -> bool:
+        """Whether it has no connection and no pending batch, and has long been inactive."""
+        return not (self.connections or self.outcomes.pending) and self.active_us < now_us - RETRYABLE_US_MAX
 
     def compact(self, now_us: int) -> None:
         """Release the details of a producer that has long been idle. Its counts stay, because checks read them."""
@@ -179,6 +189,7 @@ class ObservedClient(Struct):
         """Start counting again, for the next test on a shared cluster."""
         self.errors, self.batches, self.size_bytes, self.is_current = Counter(), 0, 0, False
         self.aborted = self.resent = 0
+        self.may_lack_counts = False
         self.send_errors = Counter()
         self.outcomes, self.acks, self.fetches, self.latency = ProduceOutcomes(), Meter(), Meter(), Timer()
 

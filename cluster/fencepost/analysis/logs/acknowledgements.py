@@ -215,7 +215,7 @@ class Acknowledgements:
             self._settle(acked, producer_id)
 
     def _count_aborted(self, batch: LedgerBatch, count: int) -> None:
-        self._timeline.model.observed[batch.event.client].aborted += count
+        self._timeline.model.observed_client(batch.event.client).aborted += count
 
     def _on_response(self, batch: LedgerBatch) -> None:
         """Count a batch as acknowledged, or stop counting it if the acknowledgement did not reach its client.
@@ -229,7 +229,7 @@ class Acknowledgements:
         its transaction, so that `_lost` can report it.
         """
         event, log = batch.event, batch.log
-        client = self._timeline.model.observed[event.client]
+        client = self._timeline.model.observed_client(event.client)
         is_from_users_client = self._writes.is_observed(event.client, event.topic)
         if batch.acknowledged_us is None:  # it was withdrawn
             if is_from_users_client:
@@ -257,7 +257,7 @@ class Acknowledgements:
         if acked is None or batch.event.base_offset not in acked.acknowledged[batch.leader]:
             return  # it was never counted, or belongs to an earlier test
         acked.acknowledged[batch.leader].remove(batch.offsets.start, batch.offsets.stop)
-        self._timeline.model.observed[batch.event.client].resent += batch.event.count
+        self._timeline.model.observed_client(batch.event.client).resent += batch.event.count
         if batch.event.transactional_id:
             acked.transactional = [other for other in acked.transactional if other is not batch]
             self._settle_all_transactions(acked)

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.state import ClusterState
+from fencepost.base.limits import IDLE_CLIENT_IDS_MAX
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.trace.messages import MessageCaptured
 from fencepost.base.trace_lines import encode_lines
@@ -41,7 +42,7 @@ class TraceCheckpoint:
 
 
 class TraceLog:
-    """Subscribe `on_event` to a target. Memory and disk use do not grow with the number of records."""
+    """Subscribe `on_event` to a target. Memory and disk use grow with neither records nor client IDs."""
 
     def __init__(self, spec: ClusterSpec, directory: Path, limit_bytes: int) -> None:
         brokers = [broker.name for broker in spec.brokers]
@@ -116,6 +117,5 @@ class TraceLog:
 
     def _roll(self) -> int:
         self.ledger.acknowledgements.compact()
-        for client in self.state.observed.values():
-            client.compact(self.state.now_us)
+        self.state.compact_clients(IDLE_CLIENT_IDS_MAX)
         return self._segments.roll(encode_lines(self._compactor.snapshot()))

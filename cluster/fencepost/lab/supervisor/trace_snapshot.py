@@ -171,6 +171,10 @@ class TraceCompactor:
     def _is_current(self, traced: Traced, obsolete_steps: set[str]) -> bool:
         state = self._state
         match event := traced.event:
+            case (
+                clients.ClientConnected() | clients.RecordsFetched() | clients.OffsetListed() | groups.JoinRequested()
+            ) if event.client not in state.observed:  # it has been evicted
+                return False
             case events.PartitionMetadataApplied():
                 return not state.incarnations.is_of_deleted_topic(traced)
             case events.TopicConfigApplied():

@@ -20,6 +20,7 @@ def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
     elif event.phase == "test":  # tests share a cluster, and one must not pass on the records of another
         for client in cluster.observed.values():
             client.reset_counts()
+        cluster.evicted_counts.clear()
         cluster.unidentified_errors.clear()
         for group in cluster.groups.values():
             used = (key for key in (*group.ever_assigned, *group.committed) if key in cluster.partitions)
