@@ -10,7 +10,8 @@ At the end of a run, `delays` and `explanation` turn them into the values of the
 4. Its `ended` gives the order of events. Only an experiment can show what ended it.
 
 A running cluster has no end. There, `write_waits` measures the writes that wait now, and `observed_waits` keeps what
-brokers can tell of earlier ones. Like `producers`, they get each send from `analysis.clients`.
+brokers can tell of earlier ones. Like `producers`, they get each send from `analysis.clients`, and measure it
+by `wait_rules`.
 
 A workload is a built-in client, and a history is the recorded calls of a user's client. A reader is a group, or a
 consumer without one. A step is a scenario's action, such as a fault. The final healing undoes the faults of a run.

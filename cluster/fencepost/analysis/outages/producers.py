@@ -1,9 +1,9 @@
 """Measures how long each producer's sends waited or failed.
 
 A send's delay runs from its call to its outcome. An outage is a time without any acknowledgement in a partition: it
-begins with a call, or with the previous acknowledgement if that came later, and ends with the next acknowledgement.
-Failures in a row are one outage. A transactional workload waits twice: until the broker responds, and from the request
-to end its transaction until the outcome.
+begins as `wait_rules` defines, and ends with the next acknowledgement. Failures in a row are one outage. A
+transactional workload waits twice: until the broker responds, and from the request to end its transaction until the
+outcome.
 
 Each instance is measured by itself, so that a healthy one does not hide another. An instance that replaces a closed or
 failing one on the same machine continues its waits, because the application has had no service in between.
@@ -26,6 +26,7 @@ from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.outages.periods import Period, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US, TRANSACTION_US_MAX
+from fencepost.analysis.outages.wait_rules import shortest_outage_us, unserved_since_us, waiting_since_us
 from fencepost.analysis.outages.wait_times import Waiting, WaitTimes
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
@@ -295,15 +296,12 @@ class ProducerWaits:
         A run of failures is the period of a partition's latest sends, if those have all failed.
         """
         now_us = self.client.known_until_us(now_us)
-        oldest_us: dict[TopicPartition, int] = {}  # since when the oldest pending send to each partition has waited
-        for send in self.client.pending.values():
-            if send.waiting_us is not None and send.waiting_us < oldest_us.get(send.partition, now_us + 1):
-                oldest_us[send.partition] = send.waiting_us
         waits = dict(self._failure_runs)
-        for key, called_us in oldest_us.items():
+        for (_, key), called_us in waiting_since_us(self.client.pending.values(), now_us).items():
             failing = waits.get(key)
             if failing is None:
-                waits[key] = Period(max(called_us, self.partitions[key].acked_us), now_us, is_open=True, partition=key)
+                began_us = unserved_since_us(called_us, self.partitions[key].acked_us)
+                waits[key] = Period(began_us, now_us, is_open=True, partition=key)
             elif self._continues_failure_run(failing, called_us, now_us):
                 waits[key] = Period(failing.began_us, now_us, is_open=True, partition=key)
         return list(waits.values())
@@ -391,7 +389,7 @@ class ProducerWaits:
         it was long. If the send continues the run of failures, that outage begins with the run.
         """
         writes = self.partitions[key]
-        began_us = max(called_us, writes.acked_us)
+        began_us = unserved_since_us(called_us, writes.acked_us)
         if self._failure_runs:
             # It also shows that the topic's metadata is known, and that the producer has started.
             for failed_key in (key, partition_key(key.topic, ANY_PARTITION), NO_TOPIC):
@@ -413,8 +411,8 @@ class ProducerWaits:
         A new run begins with the call, or with the last acknowledgement if that came later. The send's wait also counts
         toward the producer's peak latency.
         """
-        acked_us = self.partitions[key].acked_us
-        began_us = self._failure_runs[key].began_us if key in self._failure_runs else max(called_us, acked_us)
+        unserved_us = unserved_since_us(called_us, self.partitions[key].acked_us)
+        began_us = self._failure_runs[key].began_us if key in self._failure_runs else unserved_us
         self._failure_runs[key] = Period(began_us, now_us, is_open=True, partition=key)
         self.has_failed_last = True
         if now_us - called_us > self.peak_us:
@@ -497,7 +495,7 @@ class ProducerOutages:
         """Take from a built-in producer's settings how long its sends may wait without that being an outage."""
         if event.writes:
             producer = self._waits_of(self._clients.workloads.clients[traced.node])
-            producer.shortest_outage_us, producer.topic = OUTAGE_US + event.send_delay_us, event.writes
+            producer.shortest_outage_us, producer.topic = shortest_outage_us(event), event.writes
             producer.transaction_us = min(event.transaction_us, TRANSACTION_US_MAX)
             producer.may_use_acks_0 |= self._state.setting.client(traced.node).acks == "0"
 

@@ -7,8 +7,8 @@ A write can wait in three places:
     at the producer   A built-in producer reports each send. Of any other, brokers see only that nothing arrives, which
                       is reported while a fault affects that producer's traffic, or the former leader that it last used.
 
-Sends and attempts come from `analysis.clients`, which also decides since when a send has waited (`Send.waiting_us`).
-Only unfinished ones are kept, so this can follow a cluster for days.
+Sends and attempts come from `analysis.clients`, and `wait_rules` says how long they have waited. Only unfinished ones
+are kept, so this can follow a cluster for days.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from itertools import takewhile
 from typing import TypeVar
 
 from msgspec import Struct
@@ -27,6 +28,7 @@ from fencepost.analysis.cluster.faults import affects_traffic_of
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
 from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.outages.wait_rules import shortest_outage_us, unserved_since_us, waiting_since_us
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace import events
 from fencepost.base.trace.events import Traced
@@ -129,8 +131,8 @@ class WriteWaits:
         self.progress: defaultdict[tuple[str, int], WriteProgress] = defaultdict(WriteProgress)
         self.on_wait: Callable[[AttemptWait], None] | None = None
         """Called at the end of each attempt for which a producer may still have been waiting."""
-        self._own_delay_us: dict[str, int] = {}
-        """By workload: how long its own settings hold a record back."""
+        self._shortest_outage_us: dict[str, int] = {}
+        """By workload."""
         self._subscribers = model.ledger.clients.on
         self._subscribers.called.append(self._on_called)
         self._subscribers.ended.append(self._on_ended)
@@ -195,15 +197,13 @@ class WriteWaits:
             is_repeated = errors.last_us > errors.first_us
             if is_repeated and now_us - errors.first_us >= OUTAGE_US and now_us - errors.last_us < _RETRY_US:
                 yield Waits(producer=client, producer_s=(now_us - errors.first_us) // US_PER_SECOND, error=errors.name)
-        for send in progress.sends:
-            client, pending_us = send.producer.name, now_us - send.queued_us
-            if pending_us < OUTAGE_US:
-                break
-            is_overdue = pending_us >= OUTAGE_US + self._own_delay_us.get(client, 0)
-            if is_overdue and send.waiting_us is not None and now_us - send.waiting_us >= OUTAGE_US:
-                yield Waits(producer=client, producer_s=(now_us - send.waiting_us) // US_PER_SECOND)
+        # A call that has just stopped blocking was waiting for metadata or for memory, and not for this partition.
+        old_sends = takewhile(lambda send: now_us - send.queued_us >= OUTAGE_US, progress.sends)
+        for (producer, _), since_us in waiting_since_us(old_sends, now_us).items():
+            if now_us - since_us >= self._shortest_outage_us[producer.name]:
+                yield Waits(producer=producer.name, producer_s=(now_us - since_us) // US_PER_SECOND)
         for client, (broker, served_us) in progress.served.items():
-            is_silent = now_us - served_us >= _SILENCE_US and client not in self._own_delay_us
+            is_silent = now_us - served_us >= _SILENCE_US and client not in self._shortest_outage_us
             if is_silent and self._may_be_stuck(key, client, broker, now_us):
                 yield Waits(producer=client, producer_s=(now_us - served_us) // US_PER_SECOND, is_silent=True)
 
@@ -272,7 +272,7 @@ class WriteWaits:
         """Return an attempt's wait. `served_us` is the time of its producer's previous success, or 0."""
         send, client = attempt.send, attempt.send.producer.name
         # Equal records with equal timestamps look like retries, so a wait does not reach back beyond a success.
-        began_us = min(send.called_us, max(attempt.first_arrived_us, served_us))
+        began_us = min(send.called_us, unserved_since_us(attempt.first_arrived_us, served_us))
         # A request that failed may have outlasted its client's delivery timeout. Only a retry shows that it had not.
         awaited_until_us = send.ended_us if attempt.is_served else send.called_us
         stalled_us = self._stalled_us(client, progress, served_us) if attempt.is_served else None
@@ -307,10 +307,10 @@ class WriteWaits:
         _put_latest(errors, client, ProduceErrors(name, first_us, now_us))
 
     def _on_workload(self, traced: Traced, event: WorkloadStarted) -> None:
-        self._own_delay_us[traced.node] = event.send_delay_us + event.transaction_us
+        self._shortest_outage_us[traced.node] = shortest_outage_us(event)
 
     def _on_called(self, send: Send) -> None:
-        if send.record is not None and send.producer.name in self._own_delay_us:
+        if send.record is not None and send.producer.name in self._shortest_outage_us:
             self.progress[send.partition].sends[send] = None
 
     def _on_ended(self, send: Send) -> None:
