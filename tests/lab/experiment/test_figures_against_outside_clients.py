@@ -1,6 +1,7 @@
 """Every figure that `new --from-cluster` prints agrees with the callbacks of real client libraries and the log."""
 
 import time
+from operator import itemgetter
 from random import Random
 
 import pytest
@@ -83,3 +84,17 @@ def test_generated_clients_under_generated_faults(tmp_path, seed):
             experiment.await_service(3)
         outcome = experiment.save()
     assert [*outcome.false_figures(), *outcome.false_estimates()] == [], outcome.printed
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("fault", [("hold", f"{LEADER} -> followers(orders-0)"), ("pause", LEADER)], ids=itemgetter(0))
+def test_librdkafka_whose_delivery_timeout_is_below_its_request_timeout(tmp_path, fault):
+    """The Java client rejects these settings. librdkafka abandons the request after the delivery timeout."""
+    producer = OutsideProducer("till", "librdkafka", 20, {"delivery.timeout.ms": 2000, "request.timeout.ms": 30_000})
+    with running(tmp_path, [producer]) as experiment:
+        experiment.inject(*fault)
+        time.sleep(6)
+        experiment.shell.run_json("heal", "all")
+        experiment.await_service(3)
+        outcome = experiment.save()
+    assert list(outcome.false_figures()) == [], outcome.printed

@@ -16,7 +16,11 @@ For example, a producer's clock is an hour behind, and its leader is killed at 0
     11 s, 12 s    they are all about 3,600 s old         on time, so a record waited for 9.9 s
 
 The Java client can expire a batch during a request that then succeeds. So the time before that request is not added
-to its duration. Each is a wait by itself, because a request's timeout is at most the delivery timeout.
+to its duration. Each is a wait by itself, because that client's request timeout is at most its delivery timeout.
+
+librdkafka has no such limit. It abandons a request after the delivery timeout and disconnects, and such a request is
+left out (`AttemptWait.may_be_abandoned`). With socket.max.fails=0 it stays connected, and brokers cannot tell that it
+has given up. The request's duration is then still the time that brokers took, and the output warns of this.
 
 Every result is a lower bound: brokers see neither a record that expired at its producer, nor a response's arrival.
 Times are seconds since 1970.
