@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import os
-import shutil
 import signal
 import subprocess
 import tarfile
@@ -13,7 +12,8 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from tests.cli.command_line import ROOT, Shell, assert_no_loss_under_leader_faults, eventually
+from tests.cli.command_line import Shell, assert_no_loss_under_leader_faults, eventually
+from tests.lab.targets.docker.compose_project import compose, running_project
 from tests.lab.targets.docker.engine import engine_with_image
 
 from fencepost.lab.targets.docker.compose import complete_access, unpack_access
@@ -51,23 +51,11 @@ class Attached(Shell):
         return super().run(*arguments, "--name", PROJECT)
 
 
-def compose(*words: str, project: str = PROJECT, file: Path = ROOT / "docker-compose.yml") -> None:
-    command = ["docker-compose", "--project-name", project, "--file", str(file), *words]
-    run = subprocess.run(command, capture_output=True, text=True, check=False, timeout=600)
-    assert run.returncode == 0, run.stderr
-
-
 @pytest.fixture(scope="module")
 def shell(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
-    if shutil.which("docker-compose") is None:
-        pytest.skip("docker-compose is not installed")
-    engine_with_image()
     shell = Shell(tmp_path_factory.mktemp("fencepost"))
-    try:
-        compose("up", "--detach", "--wait", "--no-build")
+    with running_project(PROJECT, shell.home):
         yield shell
-    finally:
-        compose("down", "--volumes")
 
 
 @pytest.fixture
@@ -100,11 +88,11 @@ def test_ps_follows_a_broker_that_compose_stops_and_restarts(attached: Shell) ->
         (node,) = (node for node in attached.run_json("ps")["nodes"] if node["name"] == "b2")
         return node["state"], node["crash"], node["fenced"]
 
-    compose("restart", "b2")
+    compose("restart", "b2", project=PROJECT)
     eventually(lambda: status() == ("running", None, False))
-    compose("stop", "b2")
+    compose("stop", "b2", project=PROJECT)
     eventually(lambda: status() == ("stopped", None, True))
-    compose("start", "b2")
+    compose("start", "b2", project=PROJECT)
     eventually(lambda: status() == ("running", None, False))
     attached.run_json("break", "kill", "b2")
     assert status()[0] != "running"
