@@ -136,5 +136,6 @@ DIFFERENCES = {
     "hanging-duration": _replacing(r"Duration\(min\)", "Duration(s)"),
     "record-epoch": _replacing("Epoch:NOT_PRESENT", "Epoch:0"),
     "directory-id": _replacing(r'(\{"id": \d+)\}', r'\1, "directoryId": null}'),
+    "move-fields": _replacing(r"(\tAdding Replicas:.*)(\tElr:.*)", r"\2\1"),
     "order": _order,
 }

@@ -109,8 +109,8 @@ def _partition(topic: str, partition: PartitionFacts) -> str:
         move = f"\tAdding Replicas: {_joined(partition.adding)}\tRemoving Replicas: {_joined(partition.removing)}"
     return (
         f"\tTopic: {topic}\tPartition: {partition.partition}\tLeader: {leader}"
-        f"\tReplicas: {_joined(partition.replicas)}\tIsr: {_joined(partition.isr)}{move}"
-        f"\tElr: {_joined(partition.elr)}\tLastKnownElr: {_joined(partition.last_known_elr)}"
+        f"\tReplicas: {_joined(partition.replicas)}\tIsr: {_joined(partition.isr)}"
+        f"\tElr: {_joined(partition.elr)}\tLastKnownElr: {_joined(partition.last_known_elr)}{move}"
     )
 
 
