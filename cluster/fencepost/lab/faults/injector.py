@@ -75,6 +75,7 @@ class FaultInjector:
         self._rng = rng
         self._processes = ProcessControl(target, rng, restarts_crashed=restarts_crashed)
         self._faults: dict[str, FaultRecord] = {}
+        self._failed_disks = dict.fromkeys(broker.name for broker in target.spec.brokers if broker.disk_bytes)
         self._capacity: CapacityRule | None = None
         self._expiries: dict[str, asyncio.Task[None]] = {}
         self._offline_directories = OfflineDirectories(target)
@@ -99,6 +100,15 @@ class FaultInjector:
     def removed_brokers(self) -> tuple[str, ...]:
         """The brokers that were removed permanently, which healing does not start."""
         return self._processes.removed_brokers
+
+    @property
+    def may_exit(self) -> list[str]:
+        """The running nodes whose disk may have returned an error. Such a node takes a moment to exit."""
+        return [name for name in self._failed_disks if self._target.is_running(name)]
+
+    async def start(self, name: str) -> None:
+        """Start a node that has exited."""
+        await self._processes.apply("start", name)
 
     def is_member(self, name: str) -> bool:
         """Whether a node has joined the cluster and has not been removed."""
@@ -286,6 +296,8 @@ class FaultInjector:
             self._faults[fault_id] = fault  # before it takes effect: one that fails half-way can be healed
         if BY_VERB[order.verb].group == "disk":
             self._processes.expect_disk_errors(order.names)
+        if order.verb in ("disk-error", "disk-full"):
+            self._failed_disks |= dict.fromkeys(order.names)
         async with fault.turn:
             try:
                 await self._begin(fault)

@@ -23,7 +23,7 @@ from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, RecordTimes, steady_state
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.base.trace.events import NodeFaulted, PhaseBegan, Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB, Target
 from fencepost.lab.faults.injector import FaultInjector
@@ -41,7 +41,7 @@ from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.external_programs import programs_of
 from fencepost.scenario.run.guarantees import setting_of
 from fencepost.scenario.run.lab import Lab
-from fencepost.scenario.run.read_back import ReadBack
+from fencepost.scenario.run.read_back import RECOVERY_US_MAX, ReadBack
 from fencepost.scenario.run.replay import Replay
 from fencepost.scenario.run.schedule import Schedule
 from fencepost.scenario.run.stalls import Stall, intended_cause
@@ -185,7 +185,23 @@ class _Runner:
             raise
         self._phase("heal")
         self._workloads.stop_sending()
+        may_exit = self._faults.may_exit
         await self._faults.heal_all()
+        restarts = [asyncio.create_task(self._start_after_exit(name)) for name in may_exit]
+        try:
+            return await self._recover_and_read_back()
+        finally:
+            for restart in restarts:
+                if not restart.cancel():
+                    restart.result()
+
+    async def _start_after_exit(self, name: str) -> None:
+        """Start a node that healing found running, because a disk error had not yet ended its process."""
+        timeout_us = RECOVERY_US_MAX[self._target.spec.profile]
+        if await self._observer.until_true(lambda: not self._target.is_running(name), [NodeFaulted.kind], timeout_us):
+            await self._faults.start(name)
+
+    async def _recover_and_read_back(self) -> tuple[bool, str]:
         self._phase("recover")
         await self._target.settle()  # or a node that healing has started would still count as down
         self._read_back.exclude(self._faults.removed_brokers)
