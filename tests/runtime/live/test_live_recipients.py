@@ -78,7 +78,8 @@ async def call_each_method(directory: Path, recipient: Recipient | None) -> tupl
             async with link.lease() as lease:
                 await call(lease, method)
         except grpc.aio.AioRpcError:
-            assert lease.is_retired
+            async with link.lease() as next_lease:
+                assert next_lease.channel is not lease.channel
             retired.append(method)
     await link.close()
     await server.stop(None)

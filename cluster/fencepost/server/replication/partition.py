@@ -103,6 +103,8 @@ class Partition:
         self.trace = PartitionTrace(self, host.tracer)
         self._streams: dict[NodeId, StreamListener] = {}
         self._flush_needed = log.flush_due()  # a killed process may have left unflushed records
+        self.completed_end = 0
+        """The end of the appends that wait for no flush. It is kept up to date only on a leader."""
         self.set_leadership(None)
         self.validates_epochs = True
         """Whether fetches include the last record's epoch. Only the switches in `Legacy` turn that off."""
@@ -463,7 +465,7 @@ class Partition:
         """Set the leader's state, which is None in every other role."""
         self.leadership = leadership
         self.is_leader = leadership is not None  # according to this broker's own, possibly stale, metadata
-        self.completed_end: int = self._written_end()  # kept up to date only on a leader
+        self.completed_end = self._written_end()
 
     def not_leader_error(self) -> ErrorCode:
         """Return the error for a request that only the leader can serve."""
