@@ -19,6 +19,9 @@ WITH_FAULTS = 0.3
 WITH_ACKS_1 = 0.1
 """The fraction of seeds in which a plain producer has acks=1. It is small, because those may lose records."""
 
+LOG_START = "log-start-needs-deletion"
+"""Finds a wrong checkpoint on any replica. The checks of `explore` see it only on one that later leads."""
+
 
 def scenario_of(seed: int) -> Document:
     """Return the scenario of a seed."""
@@ -28,6 +31,7 @@ def scenario_of(seed: int) -> Document:
     if "transactions" not in features and Random(f"{seed}/acks").random() < WITH_ACKS_1:
         drawn["clients"]["p1"]["acks"] = 1
     document = explored(drawn, seed) | {"clients": drawn["clients"]}
+    document["expect"] = [*document["expect"], {"id": LOG_START, "always": LOG_START}]
     faults = document["steps"]
     # `explore` limits these faults by the replicas' flushing and moves, which the aimed steps change.
     needs_fixed_topic = any(step.get("power-off") == "brokers" or "directory" in step for step in faults)

@@ -9,7 +9,7 @@ import pytest
 from tests.mutants.flusher_mutants import await_a_finished_sync, checkpoint_a_deleted_log
 from tests.mutants.replication_mutants import commit_what_the_leader_has
 from tests.search.__main__ import FIRST_UNSEARCHED, main, report
-from tests.search.swarm import scenario_of, try_seed
+from tests.search.swarm import LOG_START, scenario_of, try_seed
 
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.runtime.sim import watchdog
@@ -44,7 +44,7 @@ def test_each_setting_and_step_is_in_some_seeds_only() -> None:
 
 @pytest.mark.soak
 @pytest.mark.parametrize(
-    ("plant", "symptom"), [(await_a_finished_sync, "SimHang"), (checkpoint_a_deleted_log, "no-lost-acks")]
+    ("plant", "symptom"), [(await_a_finished_sync, "SimHang"), (checkpoint_a_deleted_log, LOG_START)]
 )
 def test_search_finds_a_real_bug(plant: Callable[[pytest.MonkeyPatch], None], symptom: str) -> None:
     with pytest.MonkeyPatch.context() as patch:

@@ -19,6 +19,7 @@ from fencepost.base.trace.events import (
     ControllerActivated,
     CoordinatorUnloaded,
     HighWatermarkAdvanced,
+    LogStartMoved,
     NodeStarted,
     PartitionMetadataApplied,
     PartitionRoleChanged,
@@ -79,6 +80,14 @@ def read(value: str, offset: int, final: bool = True) -> tuple[str, TraceEvent]:
 
 def leads(node: str, epoch: int) -> tuple[str, TraceEvent]:
     return node, PartitionRoleChanged("orders", 0, "leader", epoch, 0, 0)
+
+
+def starts_at(node: str, offset: int) -> tuple[str, TraceEvent]:
+    return node, PartitionRoleChanged("orders", 0, "follower", 0, 9, 9, offset)
+
+
+def trimmed(node: str, offset: int) -> tuple[str, TraceEvent]:
+    return node, LogStartMoved("orders", 0, "leader", offset, "retention")
 
 
 def metadata(node: str, leader: int, epoch: int, offset: int = 1) -> tuple[str, TraceEvent]:
@@ -212,6 +221,7 @@ ACCEPTED = {
 }
 
 BROKEN = {
+    "log-start-needs-deletion": [starts_at("b1", 0), trimmed("b2", 3), starts_at("b1", 4)],
     "no-lost-acks": [*acked("a", 0), *acked("b", 1), read("a", 0), read("b", 1, final=False)],
     "no-duplicates": [read("a", 0), read("a", 1)],
     "per-partition-order": [sent("a"), sent("b"), read("b", 0), read("a", 1)],
@@ -291,6 +301,13 @@ def test_metadata_with_two_leaders_in_one_epoch_is_detected() -> None:
 def test_append_as_leader_counts_as_leadership() -> None:
     append = ("b2", BatchAppended("orders", 0, "leader", 0, 0, 3))
     assert check_invariant("one-leader-per-epoch", [leads("b1", 3), append]).count == 1
+
+
+def test_log_start_follows_deletions_in_its_own_topic_or_before_the_trace() -> None:
+    history = [metadata("b1", 1, 0), starts_at("b1", 2), trimmed("b2", 3), starts_at("b1", 3)]
+    assert check_invariant("log-start-needs-deletion", history).violations == []
+    recreated = [("b1", TopicDeleted("orders", 5)), metadata("b1", 1, 0, 9), starts_at("b1", 0), starts_at("b1", 3)]
+    assert check_invariant("log-start-needs-deletion", [*history, *recreated]).count == 1
 
 
 def test_recreated_topic_restarts_its_epochs() -> None:

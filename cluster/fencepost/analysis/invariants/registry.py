@@ -26,6 +26,7 @@ from fencepost.analysis.invariants.catalogue.leader_candidate_completeness impor
 from fencepost.analysis.invariants.catalogue.leader_completeness import LeaderCompleteness
 from fencepost.analysis.invariants.catalogue.leader_in_isr import LeaderInIsr
 from fencepost.analysis.invariants.catalogue.log_matching import LogMatching
+from fencepost.analysis.invariants.catalogue.log_start_needs_deletion import LogStartNeedsDeletion
 from fencepost.analysis.invariants.catalogue.member_epochs_never_go_back import MemberEpochsNeverGoBack
 from fencepost.analysis.invariants.catalogue.metadata_converges import MetadataConverges
 from fencepost.analysis.invariants.catalogue.metadata_log_matching import MetadataLogMatching
@@ -121,6 +122,7 @@ _NAMED: tuple[type[Invariant], ...] = (
     SingleValuePerOffset,
     ReplicasIdentical,
     IsrHasAllCommitted,
+    LogStartNeedsDeletion,
     OneOwnerPerGeneration,
     OneOwnerAtATime,
     EveryPartitionAssigned,
@@ -147,6 +149,7 @@ _NAMED: tuple[type[Invariant], ...] = (
 _ABOUT_BROKERS = (
     ReplicasIdentical,
     IsrHasAllCommitted,
+    LogStartNeedsDeletion,
     OneOwnerPerGeneration,
     OneOwnerAtATime,
     EveryPartitionAssigned,
