@@ -59,7 +59,7 @@ steps:
 def test_metadata_change_during_read_back_reaches_all_nodes() -> None:
     """A reassignment is requested while there is no quorum. The next controller applies it after recovery."""
     changes = 0
-    for seed in range(12, 23):
+    for seed in range(1, 12):
         run = run_in_simulation(make_plan(read_document(REQUEST_WITHOUT_LEADER)), seed, "")
         (whole_us,) = [one.time_us for one in run.trace if one.event == PhaseBegan("read-back")]
         changes += any(isinstance(one.event, PartitionMetadataApplied) and one.time_us > whole_us for one in run.trace)
