@@ -102,6 +102,7 @@ upstream: $(READY) ## Apache Kafka's own integration tests, on Fencepost. ARGS=-
 bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that installation
 	$(BIN)/python -m tests.bench.experiments commands explore sizes up
 	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m tests.bench
+	$(BIN)/python -m tests.bench.record_cost
 	$(BIN)/python -m tests.bench.production
 	$(BIN)/python -m tests.bench.seeds
 	$(BIN)/python -m tests.bench.sweeps
