@@ -66,6 +66,33 @@ def test_flush_advances_high_watermark_after_a_synced_copy_has_replaced_its_log(
 
 
 @pytest.mark.parametrize("loop_iterations", range(6))
+def test_flush_advances_high_watermark_if_a_synced_copy_replaces_its_log_between_two_syncs(
+    loop_iterations, monkeypatch
+) -> None:
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("orders")
+        partition = broker.partition("orders")
+        flusher = LogFlusher(broker.runtime, broker.replicas)
+        synced, flushes = asyncio.Event(), []
+        monkeypatch.setattr(broker.disk, "sync", lambda _path: synced.wait())
+        for value in (b"a", b"b"):
+            partition.append(memoryview(bytearray(batch(value))), 1, 0, EPOCH_MS)
+            flushes.append(asyncio.ensure_future(flusher.flush(partition)))
+            await run_ready()
+        synced.set()
+        for _ in range(loop_iterations):
+            await asyncio.sleep(0)
+        copy = Log.open(broker.disk.copy(), "orders-0", broker.configs, EPOCH_MS)
+        copy.finish_flush(copy.begin_flush(), EPOCH_MS)
+        partition.log.abandon()
+        partition.replace_log(copy)
+        await asyncio.gather(*flushes)
+        assert partition.high_watermark == 2
+
+    on_broker(run, {"log.flush.interval.messages": "1"})
+
+
+@pytest.mark.parametrize("loop_iterations", range(6))
 def test_flush_completes_when_it_starts_at_any_step_of_another_sync(loop_iterations) -> None:
     """Awaiting a finished sync does not yield, so a flush that kept finding one would block the event loop."""
 

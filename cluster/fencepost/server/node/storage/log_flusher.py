@@ -53,6 +53,9 @@ class LogFlusher:
             await self._sync_until(partition, target, only_closed)
         finally:
             self._waiting.remove(waiter)
+        if partition.is_leader and partition.completed_end < partition.log.recovery_point:
+            # A synced copy has replaced the log between two syncs, so none has reported these records.
+            partition.flushed(self._runtime.clock.monotonic_ms())
 
     async def _sync_until(self, partition: Partition, target: int, only_closed: bool) -> None:
         while partition.log.recovery_point < min(target, partition.log_end_offset):
