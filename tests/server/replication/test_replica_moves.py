@@ -8,6 +8,7 @@ import pytest
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError, NodeHalted
 from fencepost.base.ids import TopicPartition
+from fencepost.base.log_dirs import folder_of
 from fencepost.base.ports import DiskError, SilentTracer
 from fencepost.protocol.long_work import finish
 from fencepost.protocol.records import build_batch
@@ -130,6 +131,21 @@ def test_copy_starts_at_a_log_start_offset_inside_a_batch():
     broker.finish_move()
     broker.start()
     assert (broker.directory, broker.content()) == ("/disk2", before)
+
+
+@pytest.mark.parametrize(("source", "target"), [("/disk1", "/disk2"), ("/disk2", "/disk1")])
+def test_log_that_was_moved_by_hand_is_reported_lost_only_once(source, target):
+    broker = moving_broker()
+    if source == "/disk2":
+        broker.finish_move()
+    broker.replicas.moves.cancel(KEY)
+    broker.replicas.close()
+    broker.disk.rename(f"{folder_of(source)}/{KEY}", f"{folder_of(target)}/{KEY}")
+    broker.start()
+    assert (broker.directory, len(broker.replicas.lost_logs())) == (target, 1)
+    broker.replicas.close()
+    broker.start()
+    assert broker.replicas.lost_logs() == []
 
 
 def test_copy_does_not_replace_a_log_that_has_synced_more():

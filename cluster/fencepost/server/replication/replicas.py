@@ -279,6 +279,9 @@ class Replicas:
         for topic in (topic_id, topic_partition.topic):
             self._by_topic.setdefault(topic, {})[topic_partition.partition] = partition
         if self.directories.have_ids:
+            for other in self.directories.online:
+                if topic_partition not in other.logs:  # or every later start would report its log as missing
+                    other.high_watermarks.pop(topic_partition, None)
             self.moves.resume(partition)
         return partition
 
@@ -553,7 +556,7 @@ class Replicas:
                     directory.high_watermarks[key] = self._partitions[key].high_watermark
             if not self.directories.have_ids:
                 directory.checkpoint_high_watermarks()
-            elif directory.logs or directory.futures or directory.holds_metadata:
+            elif directory.logs or directory.futures or directory.holds_metadata or directory.missing:
                 try:
                     directory.probe()
                 except DiskError as error:
