@@ -49,6 +49,7 @@ from fencepost.lab.targets.interface import (
     HasCertificates,
     HasElectionTimers,
     Networked,
+    ReportsHalts,
     Target,
     Upgradable,
 )
@@ -106,9 +107,10 @@ class FaultInjector:
         """The running nodes whose disk may have returned an error. Such a node takes a moment to exit."""
         return [name for name in self._failed_disks if self._target.is_running(name)]
 
-    async def start(self, name: str) -> None:
-        """Start a node that has exited."""
-        await self._processes.apply("start", name)
+    async def start_unless_crashed(self, name: str) -> None:
+        """Start a node that has exited after a disk error. One that has crashed stays down, so that the run fails."""
+        if not (isinstance(self._target, ReportsHalts) and self._target.has_crashed(name)):
+            await self._processes.apply("start", name)
 
     def is_member(self, name: str) -> bool:
         """Whether a node has joined the cluster and has not been removed."""

@@ -202,6 +202,9 @@ class ReportsHalts(Protocol):
     def has_halted(self, name: str) -> bool:
         """Whether a node is down because it exited where Kafka's would, such as on its registration timeout."""
 
+    def has_crashed(self, name: str) -> bool:
+        """Whether a node is down because of a bug or a signal, and not an error that it reported, such as a disk's."""
+
 
 @runtime_checkable
 class Expandable(Protocol):

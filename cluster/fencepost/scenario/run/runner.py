@@ -199,7 +199,7 @@ class _Runner:
         """Start a node that healing found running, because a disk error had not yet ended its process."""
         timeout_us = RECOVERY_US_MAX[self._target.spec.profile]
         if await self._observer.until_true(lambda: not self._target.is_running(name), [NodeFaulted.kind], timeout_us):
-            await self._faults.start(name)
+            await self._faults.start_unless_crashed(name)
 
     async def _recover_and_read_back(self) -> tuple[bool, str]:
         self._phase("recover")

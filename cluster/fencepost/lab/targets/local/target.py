@@ -19,7 +19,7 @@ from fencepost.base.fault_hits import HitCounter
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.base.security.listeners import Listener
 from fencepost.base.trace.events import NodeFaulted, Traced, TraceEvent
-from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
 from fencepost.lab.platform_support import require_posix
 from fencepost.lab.security.credentials import prepare_access
 from fencepost.lab.spec import ClusterSpec, TopicSpec
@@ -286,6 +286,10 @@ class LocalTarget:
     def has_halted(self, name: str) -> bool:
         """Whether a node is down because it exited where Kafka's would."""
         return name in self.crashes and self._is_halt(self.crashes[name])
+
+    def has_crashed(self, name: str) -> bool:
+        """Whether a node is down because of a bug or a signal."""
+        return name in self.crashes and self.crashes[name].status not in (HALTED, COULD_NOT_START)
 
     def _is_halt(self, end: NodeExit) -> bool:
         return end.status == HALTED
