@@ -128,3 +128,16 @@ def test_plan_is_not_generated_for_brokers_of_which_only_some_have_a_rack(broker
     command = f"reassign-partitions --generate --topics-to-move-json-file {topics} --broker-list 1,2"
     assert "Proposed" not in [row[0] for row in tool(command, exit_code=1)]
     assert "Proposed" in [row[0] for row in tool(f"{command} --disable-rack-aware")]
+
+
+def test_feature_may_be_named_twice_with_the_same_level(broker, tool):
+    broker.script[ApiKey.UPDATE_FEATURES] = [{}]
+    assert tool("features upgrade --feature share.version=1 --feature share.version=1")
+    tool("features upgrade --feature share.version=1 --feature share.version=0", exit_code=2)
+
+
+@pytest.mark.parametrize(("operation", "exit_code"), [("Read", 0), ("Describe", 2), ("Write", 2)])
+def test_acl_role_accepts_only_an_operation_that_it_grants_on_every_resource(broker, operation, exit_code):
+    broker.script[ApiKey.CREATE_ACLS] = [{"results": [{}, {}, {}]}]
+    command = f"acls --add --allow-principal User:a --consumer --topic t --group g --operation {operation}"
+    assert command_line([*command.split(), "--bootstrap-server", broker.address]) == exit_code

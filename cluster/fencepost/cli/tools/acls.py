@@ -77,8 +77,6 @@ def acls(
         kafka_options.reject_with(action, {**principals, **hosts, "--producer": producer, "--consumer": consumer})
     elif principal:
         raise usage("--principal belongs to --list.", "Use --allow-principal or --deny-principal.")
-    if producer or consumer:
-        kafka_options.reject_with("--producer" if producer else "--consumer", {"--operation": operation})
     if idempotent and not producer:
         raise usage("--idempotent needs --producer.", "Add --producer, or use --cluster --operation IdempotentWrite.")
     resources = [
@@ -87,6 +85,10 @@ def acls(
         *((Resource.TRANSACTIONAL_ID, name) for name in transactional_id or ()),
         *([(Resource.CLUSTER, CLUSTER_NAME)] if cluster or idempotent else ()),
     ]
+    if operation and (producer or consumer):
+        roles = _operations(None, producer=producer, consumer=consumer, idempotent=idempotent)
+        is_ignored = not _includes(roles, operation, resources)
+        kafka_options.reject_with("--producer" if producer else "--consumer", {"--operation": is_ignored})
     grants = [
         *((name, host, Permission.ALLOW) for name in allow_principal or () for host in allow_host or ("*",)),
         *((name, host, Permission.DENY) for name in deny_principal or () for host in deny_host or ("*",)),
@@ -142,6 +144,14 @@ def _operations(
             raise usage(f"Unknown operation {text}.", "Read, Write, Create, Delete, Alter, Describe, All, ...")
     found = [by_name[text.replace("_", "").upper()] for text in texts or ["All"]]
     return [dict.fromkeys(Resource, found)]
+
+
+def _includes(
+    roles: Sequence[Mapping[Resource, Sequence[Operation]]], texts: Names, resources: Sequence[tuple[Resource, str]]
+) -> bool:
+    """Whether the roles have the named operations on every resource. Raises LabError (usage)."""
+    (named,) = _operations(texts, producer=False, consumer=False, idempotent=False)
+    return all(any(each in role.get(kind, ()) for role in roles) for kind, _ in resources for each in named[kind])
 
 
 def _entries(

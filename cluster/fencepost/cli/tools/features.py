@@ -88,13 +88,13 @@ def _level_text(name: str, level: int) -> str:
 def _levels(texts: list[str], *, disable: bool) -> dict[str, int]:
     if not texts:
         raise usage("You must specify at least one feature.", "Add --feature eligible.leader.replicas.version=1.")
-    levels = {}
+    levels: dict[str, int] = {}
     for text in texts:
         name, equals, level = text.partition("=")
         if disable != (not equals) or (equals and not level.strip().isdigit()):
             form = "name" if disable else "name=level, the level a number"
             raise usage(f"Can't parse feature {text!r}.", f"Write {form}; `fencepost features describe` shows them.")
-        if name.strip() in levels:
+        wanted = 0 if disable else int(level)
+        if levels.setdefault(name.strip(), wanted) != wanted:
             raise usage(f"Feature {name.strip()} is named more than once.", "Give each feature one level.")
-        levels[name.strip()] = 0 if disable else int(level)
     return levels
