@@ -15,6 +15,7 @@ from tests.extended import EXTENDED
 from fencepost.runtime.collector import ProcessKind, keep_existing_objects, tune_collector
 
 tune_collector(ProcessKind.SUPERVISOR)  # at the default, collections take a seventh of the tests' time
+os.environ.setdefault("GRPC_VERBOSITY", "ERROR")  # as in the command; otherwise gRPC logs every closed connection
 
 settings.register_profile("repeatable", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("soak", max_examples=2_000, deadline=None)

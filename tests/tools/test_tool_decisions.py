@@ -119,14 +119,14 @@ def test_lag_time_is_that_of_the_voter_with_the_shortest_log(end_offset, caught_
     assert ["MaxFollowerLagTimeMs:", shown] in map(str.split, status_lines(QuorumInfo("c", 1, 1, 9, voters, ())))
 
 
-def test_plan_is_not_generated_for_brokers_of_which_only_some_have_a_rack(broker, tool, tmp_path):
+def test_plan_is_generated_for_brokers_of_which_only_some_have_a_rack(broker, tool, tmp_path):
     topics = tmp_path / "topics.json"
     topics.write_text('{"topics": [{"topic": "t"}]}')
     brokers = [broker.node, broker.node | {"node_id": 2, "rack": "a"}]
     broker.script[ApiKey.METADATA] = [{"brokers": brokers} | for_partition(leader_id=1, replica_nodes=[1])]
     broker.script[ApiKey.DESCRIBE_LOG_DIRS] = [{}]
     command = f"reassign-partitions --generate --topics-to-move-json-file {topics} --broker-list 1,2"
-    assert "Proposed" not in [row[0] for row in tool(command, exit_code=1)]
+    assert "Proposed" in [row[0] for row in tool(command)]
     assert "Proposed" in [row[0] for row in tool(f"{command} --disable-rack-aware")]
 
 
@@ -141,3 +141,12 @@ def test_acl_role_accepts_only_an_operation_that_it_grants_on_every_resource(bro
     broker.script[ApiKey.CREATE_ACLS] = [{"results": [{}, {}, {}]}]
     command = f"acls --add --allow-principal User:a --consumer --topic t --group g --operation {operation}"
     assert command_line([*command.split(), "--bootstrap-server", broker.address]) == exit_code
+
+
+@pytest.mark.parametrize(
+    "options", ["--idempotent --operation IdempotentWrite", "--topic t --operation Read --principal User:a"]
+)
+def test_acl_is_added_despite_a_redundant_option(broker, options):
+    broker.script[ApiKey.CREATE_ACLS] = [{"results": [{}]}]
+    command = f"acls --add --allow-principal User:a {options}"
+    assert command_line([*command.split(), "--bootstrap-server", broker.address]) == 0

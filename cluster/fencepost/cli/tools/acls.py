@@ -75,9 +75,9 @@ def acls(
         principals = {"--allow-principal": allow_principal, "--deny-principal": deny_principal}
         hosts = {"--allow-host": allow_host, "--deny-host": deny_host}
         kafka_options.reject_with(action, {**principals, **hosts, "--producer": producer, "--consumer": consumer})
-    elif principal:
+    elif not {*(principal or ())} <= {*(allow_principal or ()), *(deny_principal or ())}:
         raise usage("--principal belongs to --list.", "Use --allow-principal or --deny-principal.")
-    if idempotent and not producer:
+    if idempotent and not (producer or operation or list_):
         raise usage("--idempotent needs --producer.", "Add --producer, or use --cluster --operation IdempotentWrite.")
     resources = [
         *((Resource.TOPIC, name) for name in topic or ()),

@@ -164,8 +164,6 @@ class ReassignmentCalls:
             raise failure(
                 f"Broker {unavailable[0]} is not available.", f"Available brokers: {', '.join(map(str, nodes))}."
             )
-        if rack_aware and len({not nodes[broker].rack for broker in brokers}) > 1:
-            raise failure("Only some of these brokers have a rack.", "Add --disable-rack-aware to ignore racks.")
         usable = [
             UsableBroker(NodeId(broker), (nodes[broker].rack or "") if rack_aware else "", fenced=False)
             for broker in brokers
