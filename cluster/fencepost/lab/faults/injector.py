@@ -49,7 +49,6 @@ from fencepost.lab.targets.interface import (
     HasCertificates,
     HasElectionTimers,
     Networked,
-    ReportsHalts,
     Target,
     Upgradable,
 )
@@ -107,10 +106,14 @@ class FaultInjector:
         """The running nodes whose disk may have returned an error. Such a node takes a moment to exit."""
         return [name for name in self._failed_disks if self._target.is_running(name)]
 
+    @property
+    def crashed(self) -> list[str]:
+        """The nodes that are down because of a bug or a signal. Healing does not start them in a run."""
+        return [name for name in self._target.node_names if self._processes.has_crashed(name)]
+
     async def start_unless_crashed(self, name: str) -> None:
-        """Start a node that has exited after a disk error. One that has crashed stays down, so that the run fails."""
-        if not (isinstance(self._target, ReportsHalts) and self._target.has_crashed(name)):
-            await self._processes.apply("start", name)
+        """Start a node that has exited after a disk error. `ProcessControl` leaves one that has crashed down."""
+        await self._processes.apply("start", name)
 
     def is_member(self, name: str) -> bool:
         """Whether a node has joined the cluster and has not been removed."""

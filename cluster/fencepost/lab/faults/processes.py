@@ -79,6 +79,10 @@ class ProcessControl:
         """Whether a node has joined the cluster and has not been removed."""
         return self._down.get(name) not in (_ABSENT, "remove-broker")
 
+    def has_crashed(self, name: str) -> bool:
+        """Whether a node is down because of a bug or a signal, and not a fault or an error that it reported."""
+        return name not in self._down and isinstance(self._target, ReportsHalts) and self._target.has_crashed(name)
+
     def controls(self, name: str) -> bool:
         """Whether a name is that of a node, or of a client whose process can be signalled."""
         return name in self._locks
@@ -224,7 +228,8 @@ class ProcessControl:
         # A simulated node exits only where Kafka's would: any other exit ends the run.
         target = self._target
         has_halted = target.kind == "sim" or (isinstance(target, ReportsHalts) and target.has_halted(name))
-        if self._restarts_crashed or name in self._faulty_disks or has_halted:
+        is_disk_error = name in self._faulty_disks and not self.has_crashed(name)
+        if self._restarts_crashed or is_disk_error or has_halted:
             self._down[name] = "kill"
         elif verb not in ("start", "resume"):
             self._down[name] = "kill"  # the error reports the crash, so healing may start it

@@ -217,7 +217,8 @@ class _Runner:
         is_read = await self._read_back.read_everything(has_recovered=not failure)
         if is_read and not failure:  # an operator's request may have reached the recovered quorum meanwhile
             failure = await self._read_back.recover()
-        return is_read, failure
+        # The recovery does not wait for a standby controller, or for a broker without replicas.
+        return is_read, failure or "; ".join(f"{name} has crashed" for name in self._faults.crashed)
 
     async def _end(self, is_read: bool, failure: str) -> Evidence:
         """Return the cluster's final state."""
