@@ -208,7 +208,7 @@ def test_new_follower_stream_replaces_old_one() -> None:
     old.send_request(), new.send_request()
     old.session.close()
     cluster.produce(1, "a")
-    assert (old.wakes, new.wakes) == (0, 1)
+    assert (old.wakes, new.wakes) == (1, 1), "the old stream is woken only to learn that it was replaced"
 
 
 def test_leadership_loss_completes_delayed_fetch_immediately() -> None:
@@ -282,3 +282,25 @@ def test_checkpoint_keeps_unopened_partitions() -> None:
     cluster.kill(1)
     cluster.replicas[NodeId(1)].close()
     assert read_high_watermarks(cluster.disks[NodeId(1)]) == {TOPIC: 1}
+
+
+@pytest.mark.parametrize("is_closed", [True, False])
+@pytest.mark.parametrize("was_known", [True, False])
+def test_late_request_of_an_abandoned_stream_does_not_silence_the_current_one(is_closed: bool, was_known: bool) -> None:
+    cluster = ReplicaCluster(3)
+    abandoned = cluster.stream(2, 1)
+    late = abandoned.fetcher.request(2, 500, 1 << 20, 0)
+    if was_known:
+        abandoned.session.accept(late, 0)
+    cluster.produce(1, "a")
+    current = cluster.stream(2, 1)
+    current.fetch()
+    current.fetch()
+    abandoned.session.accept(late, 0)
+    if is_closed:
+        abandoned.session.close()
+    current.fetch()
+    assert cluster[1].leadership.followers[2].log_end_offset == 1
+    cluster.produce(1, "b")
+    current.fetch()
+    assert cluster.values(2) == ["a", "b"]

@@ -14,6 +14,10 @@ becomes idle after the follower has reported the new high watermark.
 
 An append that waits for its `flush.messages` sync does not end a fetch's wait. If the fetch ends for another reason
 during the sync, it still gets that batch, because Kafka's reads do not take the log's lock.
+
+A partition serves one stream of each follower. The network can deliver a request of an abandoned stream after those of
+its successor, so the order of arrival does not show which stream is current. A session that is replaced therefore
+responds at once, and takes its partitions back if the follower sends another request.
 """
 
 from __future__ import annotations
@@ -65,6 +69,7 @@ class FollowerSession:
             PartitionKey, _CachedPartition
         ] = {}  # in the last response, and not requested again since
         self._throttled: dict[PartitionKey, _CachedPartition] = {}  # until the next request
+        self._replaced: dict[PartitionKey, _CachedPartition] = {}  # by another stream, until the next request
         self._now_ms = 0  # arrival time of the last request
         self.is_urgent = False
         """Whether the next response has more than a new high watermark, such as records or an error."""
@@ -104,6 +109,10 @@ class FollowerSession:
             self._in_flight, self._throttled = {}, {}
             for position in waiting.values():  # not in this request, so the position is unchanged
                 self._queue_if_changed(position)
+        if self._replaced:
+            replaced, self._replaced = self._replaced, {}
+            for position in replaced.values():
+                self._take_back(position, now_ms)
 
     def _update_position(self, row: FetchPartition, now_ms: int) -> None:
         key = (row.topic_id, row.partition)
@@ -137,14 +146,28 @@ class FollowerSession:
         position = _CachedPartition(key, partition, partial(self._on_partition_changed, key))
         self._positions[key] = position
         if partition is not None:
-            partition.attach_stream(self._follower, position.listener)
+            partition.attach_stream(self._follower, position.listener, partial(self._on_replaced, position))
         return position
+
+    def _on_replaced(self, position: _CachedPartition) -> None:
+        self._replaced[position.key] = position
+        self.is_urgent = True
+        self._wake()
+
+    def _take_back(self, position: _CachedPartition, now_ms: int) -> None:
+        """Attach to a partition again, and repeat the position that the other stream has overwritten."""
+        fetch, partition = position.fetch, position.partition
+        assert fetch is not None and partition is not None, "only an attached position can be replaced"
+        partition.attach_stream(self._follower, position.listener, partial(self._on_replaced, position))
+        position.validation = partition.follower_fetched(fetch, self._fetch_time, now_ms)
+        self._queue_if_changed(position)
 
     def _remove(self, key: PartitionKey) -> None:
         position = self._positions.pop(key, None)
         self._pending.pop(key, None)
         self._in_flight.pop(key, None)
         self._throttled.pop(key, None)
+        self._replaced.pop(key, None)
         if position is not None and position.partition is not None:
             position.partition.detach_stream(self._follower, position.listener)
 

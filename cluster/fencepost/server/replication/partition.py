@@ -102,6 +102,7 @@ class Partition:
         self.host = host
         self.trace = PartitionTrace(self, host.tracer)
         self._streams: dict[NodeId, StreamListener] = {}
+        self._on_stream_replaced: dict[NodeId, Callable[[], None]] = {}
         self._flush_needed = log.flush_due()  # a killed process may have left unflushed records
         self.completed_end = 0
         """The end of the appends that wait for no flush. It is kept up to date only on a leader."""
@@ -491,9 +492,12 @@ class Partition:
 
     # --- waiting fetches -----------------------------------------------------------------------------
 
-    def attach_stream(self, follower: NodeId, listener: StreamListener) -> None:
-        """Register a follower's stream for change notifications, replacing its previous stream."""
+    def attach_stream(self, follower: NodeId, listener: StreamListener, on_replaced: Callable[[], None]) -> None:
+        """Register a follower's stream for change notifications, and notify the stream that it replaces."""
+        if follower in self._streams:
+            self._on_stream_replaced[follower]()
         self._streams[follower] = listener
+        self._on_stream_replaced[follower] = on_replaced
 
     def detach_stream(self, follower: NodeId, listener: StreamListener) -> None:
         """Unregister a closed stream. The follower no longer counts as fetching.
@@ -501,7 +505,7 @@ class Partition:
         Does nothing if a newer stream has replaced it.
         """
         if self._streams.get(follower) is listener:
-            del self._streams[follower]
+            del self._streams[follower], self._on_stream_replaced[follower]
             progress = None if self.leadership is None else self.leadership.followers.get(follower)
             if progress is not None:
                 progress.session_fetch_time = None
