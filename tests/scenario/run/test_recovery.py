@@ -56,12 +56,14 @@ steps:
 
 
 @pytest.mark.thorough
-def test_metadata_change_during_read_back_reaches_all_nodes() -> None:
-    """A reassignment is requested while there is no quorum. The next controller applies it after recovery."""
-    changes = 0
+def test_request_of_an_interrupted_step_takes_effect_before_the_read_back() -> None:
+    """A reassignment is requested while there is no quorum. The next controller applies it after the healing."""
+    late_changes = 0
     for seed in range(1, 12):
         run = run_in_simulation(make_plan(read_document(REQUEST_WITHOUT_LEADER)), seed, "")
-        (whole_us,) = [one.time_us for one in run.trace if one.event == PhaseBegan("read-back")]
-        changes += any(isinstance(one.event, PartitionMetadataApplied) and one.time_us > whole_us for one in run.trace)
+        began_us = {one.event.phase: one.time_us for one in run.trace if isinstance(one.event, PhaseBegan)}
+        changed_us = max(one.time_us for one in run.trace if isinstance(one.event, PartitionMetadataApplied))
+        assert changed_us <= began_us["read-back"]
         assert run.result.verdict == "as-expected", run.result.checks
-    assert changes, "the metadata change came too early for this test"
+        late_changes += changed_us > began_us["recover"]
+    assert late_changes, "the metadata change came too early for this test"

@@ -133,6 +133,8 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self._reconfigure = reconfigure
         self._temporary_changes: dict[str, Callable[[], None]] = {}  # how to undo each, by the ID of its firing
         self._operator = Operator(target, faults)
+        self.interrupted_operations = 0
+        """How many operator steps were still waiting for their response when they were cancelled."""
         self._rejections: dict[str, Rejected] = {}
         self._hits: dict[str, Hits] = {}
         self._clients: dict[str, CoroutineClient] = {}
@@ -420,6 +422,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         except Rejected as rejected:  # the trace has it, and the verdict accounts for it
             self._rejections[step] = rejected
         except asyncio.CancelledError:
+            self.interrupted_operations += 1
             if fault_id == step:  # a repeated step needs to succeed only once
                 reason = "was interrupted before the cluster had confirmed it"
                 self._target.emit(LAB, FaultHits(step, 0, final=True, reason=reason))

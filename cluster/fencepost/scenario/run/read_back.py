@@ -77,8 +77,10 @@ class ReadBack:
         """The partitions that were read back, each with its last stable offset."""
         self.blocked: dict[TopicPartition, BlockedRecords] = {}
         """The records behind the last stable offsets. They are read only if the brokers' trace may lack them."""
+        self.interrupted_steps = 0
+        """How many operator steps the end of the fault phase has interrupted."""
         self._removed: Collection[str] = ()
-        self._timed_out_steps = 0
+        self._awaited_steps = 0
 
     def exclude(self, removed: Collection[str]) -> None:
         """Stop waiting for the removed brokers, and let new clients bootstrap from the remaining ones."""
@@ -127,15 +129,16 @@ class ReadBack:
     async def recover(self) -> str:
         """Wait until the cluster has recovered. Return the remaining problems on timeout, or an empty string.
 
-        A broker may still hold the request of an operator step that timed out. That must take effect before the
-        read-back, and the cluster must then recover from it.
+        A broker may still hold the request of an operator step that timed out or was interrupted. That must take effect
+        before the read-back, and the cluster must then recover from it.
         """
         if problems := await self._recover():
             return problems
         timed_out = sum(traced.event.outcome == _TIMED_OUT for traced in select(self._observer.trace, StepEnded))
-        if timed_out == self._timed_out_steps:
+        unconfirmed = timed_out + self.interrupted_steps
+        if unconfirmed == self._awaited_steps:
             return ""
-        self._timed_out_steps = timed_out
+        self._awaited_steps = unconfirmed
         await wait_for_forwarded_requests(self._target)
         await self._target.settle()
         return await self._recover()

@@ -298,6 +298,7 @@ class _Runner:
             await lab.close()
         self._evaluation.optional_steps.update(lab.optional_ids)
         self._locked_out = lab.locked_out
+        self._read_back.interrupted_steps = lab.interrupted_operations
 
     async def _sample(self) -> None:
         """Periodically evaluate the conditions that change with time alone, such as rates."""
