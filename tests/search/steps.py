@@ -175,7 +175,10 @@ class AimedSteps:
     def _reconfigure(self, work: Work) -> None:
         defaults = dict.fromkeys(topic_config(self._rng, self._features))
         codec = {"compression.type": self._rng.choice(("producer", "gzip"))}
-        self._during(work, {"config": {"topic": TOPIC, "set": defaults | codec | self._other_config()}})
+        other = self._other_config()
+        # As in Kafka, a follower stops if one fetch from a larger segment exceeds the new size.
+        other.pop("segment.bytes", None)
+        self._during(work, {"config": {"topic": TOPIC, "set": defaults | codec | other}})
 
     def _readdress(self, work: Work) -> None:
         """Give a broker a new address, or let one node take over the address of another."""
