@@ -32,9 +32,9 @@ async def _describe(context: BrokerContext, group: Any) -> Fields:
     except KafkaError as error:
         message = error.message or None
         return {"group_id": group.group_id, "topics": (), "error_code": error.code, "error_message": message}
-    topics = context.image().topics
     if group.topics is None:
-        requested = {topic.name: list(topic.partitions) for topic in shared.values() if topic.name in topics}
+        existing = context.image().topic_names  # by ID, because a new topic can have a deleted one's name
+        requested = {topic.name: list(topic.partitions) for topic_id, topic in shared.items() if topic_id in existing}
     else:
         requested = {str(topic.topic_name): list(topic.partitions) for topic in group.topics}
     return {
