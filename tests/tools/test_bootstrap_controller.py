@@ -64,3 +64,10 @@ def test_listener_is_off_by_default_and_secured_like_the_brokers(properties, exp
     plan = ListenerPlan(spec, "localhost", parse_listeners("IN://:2,OUT://:3", protocols="OUT:SSL"))
     (controller,) = (each for each in layout(spec, addresses, "id") if each.is_controller)
     assert replace(controller, listeners=plan.by_broker(addresses, "").get("c1", ())).controller_listener == expected
+
+
+def test_controller_given_as_bootstrap_server_is_not_reported_as_an_old_broker(capsys):
+    with ScriptedBroker(101) as controller:
+        controller.script = {ApiKey.DESCRIBE_QUORUM: [{}]}
+        assert command_line(["topics", "--list", "--bootstrap-server", controller.address]) == 1
+        assert f"{controller.address} is a controller, not a broker" in capsys.readouterr().err

@@ -119,6 +119,11 @@ class Connection(asyncio.Protocol):
             raise Disconnect(error) from error
         self.renew_login_at_ms = now_ms() + ceil(lifetime_ms * _RENEW_LOGIN_AT) if lifetime_ms > 0 else NEVER
 
+    @property
+    def is_to_controller(self) -> bool:
+        """Whether the other side is a controller's listener (KIP-919). Every broker serves Metadata."""
+        return ApiKey.DESCRIBE_QUORUM in self._versions and ApiKey.METADATA not in self._versions
+
     def version(self, api: ApiKey, oldest: int = 0, newest: int = NEWEST) -> int:
         """Return the newest version within the bounds that both sides support. Raises UnsupportedVersion."""
         if (api, oldest, newest) in self._negotiated:

@@ -27,6 +27,7 @@ Guard = Callable[[ApiKey, Fields], Awaitable[None]]
 TIMEOUT_S = 10.0
 
 _CHECK_ADDRESS = "Check that a broker is listening there. `fencepost ps` shows the addresses of a local cluster."
+_USE_BROKER = "Use a broker's address, or --bootstrap-controller if the command has that option."
 _USE_NEWER_BROKER = "Use a newer broker, or one without an older `version` or --as-version."
 _CHECK_SECURITY = "If the cluster requires TLS or a SASL login, pass the client properties with --command-config FILE."
 _CHECK_CONTROLLER = (
@@ -150,15 +151,17 @@ class KafkaClient:
                     known = self._connections.get(address)
                     yield known if known is not None and known.is_open else await self._connect(address)
             except BaseException as error:
-                was_connected = address in self._connections
+                connection = self._connections.get(address)
                 self._disconnect(address)  # a late response must not reach the next request
                 if isinstance(error, UnsupportedVersion):
+                    if connection is not None and connection.is_to_controller:
+                        raise UnsupportedApi(f"{address} is a controller, not a broker.", _USE_BROKER) from error
                     raise UnsupportedApi(str(error), _USE_NEWER_BROKER) from error
                 if isinstance(error, Authentication):
                     raise AuthenticationFailed(error.cause, error.remedy) from error
                 if isinstance(error, Disconnect | TimeoutError):
                     reason = error.reason if isinstance(error, Disconnect) else error
-                    raise _explain(reason, address, was_connected=was_connected) from error
+                    raise _explain(reason, address, was_connected=connection is not None) from error
                 raise
 
     async def _connect(self, address: str) -> Connection:
