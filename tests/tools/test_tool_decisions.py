@@ -150,3 +150,18 @@ def test_acl_is_added_despite_a_redundant_option(broker, options):
     broker.script[ApiKey.CREATE_ACLS] = [{"results": [{}]}]
     command = f"acls --add --allow-principal User:a {options}"
     assert command_line([*command.split(), "--bootstrap-server", broker.address]) == 0
+
+
+@pytest.mark.parametrize(
+    ("code", "remedy"),
+    [
+        (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "Grant the user AlterConfigs"),
+        (ErrorCode.INVALID_REQUEST, "Only producer_byte_rate"),
+        (ErrorCode.REQUEST_TIMED_OUT, "Check the cluster"),
+    ],
+)
+def test_remedy_for_a_rejected_quota_change_depends_on_the_error(broker, capsys, code, remedy):
+    broker.script[ApiKey.ALTER_CLIENT_QUOTAS] = [{"entries": [{"error_code": code, "error_message": None}]}]
+    change = ["--alter", "--client", "app", "--add-config", "producer_byte_rate=1"]
+    assert command_line(["configs", *change, "--bootstrap-server", broker.address]) == 1
+    assert f"{code.name}\n{remedy}" in capsys.readouterr().err

@@ -8,12 +8,20 @@ from typing import Any
 from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import ApiKey
 from fencepost.tools.admin.configs import ERROR_PREFIX
-from fencepost.tools.client.protocol_client import ProtocolClient, check
+from fencepost.tools.client.protocol_client import ProtocolClient, check, check_result
 from fencepost.tools.errors import failure, usage
 
 _TYPES = {"users": "user", "clients": "client-id"}  # from the tool's entity types to the protocol's
 _SHOWN = {"user": "user-principal", "client-id": "client-id"}
 _EXACT, _DEFAULT, _ANY = 0, 1, 2
+_ALTER_REMEDIES = {
+    ErrorCode.INVALID_REQUEST: (
+        "Only producer_byte_rate and consumer_byte_rate are supported, in whole bytes per second."
+    ),
+    ErrorCode.CLUSTER_AUTHORIZATION_FAILED: (
+        "Grant the user AlterConfigs on the cluster. `fencepost acls --list --cluster` shows its ACLs."
+    ),
+}
 
 
 QuotaEntityPart = tuple[str, str | None]
@@ -43,9 +51,7 @@ def alter_quotas(
     entity = [{"entity_type": _TYPES[kind], "entity_name": name or None} for kind, name in parts]
     request = {"entries": ({"entity": entity, "ops": changes},), "validate_only": False}
     (outcome,) = client.send(ApiKey.ALTER_CLIENT_QUOTAS, request).entries
-    if outcome.error_code != ErrorCode.NONE:
-        remedy = "Only producer_byte_rate and consumer_byte_rate are supported, in whole bytes per second."
-        raise failure(f"{ERROR_PREFIX}: {outcome.error_message}", remedy)
+    check_result(outcome, ERROR_PREFIX, _ALTER_REMEDIES.get(outcome.error_code))
 
 
 def _entries(client: ProtocolClient, parts: Sequence[QuotaEntityPart]) -> list[Any]:
