@@ -1,5 +1,6 @@
 """`--bootstrap-controller` of the admin tools, against scripted nodes, and the ports that a cluster gives it."""
 
+import socket
 from dataclasses import replace
 
 import pytest
@@ -13,7 +14,7 @@ from fencepost.lab.targets.local.listeners import ListenerPlan
 from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses
 from fencepost.lab.targets.node_layout import NodeAddress, layout
 from fencepost.protocol.wire import ApiKey
-from scripted_broker import ScriptedBroker
+from scripted_broker import DISCONNECT, ScriptedBroker
 
 LIST = ["reassign-partitions", "--list", "--timeout", "60000", "--bootstrap-controller"]
 
@@ -45,10 +46,44 @@ def test_wrong_addresses_get_a_remedy(capsys):
         for arguments, exit_code, text in (
             ([broker.address], 1, "is a broker, not a controller"),
             ([broker.address, "--bootstrap-server", broker.address], 2, "Only one of"),
+            (["host:port"], 2, "is not a controller address"),
             ([""], 2, CONTROLLER_PORT),
         ):
             assert command_line([*LIST, *arguments]) == exit_code
             assert text in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("option", "role"), [("--bootstrap-controller", "controller"), ("--bootstrap-server", "broker")]
+)
+def test_refused_connection_names_the_kind_of_node(option, role, capsys):
+    with socket.socket() as not_listening:
+        not_listening.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{not_listening.getsockname()[1]}"
+        assert command_line(["reassign-partitions", "--list", option, address]) == 1
+    error = capsys.readouterr().err
+    assert f"No response from a {role} at {address}" in error
+    assert f"Check that a {role} is listening" in error
+
+
+def test_closed_connection_names_the_controller(capsys):
+    with ScriptedBroker(101) as controller:
+        controller.next_response = lambda api: DISCONNECT
+        assert command_line([*LIST, controller.address]) == 1
+    assert "the controller closed the connection" in capsys.readouterr().err
+
+
+def test_rejected_login_names_the_controller(tmp_path, capsys):
+    login = tmp_path / "login.properties"
+    login.write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=a\nsasl.password=b\n")
+    with ScriptedBroker(101) as controller:
+        controller.script = {
+            ApiKey.DESCRIBE_QUORUM: [{}],
+            ApiKey.SASL_HANDSHAKE: [{}],
+            ApiKey.SASL_AUTHENTICATE: [{"error_code": ErrorCode.SASL_AUTHENTICATION_FAILED}],
+        }
+        assert command_line([*LIST, controller.address, "--command-config", str(login)]) == 1
+    assert "The controller rejected the login" in capsys.readouterr().err
 
 
 def test_controller_port_that_is_in_use_is_reported_before_the_start():

@@ -113,8 +113,9 @@ class Connection(asyncio.Protocol):
 
     async def authenticate(self, security: Security) -> None:
         """Log in, or renew the login (KIP-368). Raises Disconnect or Authentication."""
+        role = "controller" if self.is_to_controller else "broker"
         try:
-            lifetime_ms = (await log_in(self.send, security)).total_seconds() * 1000
+            lifetime_ms = (await log_in(self.send, role, security)).total_seconds() * 1000
         except MalformedMessage as error:
             raise Disconnect(error) from error
         self.renew_login_at_ms = now_ms() + ceil(lifetime_ms * _RENEW_LOGIN_AT) if lifetime_ms > 0 else NEVER

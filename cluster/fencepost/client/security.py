@@ -24,7 +24,7 @@ Exchange = Callable[[ApiKey, int, Fields], Awaitable[Message]]
 _VERSION = 1
 _ITERATIONS = range(4096, 16384 + 1)  # what Kafka allows
 _CHECK_PASSWORD = "Check the user name and the password."
-_CHECK_TOKEN = "Check the token's claims, and the broker's sasl.oauthbearer configs."
+_CHECK_TOKEN = "Check the token's claims, and the {role}'s sasl.oauthbearer configs."
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,38 +49,42 @@ class Security:
 UNSECURED = Security()
 
 
-async def log_in(exchange: Exchange, security: Security) -> timedelta:
-    """Authenticate, and return how long the login is valid (0: forever). Raises Authentication or MalformedMessage."""
+async def log_in(exchange: Exchange, role: str, security: Security) -> timedelta:
+    """Authenticate, and return how long the login is valid (0: forever). Raises Authentication or MalformedMessage.
+
+    `role` names the server in errors: `broker` or `controller`.
+    """
     handshake = await exchange(ApiKey.SASL_HANDSHAKE, _VERSION, {"mechanism": security.mechanism})
     if handshake.error_code == ErrorCode.ILLEGAL_SASL_STATE:
         raise Authentication("The listener does not use SASL.", "Set security.protocol to PLAINTEXT or SSL.")
     if handshake.error_code != ErrorCode.NONE:
         remedy = f"Set sasl.mechanism to one of {', '.join(handshake.mechanisms)}."
-        raise Authentication(f"The broker has not enabled {security.mechanism}.", remedy)
+        raise Authentication(f"The {role} has not enabled {security.mechanism}.", remedy)
     if security.token is not None:
-        return await _oauthbearer(exchange, security.token)
+        return await _oauthbearer(exchange, role, security.token)
     if security.mechanism == "PLAIN":
-        return (await _authenticate(exchange, f"\0{security.user}\0{security.password}"))[1]
-    return await _scram(exchange, security)
+        return (await _authenticate(exchange, role, f"\0{security.user}\0{security.password}"))[1]
+    return await _scram(exchange, role, security)
 
 
-async def _oauthbearer(exchange: Exchange, token: BearerToken) -> timedelta:
+async def _oauthbearer(exchange: Exchange, role: str, token: BearerToken) -> timedelta:
     """Send the token (RFC 7628). A challenge is an error, and the broker gives its reason once that is acknowledged."""
+    remedy = _CHECK_TOKEN.format(role=role)
     pairs = {"auth": f"Bearer {token.value}", **token.extensions}
     message = "n,,\x01" + "".join(f"{name}={value}\x01" for name, value in pairs.items()) + "\x01"
-    challenge, lifetime = await _authenticate(exchange, message, _CHECK_TOKEN)
+    challenge, lifetime = await _authenticate(exchange, role, message, remedy)
     if challenge:
-        await _authenticate(exchange, "\x01", _CHECK_TOKEN)
-        raise Authentication(f"The broker rejected the login: {challenge}.", _CHECK_TOKEN)
+        await _authenticate(exchange, role, "\x01", remedy)
+        raise Authentication(f"The {role} rejected the login: {challenge}.", remedy)
     return lifetime
 
 
-async def _scram(exchange: Exchange, security: Security) -> timedelta:
+async def _scram(exchange: Exchange, role: str, security: Security) -> timedelta:
     """Prove that both sides know the password, without sending it (RFC 5802)."""
     mechanism = SCRAM_BY_NAME[security.mechanism]
     name, nonce = security.user.replace("=", "=3D").replace(",", "=2C"), secrets.token_hex(16)
     client_first = f"n={name},r={nonce}"
-    server_first, _ = await _authenticate(exchange, f"n,,{client_first}")
+    server_first, _ = await _authenticate(exchange, role, f"n,,{client_first}")
     attributes = dict(part.partition("=")[::2] for part in server_first.split(","))
     try:
         salt, iterations, nonces = base64.b64decode(attributes["s"]), int(attributes["i"]), attributes["r"]
@@ -93,15 +97,17 @@ async def _scram(exchange: Exchange, security: Security) -> timedelta:
     auth_message = f"{client_first},{server_first},{client_final}".encode()
     proof = base64.b64encode(client_proof(mechanism, salted, auth_message)).decode()
     signature = server_signature(mechanism, credential_of(mechanism, salted, salt, iterations), auth_message)
-    server_final, lifetime = await _authenticate(exchange, f"{client_final},p={proof}")
+    server_final, lifetime = await _authenticate(exchange, role, f"{client_final},p={proof}")
     if not hmac.compare_digest(server_final.encode(), b"v=" + base64.b64encode(signature)):
-        raise Authentication("The broker's SCRAM signature is invalid.", "Check the broker's address.")
+        raise Authentication(f"The {role}'s SCRAM signature is invalid.", f"Check the {role}'s address.")
     return lifetime
 
 
-async def _authenticate(exchange: Exchange, message: str, remedy: str = _CHECK_PASSWORD) -> tuple[str, timedelta]:
+async def _authenticate(
+    exchange: Exchange, role: str, message: str, remedy: str = _CHECK_PASSWORD
+) -> tuple[str, timedelta]:
     response = await exchange(ApiKey.SASL_AUTHENTICATE, _VERSION, {"auth_bytes": message.encode()})
     if response.error_code != ErrorCode.NONE:
-        cause = f"The broker rejected the login: {response.error_message or response.error_code.name}."
+        cause = f"The {role} rejected the login: {response.error_message or response.error_code.name}."
         raise Authentication(cause, remedy)
     return bytes(response.auth_bytes).decode(errors="replace"), response.session_lifetime

@@ -116,13 +116,13 @@ def with_servers(given: Mapping[str, str], server: str | None, broker_list: str 
     return {**login, **given, "bootstrap.servers": cluster.bootstrap}
 
 
-def _addresses(servers: str) -> str:
+def _addresses(servers: str, role: str = "broker", example: str = "localhost:9092") -> str:
     addresses = []
     for address in map(str.strip, servers.split(",")):
         try:
             addresses.append(host_and_port(*parse_bootstrap_server(address)))
         except ValueError:
-            raise usage(f"{address!r} is not a broker address.", "Write host:port, such as localhost:9092.") from None
+            raise usage(f"{address!r} is not a {role} address.", f"Write host:port, such as {example}.") from None
     return ",".join(addresses)
 
 
@@ -214,7 +214,7 @@ def admin_client(
 
     if controllers is not None:
         _check_controllers(controllers, server)
-        server = controllers
+        server = _addresses(controllers, "controller", "localhost:9192")
     given = openssl_config.inherited_properties()
     if given is not None:
         servers = with_servers({}, server)["bootstrap.servers"]

@@ -26,13 +26,17 @@ Guard = Callable[[ApiKey, Fields], Awaitable[None]]
 
 TIMEOUT_S = 10.0
 
-_CHECK_ADDRESS = "Check that a broker is listening there. `fencepost ps` shows the addresses of a local cluster."
+_CHECK_ADDRESS = "Check that a {role} is listening there. `fencepost ps` shows the addresses of a local cluster."
 _USE_BROKER = "Use a broker's address, or --bootstrap-controller if the command has that option."
 _USE_NEWER_BROKER = "Use a newer broker, or one without an older `version` or --as-version."
 _CHECK_SECURITY = "If the cluster requires TLS or a SASL login, pass the client properties with --command-config FILE."
 _CHECK_CONTROLLER = (
     "The broker forwards this request to the controller, and keeps trying for a minute, so it may still take effect. "
     "`fencepost ps` shows whether a local cluster has an active controller."
+)
+_CHECK_QUORUM = (
+    "The controller waits for a majority of the voters, so this request may still take effect. "
+    "`fencepost ps` shows which controllers of a local cluster are running."
 )
 
 _FORWARDED = (
@@ -77,12 +81,23 @@ def split_address(address: str) -> tuple[str, int]:
 
 
 class KafkaClient:
-    """Keeps one connection per address (`host:port`), with one request in flight on each."""
+    """Keeps one connection per address (`host:port`), with one request in flight on each.
 
-    def __init__(self, client_id: str, security: ClientSecurity = NO_SECURITY, guard: Guard | None = None) -> None:
+    With `uses_controllers`, errors describe the nodes as controllers.
+    """
+
+    def __init__(
+        self,
+        client_id: str,
+        security: ClientSecurity = NO_SECURITY,
+        guard: Guard | None = None,
+        *,
+        uses_controllers: bool = False,
+    ) -> None:
         self._client_id = client_id
         self._security = security
         self._guard = guard
+        self._uses_controllers = uses_controllers
         self._connections: dict[str, Connection] = {}
         self._locks: dict[str, asyncio.Lock] = {}
 
@@ -116,7 +131,7 @@ class KafkaClient:
                 return await connection.send(api, connection.version(api, *bounds), fields)
         except NoResponse as error:
             if is_sent and api in _FORWARDED and isinstance(error.__cause__, TimeoutError):
-                raise NoResponse(error.cause, _CHECK_CONTROLLER) from error
+                raise NoResponse(error.cause, _CHECK_QUORUM if self._uses_controllers else _CHECK_CONTROLLER) from error
             raise
 
     async def request_any(
@@ -161,7 +176,8 @@ class KafkaClient:
                     raise AuthenticationFailed(error.cause, error.remedy) from error
                 if isinstance(error, Disconnect | TimeoutError):
                     reason = error.reason if isinstance(error, Disconnect) else error
-                    raise _explain(reason, address, was_connected=connection is not None) from error
+                    role = "controller" if self._uses_controllers else "broker"
+                    raise _explain(reason, role, address, was_connected=connection is not None) from error
                 raise
 
     async def _connect(self, address: str) -> Connection:
@@ -178,13 +194,14 @@ class KafkaClient:
             connection.close()
 
 
-def _explain(error: BaseException, address: str, *, was_connected: bool) -> LabError:
-    reason, remedy = str(error), _CHECK_SECURITY if was_connected else _CHECK_ADDRESS
+def _explain(error: BaseException, role: str, address: str, *, was_connected: bool) -> LabError:
+    check_address = _CHECK_ADDRESS.format(role=role)
+    reason, remedy = str(error), _CHECK_SECURITY if was_connected else check_address
     if isinstance(error, TimeoutError):
-        reason, remedy = "timed out", f"{_CHECK_ADDRESS} {_CHECK_SECURITY}" if was_connected else _CHECK_ADDRESS
+        reason, remedy = "timed out", f"{check_address} {_CHECK_SECURITY}" if was_connected else check_address
     elif isinstance(error, EOFError | ConnectionResetError | ssl.SSLError):
-        reason, remedy = getattr(error, "reason", "the broker closed the connection"), _CHECK_SECURITY
+        reason, remedy = getattr(error, "reason", f"the {role} closed the connection"), _CHECK_SECURITY
     elif isinstance(error, ConnectionError) and error.errno:
         reason = os.strerror(error.errno)
     kind = ConnectionClosed if isinstance(error, EOFError | ConnectionResetError) else NoResponse
-    return kind(f"No response from a broker at {address} ({reason}).", remedy)
+    return kind(f"No response from a {role} at {address} ({reason}).", remedy)

@@ -84,7 +84,7 @@ class ProtocolClient:
             from fencepost.tools.client.openssl_engine import use_engine
 
             use_engine(security.tls, engine, properties.get("ssl.engine.id", "dynamic"))
-        self._client = KafkaClient(properties.get("client.id", _CLIENT_ID), security)
+        self._client = KafkaClient(properties.get("client.id", _CLIENT_ID), security, uses_controllers=uses_controllers)
         servers = [each.strip() for each in bootstrap.split(",")]
         retries_closed = waits_for_startup and security.tls is None
         router_type = ControllerRouter if uses_controllers else BootstrapRouter
