@@ -16,7 +16,6 @@ from fencepost.base.ids import NodeId
 from fencepost.rpc.replication_pb2 import FetchRequest, FetchResponse, PartitionData
 from fencepost.server.replication.outcomes import PartitionKey
 from fencepost.server.replication.partition import Partition
-from fencepost.server.replication.roles import PartitionRole
 from fencepost.server.replication.throttle import Throttle
 from fencepost.server.replication.truncation import handle_offset_out_of_range, truncate_by_divergence
 from fencepost.server.storage import EpochEndOffset
@@ -164,16 +163,16 @@ class FetcherState:
             if self.is_eager:
                 waits_ms = [delay.until_ms - now_ms for delay in self._delayed.values() if delay.until_ms > now_ms]
                 max_wait_ms = min([max_wait_ms, *waits_ms])
-        request = FetchRequest(
-            replica_id=self._node_id, broker_epoch=broker_epoch, max_wait_ms=max_wait_ms, max_bytes=max_bytes
-        )
+        request = FetchRequest()  # protobuf assigns fields faster than it takes keyword arguments
+        request.replica_id, request.broker_epoch = self._node_id, broker_epoch
+        request.max_wait_ms, request.max_bytes = max_wait_ms, max_bytes
         if self._forgotten:
             for topic_id, number in self._forgotten:
                 request.forgotten.add(topic_id=topic_id, partition=number)
             self._forgotten.clear()
         changed, self._changed = self._changed, {}
         for key, partition in changed.items():
-            if partition.role is not PartitionRole.FOLLOWER:
+            if not partition.is_follower:
                 continue  # its role just changed, and it is about to be removed from this fetcher
             if partition.flush_needed():
                 self._changed[key] = partition
@@ -182,15 +181,13 @@ class FetcherState:
             if self._sent.get(key) == position:
                 continue
             self._sent[key] = position
-            request.partitions.add(
-                topic_id=key[0],
-                partition=key[1],
-                current_leader_epoch=position.leader_epoch,
-                fetch_offset=position.fetch_offset,
-                last_fetched_epoch=position.last_fetched_epoch,
-                log_start_offset=position.log_start_offset,
-                high_watermark=position.high_watermark,
-            )
+            row = request.partitions.add()
+            row.topic_id, row.partition = key
+            row.current_leader_epoch = position.leader_epoch
+            row.fetch_offset = position.fetch_offset
+            row.last_fetched_epoch = position.last_fetched_epoch
+            row.log_start_offset = position.log_start_offset
+            row.high_watermark = position.high_watermark
         return request
 
     def receive(self, response: FetchResponse, now_ms: int, wall_ms: int) -> None:
@@ -214,13 +211,13 @@ class FetcherState:
 
     def _apply(self, partition: Partition, data: PartitionData, wall_ms: int) -> ErrorCode:
         """Append or truncate as the response requires. Return the error that calls for a backoff, or NONE."""
-        if data.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
+        if data.error_code != NO_ERROR:
+            if data.error_code != ErrorCode.OFFSET_OUT_OF_RANGE:
+                return ErrorCode(data.error_code)
             before = _fetch_position(partition)
             handle_offset_out_of_range(partition, data.log_start_offset, data.log_end_offset)
             moved = partition.is_online and _fetch_position(partition) != before
             return NO_ERROR if moved else ErrorCode.OFFSET_OUT_OF_RANGE
-        if data.error_code != NO_ERROR:
-            return ErrorCode(data.error_code)
         if data.diverging:
             before = _fetch_position(partition)
             truncate_by_divergence(partition, EpochEndOffset(data.diverging_epoch, data.diverging_end_offset))
@@ -254,7 +251,7 @@ class FetcherState:
 
 def _matches_position(partition: Partition, data: PartitionData) -> bool:
     return (
-        partition.role is PartitionRole.FOLLOWER
+        partition.is_follower
         and partition.leader_epoch == data.current_leader_epoch
         and partition.log.log_end_offset == data.fetch_offset
     )

@@ -99,9 +99,9 @@ class FollowerSession:
             self.is_urgent = True
             return
         self._fetch_time.last_fetch_ms = self._now_ms = now_ms
-        for name in request.forgotten[:]:  # without the slice, protobuf ends each loop with a costly IndexError
+        for name in request.forgotten or ():
             self._remove((name.topic_id, name.partition))
-        for row in request.partitions[:]:
+        for row in request.partitions[:]:  # without the slice, protobuf ends the loop with a costly IndexError
             self._update_position(row, now_ms)
         self._fetch_time.notify()
         if self._in_flight or self._throttled:
@@ -126,16 +126,16 @@ class FollowerSession:
         if position is None or position.partition is not partition:
             self._remove(key)
             position = self._attach(key, partition)
-        position.fetch = FollowerFetch(
-            follower=self._follower,
-            broker_epoch=self._broker_epoch,
-            current_leader_epoch=row.current_leader_epoch,
-            fetch_offset=row.fetch_offset,
-            last_fetched_epoch=row.last_fetched_epoch,
-            log_start_offset=row.log_start_offset,
-        )
         position.high_watermark = row.high_watermark
         position.log_start_offset = row.log_start_offset
+        position.fetch = FollowerFetch(
+            self._follower,
+            self._broker_epoch,
+            row.current_leader_epoch,
+            row.fetch_offset,
+            row.last_fetched_epoch,
+            position.log_start_offset,
+        )
         if partition is None:
             position.validation = FetchValidation(ErrorCode.UNKNOWN_TOPIC_ID)
         else:
@@ -208,11 +208,11 @@ class FollowerSession:
 
     def respond(self) -> FetchResponse:
         """Build a possibly empty response from the pending partitions: up to `max_bytes`, but at least one batch."""
-        response = FetchResponse(error_code=self._error)
+        response = FetchResponse()
         self.is_urgent = self.is_behind = False
         self.appended_bytes = 0
         if self._error is not NO_ERROR:
-            self._error = NO_ERROR
+            response.error_code, self._error = self._error, NO_ERROR
             return response
         pending, self._pending = self._pending, {}
         bytes_left = self._bytes_max
@@ -252,15 +252,13 @@ class FollowerSession:
                     return None
             elif position.has_current_offsets(partition):
                 return None
-        topic_id, number = position.key
-        data = response.partitions.add(
-            topic_id=topic_id,
-            partition=number,
-            error_code=error,
-            records=records,
-            fetch_offset=fetch.fetch_offset,
-            current_leader_epoch=fetch.current_leader_epoch,
-        )
+        data = response.partitions.add()
+        data.topic_id, data.partition = position.key
+        data.fetch_offset = fetch.fetch_offset
+        data.current_leader_epoch = fetch.current_leader_epoch
+        data.records = records
+        if error is not NO_ERROR:
+            data.error_code = error
         if partition is not None and partition.is_throttled_as_leader:
             # Kafka fills the limit with a part of the next batch, which counts too (`LogSegment.read`).
             filled_bytes = min(size_max, partition.log.size_in_segment(fetch.fetch_offset)) if records else 0

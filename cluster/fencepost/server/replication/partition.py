@@ -77,6 +77,16 @@ _STALE_STATE_ERRORS = (
 class Partition:
     """One replica, in any role. Its `log` is open unless the role is OFFLINE."""
 
+    # Without slots, CPython looks attributes up more slowly once an object has 30 of them.
+    __slots__ = (
+        "_flush_needed", "_on_stream_replaced", "_streams", "check_leader", "check_position", "cleanup_policy",
+        "completed_end", "earliest", "end_offset_for_epoch", "has_safeguards", "high_watermark", "host", "idle_fetch",
+        "is_follower", "is_leader", "is_online", "is_throttled_as_follower", "is_throttled_as_leader", "isr", "latest",
+        "leader", "leader_epoch", "leadership", "legacy", "log", "max_timestamp", "min_insync_replicas",
+        "offset_for_timestamp", "partition_epoch", "read", "read_log", "readable_bytes", "reads", "role", "role_name",
+        "rules", "topic_id", "topic_partition", "trace", "validates_epochs",
+    )  # fmt: skip
+
     def __init__(
         self,
         host: PartitionHost,
@@ -264,7 +274,7 @@ class Partition:
 
         Returns the errors of `Log.append_as_follower`. A disk failure takes the replica offline.
         """
-        assert self.role is PartitionRole.FOLLOWER, f"{self.topic_partition} is {self.role.value}, not a follower"
+        assert self.is_follower, f"{self.topic_partition} is {self.role.value}, not a follower"
         if self.legacy.looks_epochs_up_once:
             self.validates_epochs = False
         try:
@@ -458,6 +468,7 @@ class Partition:
         """Set the role, and the attributes that follow from it."""
         self.role = role
         self.role_name = role.value
+        self.is_follower = role is PartitionRole.FOLLOWER
         self.is_online = role is not PartitionRole.OFFLINE  # whether the log is usable
         if not self.is_online:
             self._flush_needed = False

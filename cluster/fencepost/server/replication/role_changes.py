@@ -61,7 +61,7 @@ def become_follower(partition: Partition, state: PartitionState) -> None:
     """Become a follower of the leader in `state`. The partition may have no leader."""
     if not _is_newer(partition, state):
         return
-    changed = partition.role is not PartitionRole.FOLLOWER or state.leader_epoch != partition.leader_epoch
+    changed = not partition.is_follower or state.leader_epoch != partition.leader_epoch
     leadership = partition.leadership
     partition.set_leadership(None)
     if changed:

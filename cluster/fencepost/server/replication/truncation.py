@@ -15,7 +15,6 @@ import logging
 from fencepost.base.ports import DiskError
 from fencepost.server.replication.high_watermark import high_watermark_after_truncation
 from fencepost.server.replication.partition import Partition
-from fencepost.server.replication.roles import PartitionRole
 from fencepost.server.storage import EpochEndOffset
 
 _logger = logging.getLogger(__name__)
@@ -23,7 +22,7 @@ _logger = logging.getLogger(__name__)
 
 def truncate_by_divergence(partition: Partition, leader_end: EpochEndOffset) -> None:
     """Truncate after a diverging epoch response. The next fetch validates the remaining log (KIP-279)."""
-    assert partition.role is PartitionRole.FOLLOWER, "only a follower truncates its log"
+    assert partition.is_follower, "only a follower truncates its log"
     if partition.legacy.looks_epochs_up_once:
         partition.validates_epochs = False
     truncate(partition, partition.rules.truncate_to(partition.log, partition.high_watermark, leader_end))
@@ -35,7 +34,7 @@ def handle_offset_out_of_range(partition: Partition, leader_start_offset: int, l
     The first case can only follow an unclean election, and the second follows deletion by retention (Kafka:
     `AbstractFetcherThread.fetchOffsetAndTruncate`).
     """
-    assert partition.role is PartitionRole.FOLLOWER, "only a follower truncates its log"
+    assert partition.is_follower, "only a follower truncates its log"
     if leader_end_offset < partition.log.log_end_offset:
         truncate(partition, leader_end_offset)
     elif partition.log.log_end_offset < leader_start_offset:

@@ -61,6 +61,15 @@ _JOINED_BYTES_MAX = 64 * 1024
 class KafkaConnection(asyncio.BufferedProtocol):
     """The broker's side of one connection."""
 
+    # Without slots, CPython looks attributes up more slowly once an object has 30 of them.
+    __slots__ = (
+        "_budget", "_capacity", "_context", "_frames", "_has_yielded", "_holds", "_idle_s", "_idle_timer", "_is_closed",
+        "_is_delayed", "_is_queued", "_last_active_s", "_last_wait_s", "_limited_slot", "_listener", "_loop", "_next",
+        "_observer", "_on_closed", "_on_opened", "_overlaps_produce", "_peer", "_pending_bytes", "_reading_paused",
+        "_send_scheduled", "_serving", "_slots", "_transfer", "_transport", "_waiting_since_s", "_writing_paused",
+        "client_host", "on_disconnect", "trace",
+    )  # fmt: skip
+
     trace: ConnectionTrace
     _loop: asyncio.AbstractEventLoop  # before Python 3.12, looking it up takes a system call
 
@@ -265,7 +274,8 @@ class KafkaConnection(asyncio.BufferedProtocol):
         # A send may free capacity while a request is being served. The loop below handles that.
         if self._serving or self._has_yielded:
             return
-        self._send()
+        if self._slots:
+            self._send()
         self._budget = CONNECTION_REQUESTS_PER_TURN
         while self._serve_frames():
             self._send()
