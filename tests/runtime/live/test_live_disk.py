@@ -35,6 +35,14 @@ def test_append_with_more_chunks_than_iov_max_is_complete(tmp_path: Path) -> Non
     assert disk.read("log", 0, 4000) == bytes(number % 256 for number in range(3000))
 
 
+def test_append_continues_after_a_short_write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    disk, write = LiveDisk(tmp_path), os.write
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "write", lambda descriptor, content: write(descriptor, content[:3]))
+        disk.append("log", [memoryview(b"0123456789")])
+    assert disk.read("log", 0, 100) == b"0123456789"
+
+
 def test_append_after_truncation_writes_at_the_new_end(tmp_path: Path) -> None:
     disk = LiveDisk(tmp_path)
     disk.append("log", [b"0123456789"])

@@ -77,7 +77,9 @@ class RevocableDisk(_DiskView):
     A task that still holds the earlier log after an `await` would otherwise read and write the files of the later one.
     """
 
-    is_revoked = False
+    def __init__(self, disk: Disk) -> None:
+        super().__init__(disk)
+        self.is_revoked = False
 
     def _resolve(self, path: str) -> str:
         if self.is_revoked:

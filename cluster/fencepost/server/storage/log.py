@@ -214,7 +214,8 @@ class Log:
         original = self._check_producers(checked)
         if original is not None:
             # Kafka rolls before it looks for duplicates.
-            if not self._segments.active.has_room([checked[0][1]], settings.segment_bytes, self._index_bytes_max):
+            active, (_, header) = self._segments.active, checked[0]
+            if not active.has_room(len(content), header.last_offset, settings.segment_bytes, self._index_bytes_max):
                 self.roll()
             return Appended(original.first_offset, original.last_offset, original.timestamp, True, ())
         first_offset = self.log_end_offset
@@ -293,9 +294,10 @@ class Log:
         """Write validated batches to one segment, and update the producer state and leader epochs."""
         try:
             # Kafka rolls at most once for each append, so a follower's backlog is never split.
-            active, settings = self._segments.active, self._settings
-            is_old = active.age_ms(headers[-1].max_timestamp, now_ms) > settings.roll_ms
-            if is_old or not active.has_room(headers, settings.segment_bytes, self._index_bytes_max):
+            active, settings, last = self._segments.active, self._settings, headers[-1]
+            is_old = active.age_ms(last.max_timestamp, now_ms) > settings.roll_ms
+            has_room = active.has_room(len(batches), last.last_offset, settings.segment_bytes, self._index_bytes_max)
+            if is_old or not has_room:
                 self.roll()
             self._append(batches, headers, now_ms)
         except DiskError as error:
@@ -361,12 +363,13 @@ class Log:
         if offset >= end_offset or offset == self.log_end_offset:
             return b""
         segment = self._segments.containing(offset)
-        limits = (max_bytes, end_offset, at_least_one)
         try:
-            content = self._read_verified(segment, offset, limits)
+            content = self._read_verified(segment, offset, max_bytes, end_offset, at_least_one)
             if content is None:
                 self._check_for_corruption(segment, offset)
-                content = self._read_verified(segment, offset, limits, trust_next_header=False)
+                content = self._read_verified(
+                    segment, offset, max_bytes, end_offset, at_least_one, trust_next_header=False
+                )
         except DiskError as error:
             raise KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, f"{self.directory}: {error}") from error
         if content is None:
@@ -381,22 +384,30 @@ class Log:
         return self._segments.containing(offset).read_partial_batch(offset, whole_bytes, max_bytes, end_offset)
 
     def _read_verified(
-        self, segment: Segment, offset: int, limits: tuple[int, int, bool], *, trust_next_header: bool = True
+        self,
+        segment: Segment,
+        offset: int,
+        max_bytes: int,
+        end_offset: int,
+        at_least_one: bool,
+        *,
+        trust_next_header: bool = True,
     ) -> bytes | None:
         """Read up to the first corrupt batch, or return None if that is the first. Raises KafkaError or DiskError.
 
         With `trust_next_header`, the header of the following batch is assumed to be intact and gives the end offset.
         """
         try:
-            content, next_offset = segment.read(offset, *limits)
+            content, next_offset = segment.read(offset, max_bytes, end_offset, at_least_one)
         except KafkaError as error:
             if error.code is ErrorCode.CORRUPT_MESSAGE:
                 return None
             raise
         first_offset = max(offset, segment.base_offset)
-        end_offset = next_offset if trust_next_header else segment.next_offset
+        if not trust_next_header:
+            next_offset = segment.next_offset
         has_gaps = self.cleaning.cleaned_offset is not None
-        valid_bytes = valid_prefix_size(content, first_offset, end_offset, self._epochs.epoch_at, has_gaps=has_gaps)
+        valid_bytes = valid_prefix_size(content, first_offset, next_offset, self._epochs.epoch_at, has_gaps=has_gaps)
         if valid_bytes == len(content):
             return content
         return content[:valid_bytes] if valid_bytes > 0 else None

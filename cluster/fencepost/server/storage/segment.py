@@ -108,17 +108,14 @@ class Segment:
 
     # Appending
 
-    def has_room(self, headers: Sequence[BatchHeader], size_bytes_max: int, index_bytes_max: int) -> bool:
-        """Whether the batches fit by size, number of index entries and offset."""
-        size_bytes = self.size_bytes
-        for header in headers:
-            size_bytes += header.size_bytes
+    def has_room(self, size_bytes: int, last_offset: int, size_bytes_max: int, index_bytes_max: int) -> bool:
+        """Whether an append fits by its size, the number of index entries and its last offset."""
         return (
-            size_bytes <= size_bytes_max
+            self.size_bytes + size_bytes <= size_bytes_max
             and (len(self._index.keys) + 1) * OFFSET_ENTRY.size <= index_bytes_max
             # The last entry is reserved for the roll (Kafka: `TimeIndex.isFull`).
             and (len(self._time_index.keys) + 2) * TIME_ENTRY.size <= index_bytes_max
-            and headers[-1].last_offset - self.base_offset <= RELATIVE_OFFSET_MAX
+            and last_offset - self.base_offset <= RELATIVE_OFFSET_MAX
         )
 
     def age_ms(self, max_timestamp: int, now_ms: int) -> int:
@@ -324,9 +321,9 @@ class Segment:
 
     def _cache_position(self, offset: int, position: int) -> None:
         positions = self._positions
-        if len(positions) >= _POSITION_CACHE_SIZE:
-            positions.popitem(last=False)
         positions[offset] = position
+        if len(positions) > _POSITION_CACHE_SIZE:
+            positions.popitem(last=False)
 
     # Truncation and recovery
 

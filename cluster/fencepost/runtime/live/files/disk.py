@@ -252,6 +252,11 @@ def _directories_of(path: str) -> Iterator[str]:
 
 
 def _write_all(descriptor: int, chunks: Sequence[Buffer]) -> None:
+    if len(chunks) == 1 and chunks[0]:  # every append to a partition's log
+        written = os.write(descriptor, chunks[0])
+        if written == len(chunks[0]):
+            return
+        chunks = _after(chunks, written)
     left = sum(map(len, chunks))
     while left:
         written = os.writev(descriptor, chunks[:_CHUNKS_PER_WRITE_MAX])
