@@ -232,12 +232,14 @@ class _RequestStream:
 
 
 class LinkedStream:
-    """A streaming call that applies link rules in `write` and `done_writing`, and delegates everything else."""
+    """A streaming call that applies link rules in `write` and `done_writing`."""
 
     def __init__(self, call: Any, outbox: Outbox) -> None:
         self._call = call
         self._outbox = outbox
-        self.read = getattr(call, "read", None)  # bound directly, so that reads have no overhead
+        # Delegating through `__getattr__` would slow down the access to every attribute.
+        self.read, self.code, self.cancel, self.done = call.read, call.code, call.cancel, call.done
+        self.add_done_callback = call.add_done_callback
         call.add_done_callback(self._ended)
 
     def write(self, request: Any) -> Any:
@@ -259,9 +261,6 @@ class LinkedStream:
 
     def __await__(self) -> Generator[Any, None, Any]:
         return (yield from self._call.__await__())
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._call, name)
 
     async def _post(self, deliver: Callable[[], Any], size_bytes: int = 0) -> None:
         if self._call.done():

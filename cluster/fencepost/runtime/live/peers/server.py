@@ -192,7 +192,7 @@ def _caller_name(context: Any) -> str:
 
 
 class _LinkedContext:
-    """A servicer context that applies link rules in `write`, and delegates everything else."""
+    """The part of a servicer context that nodes use. It applies link rules in `write`."""
 
     def __init__(self, table: LinkTable, api: str, context: Any, call: int | None) -> None:
         self._call = call
@@ -200,7 +200,7 @@ class _LinkedContext:
         self._api = api
         self._context = context
         self.outbox: Outbox | None = None
-        self.read = context.read  # bound directly, so that reads have no overhead
+        self.read, self.abort, self.invocation_metadata = context.read, context.abort, context.invocation_metadata
 
     def write(self, message: Any) -> Any:
         """Send one message. Returns an awaitable."""
@@ -209,9 +209,6 @@ class _LinkedContext:
         if not self._table.active and (self.outbox is None or not self.outbox.must_wait):
             return self._context.write(message)
         return self._post(message)
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._context, name)
 
     async def _post(self, message: Any) -> None:
         if self.outbox is None:
