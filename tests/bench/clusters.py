@@ -52,18 +52,36 @@ def _unwinding_on_sigterm() -> Iterator[None]:
 
 
 @contextmanager
+def _sigterm_deferred() -> Iterator[None]:
+    """Handle SIGTERM only after the block, so that it cannot interrupt the removal of a cluster."""
+    received: list[int] = []
+    previous = signal.signal(signal.SIGTERM, lambda number, _frame: received.append(number))
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, previous)
+        if received:
+            signal.raise_signal(signal.SIGTERM)
+
+
+@contextmanager
 def fencepost_cluster(*options: str, program: str = FENCEPOST, name: str = "Fencepost") -> Iterator[Peer]:
     """Start three nodes in combined mode; stop and remove everything afterwards."""
     with _unwinding_on_sigterm(), tempfile.TemporaryDirectory(prefix="fencepost-bench-") as directory:
         where = ["--name", Path(directory).name]
         up = [program, "up", "-n", str(NODES), "--combined", "-d", "--json", "--port", "0", "--data-dir", directory]
-        up += ["--until-exit-of", str(os.getpid())]  # in case this process ends while the cluster is starting
-        started = subprocess.run([*up, *options, *where], capture_output=True, text=True, check=True)
+        up += ["--until-exit-of", str(os.getpid())]  # in case this process is killed
+        starting = subprocess.Popen([*up, *options, *where], stdout=subprocess.PIPE, text=True)
         try:
-            status = json.loads(started.stdout)
+            output, _ = starting.communicate()
+            if starting.returncode != 0:
+                raise subprocess.CalledProcessError(starting.returncode, starting.args, output)
+            status = json.loads(output)
             yield Peer(name, status["bootstrap"], _family(status["supervisor_pid"]), status["name"])
         finally:
-            subprocess.run([program, "down", *where], capture_output=True, check=True)
+            with _sigterm_deferred():
+                if starting.wait() == 0:  # a cluster that is still starting would create its directories again
+                    subprocess.run([program, "down", "--purge", *where], capture_output=True, check=True)
 
 
 @contextmanager
@@ -82,7 +100,8 @@ def kafka_cluster(distribution: KafkaDistribution) -> Iterator[Peer]:
             cluster.start()
             yield Peer(KAFKA, cluster.bootstrap, tuple(pid for node in cluster.nodes if (pid := node.pid())))
         finally:
-            cluster.stop()
+            with _sigterm_deferred():
+                cluster.stop()
 
 
 def create_topic(peer: Peer, topic: str, partitions: int = PARTITIONS) -> None:

@@ -3,9 +3,9 @@
     python -m tests.bench.record_cost /path/to/another/fencepost ...
 
 Elapsed time depends on what else the machine runs, and CPU time much less so. Pairing cancels most of the rest: all
-clusters run at once, and take turns at a few requests each. They share one core, because the cost of waking a thread
-depends on where it runs. A process can also be faster than its twin throughout its life, so the clusters are started
-several times. Each start gives one ratio, the median of its turns, and the confidence interval is computed from those.
+clusters run at once, and take turns at a few requests each. A process can be faster than its twin throughout its life,
+so the clusters are started several times. Each start gives one ratio, the median of its turns, and the confidence
+interval is computed from those.
 """
 
 from __future__ import annotations
