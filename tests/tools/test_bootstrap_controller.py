@@ -1,10 +1,10 @@
 """`--bootstrap-controller` of the admin tools, against scripted nodes, and the ports that a cluster gives it."""
 
-import socket
 from dataclasses import replace
 
 import pytest
 
+from dead_port import DEAD_ADDRESS
 from fencepost.base.config.quorum import CONTROLLER_PORT
 from fencepost.base.errors import ErrorCode
 from fencepost.base.security.listeners import Listener, parse_listeners
@@ -57,12 +57,9 @@ def test_wrong_addresses_get_a_remedy(capsys):
     ("option", "role"), [("--bootstrap-controller", "controller"), ("--bootstrap-server", "broker")]
 )
 def test_refused_connection_names_the_kind_of_node(option, role, capsys):
-    with socket.socket() as not_listening:
-        not_listening.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{not_listening.getsockname()[1]}"
-        assert command_line(["reassign-partitions", "--list", option, address]) == 1
+    assert command_line(["reassign-partitions", "--list", option, DEAD_ADDRESS]) == 1
     error = capsys.readouterr().err
-    assert f"No response from a {role} at {address}" in error
+    assert f"No response from a {role} at {DEAD_ADDRESS}" in error
     assert f"Check that a {role} is listening" in error
 
 
