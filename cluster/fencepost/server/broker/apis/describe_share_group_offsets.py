@@ -32,19 +32,24 @@ async def _describe(context: BrokerContext, group: Any) -> Fields:
     except KafkaError as error:
         message = error.message or None
         return {"group_id": group.group_id, "topics": (), "error_code": error.code, "error_message": message}
+    image = context.image()  # read once, because a topic can be recreated while another one's state is being read
     if group.topics is None:
-        existing = context.image().topic_names  # by ID, because a new topic can have a deleted one's name
+        existing = image.topic_names  # by ID, because a new topic can have a deleted one's name
         requested = {topic.name: list(topic.partitions) for topic_id, topic in shared.items() if topic_id in existing}
     else:
         requested = {str(topic.topic_name): list(topic.partitions) for topic in group.topics}
     return {
         "group_id": group.group_id,
-        "topics": [await _topic(context, group.group_id, name, numbers) for name, numbers in requested.items()],
+        "topics": [
+            await _topic(context, group.group_id, name, image.topics.get(name), numbers)
+            for name, numbers in requested.items()
+        ],
     }
 
 
-async def _topic(context: BrokerContext, group_id: str, name: str, numbers: list[int]) -> Fields:
-    topic = context.image().topics.get(name)
+async def _topic(
+    context: BrokerContext, group_id: str, name: str, topic: TopicState | None, numbers: list[int]
+) -> Fields:
     parts = await asyncio.gather(*(_partition(context, group_id, topic, number) for number in numbers))
     return {"topic_name": name, "topic_id": None if topic is None else topic.topic_id, "partitions": parts}
 
