@@ -8,7 +8,7 @@ def follower_high_watermark(leader_value: int, log_start_offset: int, log_end_of
 
     It decreases if a new leader has not yet learned the last one.
     """
-    if log_start_offset <= leader_value <= log_end_offset:
+    if log_start_offset <= leader_value <= log_end_offset:  # nearly every fetch, and faster than `min` and `max`
         return leader_value
     return max(log_start_offset, min(leader_value, log_end_offset))
 

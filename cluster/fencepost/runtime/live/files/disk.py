@@ -252,7 +252,7 @@ def _directories_of(path: str) -> Iterator[str]:
 
 
 def _write_all(descriptor: int, chunks: Sequence[Buffer]) -> None:
-    if len(chunks) == 1 and chunks[0]:  # every append to a partition's log
+    if len(chunks) == 1 and chunks[0]:  # a log appends one chunk, which needs none of the work below
         written = os.write(descriptor, chunks[0])
         if written == len(chunks[0]):
             return
