@@ -159,7 +159,7 @@ def test_first_brokers_are_voters_in_combined_mode() -> None:
         (["up", "--profile", "slow"], 2, "--profile kafka or --profile fast"),
         (["up", "--config", "min.insync.replica=2"], 2, "did you mean min.insync.replicas"),
         (["up", "-n", "1", "-c", "2", "--combined"], 2, "every controller is one of the brokers"),
-        (["break", "slow", "b1", "--latency", "1s"], 2, "needs an arrow, such as b1 -> b2"),
+        (["break", "hold", "b1"], 2, "needs an arrow, such as b1 -> b2"),
         (["break", "slow", "b1 -> b2", "--latency", "1"], 2, "a number and its unit"),
         (["break", "partition", "b1"], 2, "at least two sides"),
         (["up", "--nonsense"], 2, "No such option"),

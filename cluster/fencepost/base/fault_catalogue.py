@@ -101,6 +101,9 @@ class FaultKind:
     loses_unsynced: bool = False
     """A node loses its unsynced data. A power-off needs no flag, because it has its own trace event."""
 
+    default_destination: str = ""
+    """The other end of a link that is written without an arrow. If this is empty, the arrow is required."""
+
     on: tuple[str, ...] = field(init=False)
     """The backends that support the fault."""
 
@@ -341,11 +344,11 @@ CATALOGUE: tuple[FaultKind, ...] = (
         ends_process="no", loses_responses=True,
     ),
     FaultKind(
-        "slow", "network", "link", "add latency to a link", _ENDS,
+        "slow", "network", "link", "add latency to a link, or to all that one node sends", _ENDS,
         ("apis", "latency", "jitter", "distribution", "direction", "count"), ("latency", "jitter"),
         "{slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 300ms}",
         "later messages on the same connection wait behind a delayed one", spares_processes=True,
-        ends_process="no", loses_responses=False,
+        ends_process="no", loses_responses=False, default_destination="nodes,clients",
     ),
     FaultKind(
         "drop", "network", "link", "drop packets on a link, by default all", _ENDS,

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Any
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, GetJsonSchemaHandler, model_validator
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, GetJsonSchemaHandler, model_validator
 from pydantic_core import CoreSchema, core_schema
 
+from fencepost.base.config.configs import canonical_value
 from fencepost.lab.selectors import did_you_mean
 
 
@@ -21,12 +22,21 @@ def _config_text(value: object) -> object:
     raise ValueError("write a word or a number")
 
 
+def _lower_case_booleans(configs: dict[str, Any]) -> dict[str, Any]:
+    return {
+        name: canonical_value(name, value) if str(value).lower() in ("true", "false") else value
+        for name, value in configs.items()
+    }
+
+
 def _text_list(value: object) -> object:
     return [value] if isinstance(value, str) else value
 
 
 ConfigText = Annotated[str, BeforeValidator(_config_text, json_schema_input_type=str | int | float | bool)]
 TextList = Annotated[list[str], BeforeValidator(_text_list, json_schema_input_type=str | list[str])]
+ANY_CASE_BOOLEANS = AfterValidator(_lower_case_booleans)
+"""Annotates a mapping of brokers' or topics' configs, so that it accepts `FALSE` as Kafka does."""
 
 
 class Strict(BaseModel):

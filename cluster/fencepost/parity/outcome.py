@@ -220,7 +220,12 @@ def _groups(plan: Plan, trace: Sequence[Traced], stored: Counter[tuple[str, str]
         elif isinstance(traced.event, RecordSent) and traced.node not in copiers:
             sent.setdefault((traced.event.topic, traced.node), []).append(traced.event.value)
     groups: dict[str, dict[str, str]] = {}
-    subscriptions = {(group, one.topic): None for name, one in plan.clients.items() if (group := group_of(name, one))}
+    subscriptions = {
+        (group, topic): None
+        for name, one in plan.clients.items()
+        if (group := group_of(name, one))
+        for topic in one.reads
+    }
     for group, topic in subscriptions:
         until_us = _read_until_us(plan, trace, group)
         for producer in sorted(node for name, node in sent if name == topic):

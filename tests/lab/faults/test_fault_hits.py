@@ -159,7 +159,7 @@ def plan(**step: Any) -> None:
         ("clock", "b1", {"bump": "1s", "period": "1s"}, "period has no effect without strobe"),
         ("clock", "b1", {"bump": "1s", "strobe": "1s"}, "bump has no effect"),
         ("slow", "b1 -> b2", {"latency": "1s", "distribution": "exponential"}, "without jitter"),
-        ("slow", "b1", {"latency": "1s"}, "not a link"),
+        ("hold", "b1", {}, "not a link"),
         ("drop", "b1 -> b2", {"rate": "0%"}, "affects nothing"),
         ("drop", "b1 -> b2", {"rate": "nan"}, "percentage"),
         ("fail", "b1", {"error": "NONE"}, "not an error"),

@@ -221,7 +221,9 @@ class ConsumerOutages:
         certain to start at offset 0.
         """
         for name, settings in self._workload_settings.items():
-            reads_partition = settings.reads == key.topic and (settings.group or key.partition == settings.partition)
+            reads_partition = key.topic in settings.read_topics and (
+                settings.group or key.partition == settings.partition
+            )
             if reads_partition:
                 self._workloads[name].expect(key, 0, now_us)
         if not is_empty:
@@ -266,7 +268,7 @@ class ConsumerOutages:
         reader.reads_committed = setting.isolation == "read_committed" or event.is_share_group
         reader.read_delay_us = max(reader.read_delay_us, event.read_delay_us)
         for key in self._state.partitions:
-            if key.topic == event.reads and event.partition in (-1, key.partition):  # -1 means all partitions
+            if key.topic in event.read_topics and event.partition in (-1, key.partition):  # -1 means all partitions
                 self._expect_start(reader, key, is_earliest=setting.offset_reset == "earliest")
 
     def _expect_start(self, reader: Reader, key: TopicPartition, *, is_earliest: bool) -> None:

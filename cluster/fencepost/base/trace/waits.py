@@ -24,6 +24,11 @@ class WorkloadStarted(TraceEvent, frozen=True):
     read_delay_us: int = 0
     transaction_us: int = 0
 
+    @property
+    def read_topics(self) -> list[str]:
+        """The topics in `reads`, which separates them with commas."""
+        return self.reads.split(",") if self.reads else []
+
 
 class WorkloadEnded(TraceEvent, frozen=True):
     """A workload's process ended. `problem` is empty if it was working."""

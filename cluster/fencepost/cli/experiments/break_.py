@@ -194,7 +194,8 @@ def _completed(kind: FaultKind, words: list[str]) -> str:
 def _require_complete(kind: FaultKind, given: dict[str, Any]) -> None:
     """Raise LabError with a command line that works, if the arrow of a link or a needed option is missing."""
     words, named = given["targets"], name_flag(given["name"])
-    if kind.takes == "link" and "->" not in " ".join(words) and len(words) <= 2:
+    needs_arrow = kind.takes == "link" and not (kind.default_destination and len(words) == 1)
+    if needs_arrow and "->" not in " ".join(words) and len(words) <= 2:
         link = " -> ".join([*words, "brokers"][:2])
         cause = f"{' '.join(words)!r} is not a link: {kind.verb} needs an arrow, such as b1 -> b2."
         raise LabError(cause, f"For example: {_completed(kind, [link])}{named}", USAGE)

@@ -75,6 +75,8 @@ def split_targets(kind: FaultKind, argument: object) -> dict[str, str]:
         return {"targets": join_selectors(argument)}
     if kind.takes == "link":
         ends = [end.strip() for end in argument.split("->")] if isinstance(argument, str) else []
+        if len(ends) == 1 and kind.default_destination:
+            ends.append(kind.default_destination)
         if len(ends) != 2 or not all(ends):
             raise SelectorError(f"{argument!r} is not a link: {kind.verb} needs an arrow, such as b1 -> b2")
         return {"source": ends[0], "destination": ends[1]}

@@ -390,7 +390,8 @@ class FaultMethods(Generic[_R]):
         optional: bool | None = None,
         client_ids: _Names | None = None,
     ) -> _R:
-        """Add latency to a link. Options: apis, latency, jitter, distribution, direction, count."""
+        """Add latency to a link, or to all that one node sends. Options: apis, latency, jitter, distribution,
+        direction, count."""
     def drop(
         self,
         targets: str | None = None,

@@ -11,7 +11,7 @@ from fencepost.base.config.types import SHORT_MAX
 from fencepost.base.limits import PARTITIONS_PER_TOPIC_MAX
 from fencepost.lab.quantities import parse_bandwidth
 from fencepost.lab.spec import TopicSpec
-from fencepost.lab.strict_models import ConfigText, Strict, TextList
+from fencepost.lab.strict_models import ANY_CASE_BOOLEANS, ConfigText, Strict, TextList
 
 
 def _position(given: object) -> object:
@@ -88,7 +88,9 @@ class ConfigChange(Strict):
     topic: str | None = Field(None, description="the topic to change")
     broker: str | None = Field(None, description="the broker to change")
     group: str | None = Field(None, min_length=1, description="the consumer group or share group to change")
-    set_: dict[str, ConfigText | None] = Field(default_factory=dict, description="new values; null restores a default")
+    set_: Annotated[dict[str, ConfigText | None], ANY_CASE_BOOLEANS] = Field(
+        default_factory=dict, description="new values; null restores a default"
+    )
     via: str | None = Field(None, description="the controller that gets a topic's change directly, once (sim only)")
 
     @model_validator(mode="after")
@@ -108,7 +110,9 @@ class CreateTopic(Strict):
     topic: _Topic
     partitions: int | None = Field(None, ge=1, description="number of partitions; 1 by default")
     replication_factor: int | None = Field(None, ge=1, description="default.replication.factor by default")
-    config: dict[str, ConfigText] = Field(default_factory=dict, description="topic configs")
+    config: Annotated[dict[str, ConfigText], ANY_CASE_BOOLEANS] = Field(
+        default_factory=dict, description="topic configs"
+    )
     replicas: list[TextList] = Field(default_factory=list, description="each partition's brokers, leader first")
 
     def spec(self) -> TopicSpec:

@@ -18,6 +18,7 @@ import yaml
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.default_ids import default_id, with_default_ids
 from fencepost.scenario.language.former_ids import with_current_ids
 
 Document = dict[str, Any]
@@ -118,15 +119,15 @@ def _constructed(text: str) -> Any:
 
 
 def read_document(text: str) -> Document:
-    """Read one YAML mapping. Top-level keys with a null value are dropped.
+    """Read a scenario. Top-level keys with a null value are dropped, and each step and check gets an ID.
 
     Raises ScenarioError if the text is not a mapping, or is invalid YAML (with the line number).
     """
-    return read_mapping(text, "a scenario is a mapping that begins with lab: v2")
+    return with_default_ids(read_mapping(text, "a scenario is a mapping that begins with lab: v2"))
 
 
 def read_mapping(text: str, otherwise: str) -> Document:
-    """Read a YAML mapping that is not a scenario, by the rules of `read_document`.
+    """Read a YAML mapping and drop its top-level keys with a null value.
 
     Raises ScenarioError with the message `otherwise` if the text is not a mapping.
     """
@@ -161,7 +162,7 @@ def locate(text: str, path: Sequence[str]) -> tuple[int, int | None]:
     node = _cached_nodes(text)
     line = None
     for depth, part in enumerate(path):
-        found = _children(node).get(part)
+        found = _children(node, path[depth - 1] if depth else "").get(part)
         if found is None:
             return depth, line
         mark, node = found
@@ -179,7 +180,7 @@ def _cached_nodes(text: str) -> yaml.Node | None:
 
 
 @lru_cache(maxsize=64)
-def _children(node: yaml.Node | None) -> dict[str, tuple[yaml.Mark, yaml.Node]]:
+def _children(node: yaml.Node | None, section: str) -> dict[str, tuple[yaml.Mark, yaml.Node]]:
     """Return a node's children by name, each with its start position. Cached, like the nodes."""
     if isinstance(node, yaml.MappingNode):
         return {key.value: (key.start_mark, value) for key, value in node.value if isinstance(key, yaml.ScalarNode)}
@@ -187,8 +188,9 @@ def _children(node: yaml.Node | None) -> dict[str, tuple[yaml.Mark, yaml.Node]]:
     if isinstance(node, yaml.SequenceNode):
         for number, item in enumerate(node.value):
             parts = item.value if isinstance(item, yaml.MappingNode) else ()
-            name = next((value.value for key, value in parts if key.value == "id"), number)
+            name = next((value.value for key, value in parts if key.value == "id"), default_id(section, number))
             found.setdefault(str(name), (item.start_mark, item))
+            found.setdefault(str(number), (item.start_mark, item))
     return found
 
 
@@ -207,6 +209,7 @@ def patched(document: Any, patch: Any) -> Any:
     """
     if isinstance(document, dict) and isinstance(patch, dict):
         document = document | {key: [] for key in ("steps", "expect") if key in patch and key not in document}
+        return with_default_ids(_merged(document, patch))
     return _merged(document, patch)
 
 
@@ -233,7 +236,7 @@ def told_patch(patch: Any, path: str = "") -> Iterator[str]:
         path in ("steps", "expect")
         and isinstance(patch, list)
         and patch
-        and all(isinstance(item, dict) and "id" in item for item in patch)
+        and all(isinstance(item, dict) for item in patch)
     ):
         yield f"{path}={'; '.join(map(_item_summary, patch))}"
     else:
@@ -244,7 +247,7 @@ def _item_summary(item: Document) -> str:
     """Summarize a step or check, such as `at 5s kill b1 for 20s`."""
     shown = {key: value for key, value in item.items() if key not in ("id", "note", "as")}
     words = (f"{key} {value if isinstance(value, str) else json.dumps(value)}" for key, value in shown.items())
-    return " ".join(words) or str(item["id"])
+    return " ".join(words) or str(item.get("id", "a note"))
 
 
 def patch_in_words(patch: Any) -> str:

@@ -125,7 +125,8 @@ def _skip_poison(plan: Plan) -> Edits:
     poisoned = {client.writes for client in plan.clients.values() if client.poison}
 
     def crashes(client: Client) -> bool:
-        return bool(client.group or client.share_group) and client.reads in poisoned and client.on_poison == "crash"
+        reads_poison = not poisoned.isdisjoint(client.reads)
+        return bool(client.group or client.share_group) and reads_poison and client.on_poison == "crash"
 
     return _clients(crashes, {"on-poison": "skip"})(plan)
 

@@ -66,7 +66,7 @@ def tuned_settings(plan: Plan, harms: Sequence[Figure]) -> Iterator[Change]:
     sharing = defaultdict(list)
     for name, client in plan.clients.items():
         kinds = _kinds(name, client, harms)
-        if kinds or any(reader.reads == client.writes for reader in harmed_readers):
+        if kinds or any(client.writes in reader.reads for reader in harmed_readers):
             role = client.writes, client.reads, client.group, client.share_group
             for config in _configs(client, kinds):
                 if (value := client_number(client, config)) is not None:

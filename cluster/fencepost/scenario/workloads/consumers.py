@@ -22,9 +22,9 @@ class ConsumerWorkload(Workload):
 
     def __init__(self, target: Target, name: str, client: Client, seed: int) -> None:
         super().__init__(target, name, client, seed)
-        self._seen: dict[int, dict[int, str]] = defaultdict(dict)  # record names by partition and offset
+        self._seen: dict[tuple[str, int], dict[int, str]] = defaultdict(dict)  # record names by partition and offset
         self._reads_committed = client.isolation == "read_committed"
-        self._advanced: set[int] = set()  # partitions with new records since the faults were healed
+        self._advanced: set[tuple[str, int]] = set()  # partitions with new records since the faults were healed
         self._is_busy = False
 
     def stop_sending(self) -> None:
@@ -51,10 +51,10 @@ class ConsumerWorkload(Workload):
         """Trace a record that the consumer has finished."""
         event = consumed(record, committed_only=self._reads_committed)
         self.emit(event)
-        seen = self._seen[event.partition]
+        seen = self._seen[event.topic, event.partition]
         self._is_busy = self.is_run_ending and seen.get(event.offset) != event.value
         if self._is_busy:
-            self._advanced.add(event.partition)
+            self._advanced.add((event.topic, event.partition))
         seen[event.offset] = event.value
 
     async def poll(self, consumer: Any) -> list[Any]:
@@ -63,7 +63,7 @@ class ConsumerWorkload(Workload):
         try:
             polled = await consumer.getmany(timeout_ms=POLL_MS)
         except self.library.error as error:
-            self.fail(f"cannot read {self.client.topic}: {error_name(error)}")
+            self.fail(f"cannot read {', '.join(self.client.reads)}: {error_name(error)}")
             await asyncio.sleep(RETRY_S)
             raise
         return [record for partition in sorted(polled) for record in polled[partition]]
@@ -72,7 +72,7 @@ class ConsumerWorkload(Workload):
         """Update `problem` at the end of a run. Call it only when all polled records are processed."""
         if not self.is_run_ending:
             return
-        waiting = sorted(one for one in consumer.assignment() if one.partition not in self._advanced)
+        waiting = sorted(one for one in consumer.assignment() if (one.topic, one.partition) not in self._advanced)
         try:
             async with asyncio.timeout(OFFSET_TIMEOUT_S):
                 if self.client.group is not None and self.client.library == "aiokafka":
@@ -80,7 +80,7 @@ class ConsumerWorkload(Workload):
                 ends = await consumer.end_offsets(waiting) if waiting else {}
                 behind = [one for one in waiting if await consumer.position(one) < ends[one]]
         except (self.library.error, TimeoutError) as error:
-            self.problem = f"cannot find its position in {self.client.topic}: {error_name(error)}"
+            self.problem = f"cannot find its position in {', '.join(self.client.reads)}: {error_name(error)}"
         else:
             self.problem = f"makes no progress on {behind[0].topic}-{behind[0].partition}" if behind else ""
 
@@ -124,15 +124,20 @@ class StandaloneConsumer(ConsumerWorkload):
 
 
 async def partitions_to_read(workload: Workload, consumer: Any) -> list[Any]:
-    """Return the partitions of the workload's topic. If a step creates the topic, wait for it."""
+    """Return the partitions of the workload's topics. If a step creates a topic, wait for it."""
     client = workload.client
     if client.partition is not None and client.consume is not None:
-        return [workload.library.partition(client.topic, client.partition)]
-    count = next((topic.partitions for topic in workload.target.spec.topics if topic.name == client.topic), 0)
+        return [workload.library.partition(topic, client.partition) for topic in client.reads]
+    counts = {topic: await _partition_count(workload, consumer, topic) for topic in client.reads}
+    return [workload.library.partition(topic, number) for topic, count in counts.items() for number in range(count)]
+
+
+async def _partition_count(workload: Workload, consumer: Any, topic: str) -> int:
+    count = next((spec.partitions for spec in workload.target.spec.topics if spec.name == topic), 0)
     while not count and workload.should_run:
         await asyncio.sleep(RETRY_S)
         try:
-            count = len(await consumer.partitions_for(client.topic))
+            count = len(await consumer.partitions_for(topic))
         except workload.library.error as error:
-            workload.problem = f"cannot find {client.topic}: {error_name(error)}"
-    return [workload.library.partition(client.topic, number) for number in range(count)]
+            workload.problem = f"cannot find {topic}: {error_name(error)}"
+    return count

@@ -39,7 +39,7 @@ class ShareGroupConsumer(Workload):
         super().__init__(target, name, client, seed)
         self._rng = Random(f"{seed}/{name}/acknowledgements")
         self._assignment: list[TopicPartition] = []
-        self._advanced: set[int] = set()  # partitions with deliveries since the faults were healed
+        self._advanced: set[TopicPartition] = set()  # partitions with deliveries since the faults were healed
         self._is_busy = False
 
     @classmethod
@@ -62,11 +62,11 @@ class ShareGroupConsumer(Workload):
         while self.should_run:
             properties = self.client.consumer_properties
             config, bootstrap, security = connection_of(ShareConsumerConfig, self.target, self.name, properties)
-            consumer = ShareConsumer(config, [self.client.topic], bootstrap, security)
+            consumer = ShareConsumer(config, list(self.client.reads), bootstrap, security)
             try:
                 await self._consume(consumer, is_explicit=config.share_acknowledgement_mode == "explicit")
             except ClientError as error:
-                self.fail(f"cannot read {self.client.topic}: {error.name}")
+                self.fail(f"cannot read {', '.join(self.client.reads)}: {error.name}")
                 await asyncio.sleep(RETRY_S)
             self._is_busy = False
             await consumer.close()
@@ -119,10 +119,10 @@ class ShareGroupConsumer(Workload):
         self.emit(ShareRecordProcessed(*place, name_of(record), record.delivery_count, decision.name.lower()))
         self._is_busy = self.is_run_ending
         if self.is_run_ending:
-            self._advanced.add(record.partition)
+            self._advanced.add(TopicPartition(record.topic, record.partition))
 
     async def _check_recovery(self, consumer: ShareConsumer) -> None:
-        waiting = [one for one in consumer.assignment() if one.partition not in self._advanced]
+        waiting = [one for one in consumer.assignment() if one not in self._advanced]
         try:
             async with asyncio.timeout(OFFSET_TIMEOUT_S):
                 starts = await consumer.start_offsets(waiting) if waiting else {}
@@ -135,7 +135,7 @@ class ShareGroupConsumer(Workload):
                     lagging = {one: start for one, start in lagging.items() if start >= 0}
                 behind = [one for one in waiting if one not in starts] or await self._with_records(lagging)
         except (ClientError, TimeoutError) as error:
-            self.problem = f"cannot find its group's position in {self.client.topic}: {error_name(error)}"
+            self.problem = f"cannot find its group's position in {', '.join(self.client.reads)}: {error_name(error)}"
         else:
             self.problem = f"makes no progress on {behind[0]}" if behind else ""
 

@@ -59,7 +59,9 @@ class Scene:
         topics = list(map(topic_of, partitions))
 
         def uses_topic(client: str) -> bool:
-            used = [self.workloads[client].get(key) for key in ("produce", "consume", "transact", "to")]
+            used = [self.workloads[client].get(key) for key in ("produce", "transact", "to")]
+            consumed = self.workloads[client].get("consume")
+            used += consumed if isinstance(consumed, list) else [consumed]
             used += self.state.get(f"client/{client}/reads") or ()
             return any(topic in topics for topic in used)
 

@@ -205,7 +205,7 @@ _TERM = re.compile(r"\s*([a-z][a-z-]*(?:\([^()]*\))?)(?![\w(-])")
 _DURATION = re.compile(rf"-?{DURATION.pattern}\b")
 _SIDE = re.compile(r"\.(?!size\b)([a-z][a-z0-9-]*)")
 
-_CONSTANTS: Mapping[str, Value] = {"none": None, "true": 1, "false": 0}
+_CONSTANTS: Mapping[str, Value] = {"none": None, "true": 1, "True": 1, "TRUE": 1, "false": 0, "False": 0, "FALSE": 0}
 _CALLED = (Argument.PARTITION, Argument.KEY, Argument.RACK, Argument.CLIENT)
 _FUNCTIONS = (
     *(name for argument in _CALLED for name in VALUES_OF[argument]),

@@ -128,12 +128,13 @@ def ignored_client_configs(clients: Mapping[str, Client]) -> Iterator[str]:
 
 def check_client(client: Client, topics: Mapping[str, int]) -> None:
     """Raise ValueError if a client uses an unknown topic, or a config that is invalid or would have no effect."""
-    if client.topic not in topics:
-        raise ValueError(f"unknown topic {client.topic!r}{did_you_mean(client.topic, topics)}")
+    for topic in client.reads or (client.topic,):
+        if topic not in topics:
+            raise ValueError(f"unknown topic {topic!r}{did_you_mean(topic, topics)}")
+        if client.partition is not None and client.partition >= topics[topic]:
+            raise ValueError(f"{topic} has {topics[topic]} partitions, counted from 0")
     if client.to is not None and topics.get(client.to, 0) < topics[client.topic]:
         raise ValueError(f"to/{client.to}: a copy needs a topic with at least as many partitions as {client.topic}")
-    if client.partition is not None and client.partition >= topics[client.topic]:
-        raise ValueError(f"{client.topic} has {topics[client.topic]} partitions, counted from 0")
     _check_configs(client)
 
 

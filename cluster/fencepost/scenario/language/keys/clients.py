@@ -18,6 +18,7 @@ from fencepost.scenario.language.keys.field_types import (
     RecordSize,
     Share,
     Strict,
+    TextList,
 )
 
 ValueFormat = Literal["text", "json", "avro", "protobuf"]
@@ -65,10 +66,10 @@ Keys = Annotated[int | list[ConfigText], BeforeValidator(_keys)]
 
 
 class Client(Strict):
-    """A workload that produces to a topic, consumes one, or copies one `to` another in transactions."""
+    """A workload that produces to a topic, consumes some, or copies one `to` another in transactions."""
 
     produce: str | None = None
-    consume: str | None = None
+    consume: TextList | None = None
     transact: str | None = None
     to: str | None = None
     library: Literal["java", "aiokafka", "librdkafka"] = Field(
@@ -129,6 +130,12 @@ class Client(Strict):
 
     @model_validator(mode="after")
     def _keys_agree(self) -> Client:
+        if self.consume == []:
+            raise ValueError("consume needs a topic, or a list such as [orders, refunds]")
+        if len(set(self.reads)) < len(self.reads):
+            raise ValueError("consume names a topic twice")
+        if len(self.reads) > 1 and self.partition is not None:
+            raise ValueError("partition is for a consumer of one topic: leave it out, or add a client for each topic")
         if self.tombstones and self.keys is None:
             raise ValueError("tombstones needs keys, because a tombstone deletes a key")
         if self.group is not None and self.partition is not None:
@@ -192,8 +199,10 @@ class Client(Strict):
 
     @property
     def topic(self) -> str:
-        """The topic that the client produces to or consumes."""
-        return self.produce or self.consume or self.transact or ""
+        """The topic that a producer writes or a copier reads. A consumer can have several, in `reads`."""
+        topic = self.produce if self.transact is None else self.transact
+        assert topic is not None
+        return topic
 
     @property
     def writes(self) -> str | None:
@@ -201,9 +210,9 @@ class Client(Strict):
         return self.produce or self.to
 
     @property
-    def reads(self) -> str | None:
-        """The topic that the client reads, if any."""
-        return self.consume or self.transact
+    def reads(self) -> tuple[str, ...]:
+        """The topics that the client reads."""
+        return tuple(self.consume or ()) if self.transact is None else (self.transact,)
 
     @property
     def has_max_rate(self) -> bool:

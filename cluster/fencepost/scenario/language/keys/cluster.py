@@ -10,6 +10,7 @@ from fencepost.analysis.scenario_defaults import DEFAULT_PARTITIONS, with_counts
 from fencepost.base.capacity import CapacityRule, check_capacity
 from fencepost.base.features import parse_version
 from fencepost.lab.quantities import parse_bandwidth
+from fencepost.lab.strict_models import ANY_CASE_BOOLEANS
 from fencepost.scenario.language.keys.field_types import (
     ConfigText,
     DurationUs,
@@ -143,7 +144,7 @@ class Topic(Strict):
     replicas: list[Annotated[list[str], Field(min_length=1)]] = Field(default_factory=list)
     records: int = Field(default=0, ge=0, le=1_000_000)
     record_size: RecordSize = 0
-    config: dict[str, ConfigText] = Field(default_factory=dict)
+    config: Annotated[dict[str, ConfigText], ANY_CASE_BOOLEANS] = Field(default_factory=dict)
 
     @model_validator(mode="after")
     def _valid_contents(self) -> Topic:
@@ -169,7 +170,7 @@ class ClusterSection(Strict):
     )
     combined: Flag = False
     profile: Literal["kafka", "fast"] = "kafka"
-    config: dict[str, ConfigText] = Field(default_factory=dict)
+    config: Annotated[dict[str, ConfigText], ANY_CASE_BOOLEANS] = Field(default_factory=dict)
     version: _Version | None = Field(
         default=None, description="the Kafka release of all brokers: its APIs, not its bugs"
     )

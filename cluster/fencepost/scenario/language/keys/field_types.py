@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
-from pydantic import BeforeValidator, Field
+from pydantic import BaseModel, BeforeValidator, Field
 
 from fencepost.lab.quantities import (
     parse_duration_us,
@@ -30,12 +30,32 @@ __all__ = [
     "Strict",
     "TextList",
     "VerdictWord",
+    "with_parsed_booleans",
 ]
 
 RECORD_BYTES_MAX = 16 * 2**20
 
 
+def with_parsed_booleans(written: Any, parsed: Any) -> Any:
+    """Replace each text such as `FALSE` that the schema parsed as a boolean, for the code that reads documents.
+
+    The YAML loader cannot do this, because a record's value or an environment variable must keep its spelling.
+    """
+    if isinstance(written, str):
+        return parsed if isinstance(parsed, bool) else written
+    if isinstance(parsed, BaseModel):
+        fields = type(parsed).model_fields
+        parsed = {fields[name].alias: getattr(parsed, name) for name in parsed.model_fields_set}
+    if isinstance(written, dict) and isinstance(parsed, dict):
+        return {key: with_parsed_booleans(value, parsed.get(key)) for key, value in written.items()}
+    if isinstance(written, list) and isinstance(parsed, list) and len(written) == len(parsed):
+        return list(map(with_parsed_booleans, written, parsed))
+    return written
+
+
 def _flag(value: object) -> bool:
+    if isinstance(value, str) and value.lower() in ("true", "false"):
+        return value.lower() == "true"
     if not isinstance(value, bool):
         raise ValueError(f"write true or false, not {value!r}")
     return value

@@ -9,6 +9,7 @@ from pydantic import Discriminator, Field, Tag, ValidationError, field_validator
 from fencepost.analysis.scenario_defaults import default_library, is_program
 from fencepost.lab.strict_models import BuiltOnUse
 from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.default_ids import with_default_ids
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.clients import Client as Client  # noqa: PLC0414
 from fencepost.scenario.language.keys.cluster import ClusterSection
@@ -42,7 +43,7 @@ CHECK_KINDS = ("always", "never", "sometimes", "eventually", "finally")
 class Check(Strict):
     """A condition or invariant, the period in which it is evaluated, and the expected verdict."""
 
-    id: Identifier
+    id: Identifier = Field("check", description="by default check-1, check-2 and so on, by position")
     always: str | None = None
     never: str | None = None
     sometimes: str | None = None
@@ -198,6 +199,7 @@ class Scenario(Strict):
 
 def check_schema(document: Document) -> Scenario:
     """Return the scenario that a document describes. Raises ScenarioError with all invalid keys."""
+    document = with_default_ids(document)
     try:
         return Scenario.model_validate(document)
     except ValidationError as error:

@@ -50,7 +50,7 @@ def _every(given: object) -> object:
 class Step(Strict):
     """One step: a trigger, at most one action, and an optional name for its targets."""
 
-    id: Identifier
+    id: Identifier = Field("step", description="by default step-1, step-2 and so on, by position")
     at: DurationUs | None = None
     after: str | None = None
     every: Annotated[Every, BeforeValidator(_every, json_schema_input_type=str | Every)] | None = None

@@ -20,10 +20,11 @@ from fencepost.lab.selectors import did_you_mean
 from fencepost.lab.spec import BrokerSpec, ClusterSpec, RackLatency, TopicSpec, numbered_cluster
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.conditions.expressions import Vocabulary
+from fencepost.scenario.language.default_ids import with_default_ids
 from fencepost.scenario.language.document import Document, patched
 from fencepost.scenario.language.keys.client_configs import check_client
 from fencepost.scenario.language.keys.cluster import PREFILL, ClusterSection, Network
-from fencepost.scenario.language.keys.field_types import IDENTIFIER, VerdictWord
+from fencepost.scenario.language.keys.field_types import IDENTIFIER, VerdictWord, with_parsed_booleans
 from fencepost.scenario.language.keys.legacy import legacy_properties
 from fencepost.scenario.language.keys.scenario import Scenario, check_schema
 from fencepost.scenario.language.planning.check_planner import plan_check
@@ -45,6 +46,7 @@ _T = TypeVar("_T")
 
 def make_plan(document: Document, variant: str | None = None, overrides: tuple[str, ...] = ()) -> Plan:
     """Patch a document with a variant and overrides, and validate it. Raises ScenarioError."""
+    document = with_default_ids(document)
     base = check_schema(document)
     if variant is None:
         return _made_plan(document, None, {}, overrides) if overrides else _Planner(document, base, None, {}).plan()
@@ -267,6 +269,7 @@ class _Planner:
         if scenario.measure is not None:
             self._try("measure", check_window, scenario.measure, scenario.duration)
         self._check_keys()
+        self._check_assigned_topics()
         self._check_programs()
         steps = [self._try(f"steps/{step.id}", self.steps.step, step) for step in scenario.steps]
         checks = [
@@ -283,7 +286,7 @@ class _Planner:
             cluster=self.spec,
             steps=tuple(step for step in steps if step is not None),
             checks=tuple(check for check in checks if check is not None),
-            document=self.document,
+            document=with_parsed_booleans(self.document, scenario),
         )
 
     def _try(self, where: str, function: Callable[..., _T], *arguments: Any) -> _T | None:
@@ -325,6 +328,17 @@ class _Planner:
             made = getattr(step, "produce", None)
             if made is not None and made.topic in compacted:
                 self.problems.append(f"steps/{step.id}: {made.topic} is compacted, and a step's records have no keys")
+
+    def _check_assigned_topics(self) -> None:
+        """A consumer without a group is assigned once, so it would read no topic until the last one exists."""
+        created_later = self.topics.keys() - self.scenario.cluster.topics.keys()
+        for name, client in self.scenario.clients.items():
+            if len(client.reads) > 1 and client.group is None and client.share_group is None:
+                self.problems += [
+                    f"clients/{name}: a step creates {topic}: give {name} a group, or add a client for that topic"
+                    for topic in client.reads
+                    if topic in created_later
+                ]
 
     def _producing_steps(self) -> list[str]:
         """Return the IDs of `produce` steps, which are also their client IDs."""

@@ -278,7 +278,7 @@ export function clientOf(player, name, get = player.get) {
     /** Only the brokers report on it, so what it processed is unknown. */
     external: Boolean(field("external")),
     /** @type {string[]} */ writes: field("writes") ?? [workload.produce ?? workload.to].filter(Boolean),
-    /** @type {string[]} */ reads: field("reads") ?? [workload.consume ?? workload.transact].filter(Boolean),
+    /** @type {string[]} */ reads: field("reads") ?? [workload.consume ?? workload.transact].flat().filter(Boolean),
     /** @type {string[]} */ brokers: field("brokers") ?? [],
     /** @type {string} */ group: field("group") ?? workload.group ?? workload["share-group"] ?? "",
     acks: String(field("acks") ?? workload.acks ?? "all"),

@@ -393,7 +393,7 @@ public abstract class FaultMethods {
         public IsolateOptions lasting(Duration value) { return put(request, "for", Api.text(value)); }
     }
 
-    /** Add latency to a link. */
+    /** Add latency to a link, or to all that one node sends. */
     public Fault slow(String link, UnaryOperator<SlowOptions> options) {
         return inject("slow", link, options.apply(new SlowOptions()));
     }
