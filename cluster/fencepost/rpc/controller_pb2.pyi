@@ -309,15 +309,25 @@ class ReplicaLog(_message.Message):
     LAST_EPOCH_FIELD_NUMBER: _builtins.int
     END_OFFSET_FIELD_NUMBER: _builtins.int
     PROMISED_OFFSET_FIELD_NUMBER: _builtins.int
+    EPOCHS_FIELD_NUMBER: _builtins.int
+    EPOCH_STARTS_FIELD_NUMBER: _builtins.int
     topic_id: _builtins.bytes
     partition: _builtins.int
     leader_epoch: _builtins.int
     """the leaderless epoch; the log cannot change before the next one"""
     last_epoch: _builtins.int
-    """epoch of the last record; -1 if the log is empty"""
+    """epoch of the last record, even if it was deleted; -1 if unknown"""
     end_offset: _builtins.int
     promised_offset: _builtins.int
     """records were durable up to here; data was lost if above `end_offset`"""
+    @_builtins.property
+    def epochs(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]:
+        """the log's leader epochs, and the first offset of each;"""
+
+    @_builtins.property
+    def epoch_starts(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]:
+        """empty if compaction has made those offsets inexact"""
+
     def __init__(
         self,
         *,
@@ -327,10 +337,12 @@ class ReplicaLog(_message.Message):
         last_epoch: _builtins.int = ...,
         end_offset: _builtins.int = ...,
         promised_offset: _builtins.int = ...,
+        epochs: _abc.Iterable[_builtins.int] | None = ...,
+        epoch_starts: _abc.Iterable[_builtins.int] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["end_offset", b"end_offset", "last_epoch", b"last_epoch", "leader_epoch", b"leader_epoch", "partition", b"partition", "promised_offset", b"promised_offset", "topic_id", b"topic_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["end_offset", b"end_offset", "epoch_starts", b"epoch_starts", "epochs", b"epochs", "last_epoch", b"last_epoch", "leader_epoch", b"leader_epoch", "partition", b"partition", "promised_offset", b"promised_offset", "topic_id", b"topic_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

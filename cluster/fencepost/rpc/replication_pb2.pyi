@@ -166,6 +166,7 @@ class PartitionData(_message.Message):
     LOG_END_OFFSET_FIELD_NUMBER: _builtins.int
     FETCH_OFFSET_FIELD_NUMBER: _builtins.int
     CURRENT_LEADER_EPOCH_FIELD_NUMBER: _builtins.int
+    EPOCH_BEFORE_START_FIELD_NUMBER: _builtins.int
     topic_id: _builtins.bytes
     partition: _builtins.int
     error_code: _builtins.int
@@ -184,6 +185,8 @@ class PartitionData(_message.Message):
     """the requested offset and epoch, echoed because an earlier response"""
     current_leader_epoch: _builtins.int
     """may have changed the follower's position since"""
+    epoch_before_start: _builtins.int
+    """with OFFSET_OUT_OF_RANGE and the safeguards: epoch of the last deleted record"""
     def __init__(
         self,
         *,
@@ -200,11 +203,14 @@ class PartitionData(_message.Message):
         log_end_offset: _builtins.int = ...,
         fetch_offset: _builtins.int = ...,
         current_leader_epoch: _builtins.int = ...,
+        epoch_before_start: _builtins.int | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch_before_start", b"_epoch_before_start", "epoch_before_start", b"epoch_before_start"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["current_leader_epoch", b"current_leader_epoch", "diverging", b"diverging", "diverging_end_offset", b"diverging_end_offset", "diverging_epoch", b"diverging_epoch", "error_code", b"error_code", "fetch_offset", b"fetch_offset", "high_watermark", b"high_watermark", "last_stable_offset", b"last_stable_offset", "log_end_offset", b"log_end_offset", "log_start_offset", b"log_start_offset", "partition", b"partition", "records", b"records", "topic_id", b"topic_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch_before_start", b"_epoch_before_start", "current_leader_epoch", b"current_leader_epoch", "diverging", b"diverging", "diverging_end_offset", b"diverging_end_offset", "diverging_epoch", b"diverging_epoch", "epoch_before_start", b"epoch_before_start", "error_code", b"error_code", "fetch_offset", b"fetch_offset", "high_watermark", b"high_watermark", "last_stable_offset", b"last_stable_offset", "log_end_offset", b"log_end_offset", "log_start_offset", b"log_start_offset", "partition", b"partition", "records", b"records", "topic_id", b"topic_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__epoch_before_start: _TypeAlias = _typing.Literal["epoch_before_start"]  # noqa: Y015
+    _WhichOneofArgType__epoch_before_start: _TypeAlias = _typing.Literal["_epoch_before_start", b"_epoch_before_start"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch_before_start) -> _WhichOneofReturnType__epoch_before_start | None: ...
 
 Global___PartitionData: _TypeAlias = PartitionData  # noqa: Y015

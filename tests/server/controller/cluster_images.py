@@ -90,6 +90,7 @@ class SmallCluster:
         decision = register_broker(self.image, self.configs, self.sessions, request, self.now_ms)
         self.apply(decision.records)
         self.sessions.touch(NodeId(broker_id), decision.reply.broker_epoch, self.now_ms)
+        self.logs.on_contact(NodeId(broker_id), self.now_ms)
         return decision.reply.broker_epoch
 
     def heartbeat(self, broker_id: int, **flags: bool) -> rpc.BrokerHeartbeatReply:
@@ -103,9 +104,17 @@ class SmallCluster:
         decision, _ = heartbeat(self.image, self.configs, self.sessions, request)
         self.apply(decision.records)
         self.sessions.touch(NodeId(broker_id), request.broker_epoch, self.now_ms, request.current_metadata_offset)
+        self.logs.on_contact(NodeId(broker_id), self.now_ms)
         return decision.reply
 
-    def report_log(self, broker_id: int, end_offset: int, last_epoch: int = 0, promised_offset: int = 0) -> None:
+    def report_log(
+        self,
+        broker_id: int,
+        end_offset: int,
+        last_epoch: int = 0,
+        promised_offset: int = 0,
+        starts: Mapping[int, int] | None = None,
+    ) -> None:
         """Report a broker's log of `orders-0`, as the broker does for a leaderless partition."""
         self.heartbeat(broker_id)
         state = self.partition()
@@ -115,10 +124,14 @@ class SmallCluster:
             last_epoch=last_epoch,
             end_offset=end_offset,
             promised_offset=promised_offset,
+            epochs=list(starts or {}),
+            epoch_starts=list((starts or {}).values()),
         )
         broker_epoch = self.image.brokers[broker_id].broker_epoch
         request = rpc.BrokerHeartbeatRequest(broker_id=broker_id, broker_epoch=broker_epoch, leaderless=[log])
-        self.apply(self.logs.recover(self.image, self.configs, self.logs.record_reports(request), self.now_ms))
+        self.apply(
+            self.logs.recover(self.image, self.configs, self.logs.record_reports(request, self.now_ms), self.now_ms)
+        )
 
     def add_brokers(self, *broker_ids: int, racks: Mapping[int, str] | None = None) -> None:
         """Register and unfence brokers."""

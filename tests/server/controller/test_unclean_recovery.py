@@ -71,15 +71,34 @@ def test_last_leader_wins_tie() -> None:
     assert checked_leader(cluster) == 2
 
 
-def test_last_leader_is_elected_after_waiting_for_restarting_replicas() -> None:
+@pytest.mark.parametrize(("epoch_2_start", "end_offset", "leader"), [(40, 41, 3), (49, 60, 3), (50, 60, 1)])
+def test_higher_epoch_wins_only_if_it_continues_last_leaders_log(
+    epoch_2_start: int, end_offset: int, leader: int
+) -> None:
     cluster = all_killed(1, 2, 3)
-    cluster.now_ms += SESSION_MS - 1
+    cluster.report_log(1, end_offset, last_epoch=2, starts={1: 0, 2: epoch_2_start})
+    for broker_id in (2, 3):
+        cluster.report_log(broker_id, end_offset=50, last_epoch=1, starts={1: 0})
+    assert checked_leader(cluster) == leader
+
+
+@pytest.mark.parametrize("restart", ["none", "registration", "heartbeat", "failover"])
+def test_last_leader_is_elected_two_sessions_after_its_report_or_the_last_contact(restart: str) -> None:
+    cluster = all_killed(1, 2, 3)
+    cluster.now_ms += 10 * SESSION_MS
     cluster.report_log(3, end_offset=60)
-    assert checked_leader(cluster) == NO_NODE
-    for _ in range(3):
-        cluster.now_ms += SESSION_MS // 2
+    if restart != "none":
+        cluster.now_ms += SESSION_MS
+        actions = {
+            "registration": cluster.register,
+            "heartbeat": cluster.heartbeat,
+            "failover": lambda _: cluster.logs.restart(),
+        }
+        actions[restart](1)
+    for elapsed_ms, leader in ((0, NO_NODE), (2 * SESSION_MS - 1, NO_NODE), (1, 3)):
+        cluster.now_ms += elapsed_ms
         cluster.report_log(3, end_offset=60)
-    assert checked_leader(cluster) == 3
+        assert checked_leader(cluster) == leader
 
 
 def test_recovery_waits_indefinitely_for_last_leader() -> None:

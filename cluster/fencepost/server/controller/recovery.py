@@ -1,8 +1,11 @@
 """A safeguard that elects a leader when both the ISR and the ELR are empty, like KIP-966's planned unclean recovery.
 
-Brokers report their logs in heartbeats, and the most complete log wins once all replicas have reported. The last
-leader may return without the others, but only after a wait: they may be restarting too, and its own log may be
-the damaged one.
+Brokers report their logs in heartbeats. Kafka would elect the last leader, so another replica wins only if its log
+continues the last leader's. Of those logs, the one whose last record has the highest epoch wins, and then the longest.
+
+The election always waits for the last leader. From its report on, it waits two session timeouts for the others: one
+until a restarted broker may register, and one for it to report. A registration or a heartbeat of a missing replica
+starts that wait again, and so does a controller failover.
 
 If a log has lost synced data, it may have held the only copy of committed records. The partition then stays offline
 until the file is restored or an operator requests an unclean election.
@@ -10,13 +13,15 @@ until the file is restored or an operator requests an unclean election.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from uuid import UUID
 
 from msgspec.structs import replace
 
 from fencepost.base.config.configs import Configs
-from fencepost.base.ids import NodeId, TopicId
+from fencepost.base.ids import NO_EPOCH, NodeId, TopicId
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.server.controller.elections import Election
 from fencepost.server.controller.leadership import Records, rules_for
@@ -26,23 +31,41 @@ from fencepost.server.metadata import MetadataImage, PartitionState
 
 PartitionKey = tuple[TopicId, int]
 
+_SESSIONS_TO_WAIT = 2
+
+
+@dataclass(frozen=True, slots=True)
+class _Report:
+    broker_epoch: int
+    log: rpc.ReplicaLog
+    first_received_ms: int
+
 
 class ReplicaLogs:
     """The logs that brokers have reported for leaderless partitions. This is soft state of the active controller."""
 
     def __init__(self, sessions: BrokerSessions) -> None:
         self._sessions = sessions
-        self._reports: dict[PartitionKey, dict[NodeId, tuple[int, rpc.ReplicaLog]]] = {}  # with the broker epoch
+        self._reports: dict[PartitionKey, dict[NodeId, _Report]] = {}
+        self._contact_ms: dict[NodeId, int] = {}
 
     def restart(self) -> None:
         """Discard all reports when this controller becomes active."""
         self._reports.clear()
 
-    def record_reports(self, request: rpc.BrokerHeartbeatRequest) -> tuple[PartitionKey, ...]:
+    def on_contact(self, broker_id: NodeId, now_ms: int) -> None:
+        """Note a broker's registration or heartbeat, because its report may follow."""
+        self._contact_ms[broker_id] = now_ms
+
+    def record_reports(self, request: rpc.BrokerHeartbeatRequest, now_ms: int) -> tuple[PartitionKey, ...]:
         """Record the logs in a heartbeat, and return their partitions."""
+        node = NodeId(request.broker_id)
         keys = tuple((UUID(bytes=log.topic_id), log.partition) for log in request.leaderless)
         for key, log in zip(keys, request.leaderless, strict=True):
-            self._reports.setdefault(key, {})[NodeId(request.broker_id)] = request.broker_epoch, log
+            reports = self._reports.setdefault(key, {})
+            known = reports.get(node)
+            if known is None or (known.broker_epoch, known.log) != (request.broker_epoch, log):
+                reports[node] = _Report(request.broker_epoch, log, now_ms)
         return keys
 
     def recover(self, image: MetadataImage, configs: Configs, keys: Iterable[PartitionKey], now_ms: int) -> Records:
@@ -54,7 +77,10 @@ class ReplicaLogs:
             if topic is None or partition is None or not _needs_recovery(partition):
                 self._reports.pop(key, None)  # the broker's metadata is stale
                 continue
-            leader = self._most_complete(partition, self._valid_reports(key, partition, now_ms), now_ms)
+            reports = self._valid_reports(key, partition, now_ms)
+            if self._must_wait(image, partition, reports, now_ms):
+                continue
+            leader = _most_complete(partition, {node: report.log for node, report in reports.items()})
             rules = rules_for(image, configs, topic.name, election=Election.UNCLEAN)
             if leader is not None and rules.electable_in(partition)(leader):
                 # Substitute it for the last known leader, which an unclean election prefers.
@@ -64,37 +90,60 @@ class ReplicaLogs:
                 del self._reports[key]
         return records
 
-    def _valid_reports(
-        self, key: PartitionKey, partition: PartitionState, now_ms: int
-    ) -> Mapping[NodeId, rpc.ReplicaLog]:
+    def _valid_reports(self, key: PartitionKey, partition: PartitionState, now_ms: int) -> Mapping[NodeId, _Report]:
         """Return the reports that are still valid. A log does not change while its partition is leaderless."""
         return {
-            node: log
-            for node, (broker_epoch, log) in self._reports[key].items()
+            node: report
+            for node, report in self._reports[key].items()
             if node in partition.replicas
-            and log.leader_epoch == partition.leader_epoch
-            and self._sessions.is_valid(node, broker_epoch, now_ms)
+            and report.log.leader_epoch == partition.leader_epoch
+            and self._sessions.is_valid(node, report.broker_epoch, now_ms)
         }
 
-    def _most_complete(
-        self, partition: PartitionState, logs: Mapping[NodeId, rpc.ReplicaLog], now_ms: int
-    ) -> NodeId | None:
-        """Return the replica with the most complete log.
+    def _must_wait(
+        self, image: MetadataImage, partition: PartitionState, reports: Mapping[NodeId, _Report], now_ms: int
+    ) -> bool:
+        """Whether a replica that has not reported still has time to do so."""
+        missing = [node for node in partition.replicas if node not in reports]
+        if not missing:
+            return False
+        last_leader = next((reports[node] for node in partition.last_known_elr if node in reports), None)
+        if last_leader is None:
+            return True
+        # A broker whose log directory has failed keeps sending heartbeats, but will never report.
+        contacts_ms = [
+            self._contact_ms[node]
+            for node in missing
+            if node in self._contact_ms and node in image.brokers
+            if image.brokers[node].has_online_directory(partition.directory_of(node))
+        ]
+        waited_ms = now_ms - max([last_leader.first_received_ms, *contacts_ms])
+        return waited_ms < _SESSIONS_TO_WAIT * self._sessions.timeout_ms
 
-        Returns None if a replica that has not reported may be more complete, or if every log lacks flushed records.
-        """
-        missing = [node for node in partition.replicas if node not in logs]
-        if missing and not any(node in logs for node in partition.last_known_elr):
-            return None
-        if any(self._sessions.may_be_restarting(node, now_ms) for node in missing):
-            return None
 
-        def completeness(node: NodeId) -> tuple[int, int, bool]:
-            return logs[node].last_epoch, logs[node].end_offset, node in partition.last_known_elr
+def _most_complete(partition: PartitionState, logs: Mapping[NodeId, rpc.ReplicaLog]) -> NodeId | None:
+    """Return the replica with the most complete log, or None if that log lacks flushed records."""
 
-        best = max((node for node in partition.replicas if node in logs), key=completeness)
-        has_all = logs[best].end_offset >= max(log.promised_offset for log in logs.values())
-        return best if has_all else None
+    def completeness(node: NodeId) -> tuple[bool, int, int, bool]:
+        log = logs[node]
+        continues_last_leader = all(_continues(log, logs[leader]) for leader in partition.last_known_elr)
+        return continues_last_leader, log.last_epoch, log.end_offset, node in partition.last_known_elr
+
+    best = max((node for node in partition.replicas if node in logs), key=completeness)
+    has_all = logs[best].end_offset >= max(log.promised_offset for log in logs.values())
+    return best if has_all else None
+
+
+def _continues(log: rpc.ReplicaLog, prefix: rpc.ReplicaLog) -> bool:
+    """Whether `log` is at least as long as `prefix`, and is not known to diverge from it.
+
+    A higher epoch alone does not show that. A leader can commit records of epoch 1 without writing any of its own,
+    while the deposed leader of epoch 2 has other records at their offsets.
+    """
+    if log.end_offset < prefix.end_offset:
+        return False
+    earlier_epochs = log.epochs[: bisect_left(log.epoch_starts, prefix.end_offset)]
+    return not earlier_epochs or prefix.last_epoch in (earlier_epochs[-1], NO_EPOCH)
 
 
 def _needs_recovery(partition: PartitionState) -> bool:

@@ -27,9 +27,8 @@ class BrokerSessions:
     """The sessions of all brokers, by broker ID."""
 
     def __init__(self, timeout_ms: int) -> None:
-        self._timeout_ms = timeout_ms
+        self.timeout_ms = timeout_ms
         self._sessions: dict[NodeId, Session] = {}
-        self._restarted_ms = 0
 
     def restart(self, image: MetadataImage, now_ms: int) -> None:
         """Give every unfenced broker a full session, because a newly active controller has received no heartbeats.
@@ -37,7 +36,6 @@ class BrokerSessions:
         A fenced broker gets none until it makes contact. It serves nothing, so its next incarnation need not wait.
         The offsets of controlled shutdowns are forgotten, so those end with the next heartbeat.
         """
-        self._restarted_ms = now_ms
         self._sessions = {
             broker.broker_id: Session(broker.broker_epoch, now_ms)
             for broker in image.brokers.values()
@@ -80,17 +78,8 @@ class BrokerSessions:
         return (
             session is not None
             and session.broker_epoch == broker_epoch
-            and now_ms - session.last_contact_ms < self._timeout_ms
+            and now_ms - session.last_contact_ms < self.timeout_ms
         )
-
-    def may_be_restarting(self, broker_id: NodeId, now_ms: int) -> bool:
-        """Whether a broker made contact so recently that it may be restarting.
-
-        A new incarnation must wait one session timeout to register, and is allowed one more to report.
-        """
-        session = self._sessions.get(broker_id)
-        last_contact_ms = self._restarted_ms if session is None else session.last_contact_ms
-        return now_ms - last_contact_ms < 2 * self._timeout_ms
 
     def all(self) -> tuple[tuple[NodeId, Session], ...]:
         """Return all sessions in order of broker ID."""

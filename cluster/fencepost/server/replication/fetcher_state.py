@@ -12,7 +12,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from fencepost.base.errors import NO_ERROR, ErrorCode
-from fencepost.base.ids import NodeId
+from fencepost.base.ids import NO_EPOCH, NodeId
 from fencepost.rpc.replication_pb2 import FetchRequest, FetchResponse, PartitionData
 from fencepost.server.replication.outcomes import PartitionKey
 from fencepost.server.replication.partition import Partition
@@ -215,7 +215,8 @@ class FetcherState:
             if data.error_code != ErrorCode.OFFSET_OUT_OF_RANGE:
                 return ErrorCode(data.error_code)
             before = _fetch_position(partition)
-            handle_offset_out_of_range(partition, data.log_start_offset, data.log_end_offset)
+            epoch = data.epoch_before_start if data.HasField("epoch_before_start") else NO_EPOCH
+            handle_offset_out_of_range(partition, data.log_start_offset, data.log_end_offset, epoch)
             moved = partition.is_online and _fetch_position(partition) != before
             return NO_ERROR if moved else ErrorCode.OFFSET_OUT_OF_RANGE
         if data.diverging:

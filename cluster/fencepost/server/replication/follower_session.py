@@ -268,6 +268,8 @@ class FollowerSession:
             data.last_stable_offset = partition.last_stable_offset
             data.log_start_offset = position.log_start_offset = partition.log.log_start_offset
             data.log_end_offset = partition.log.log_end_offset
+            if partition.has_safeguards and error is ErrorCode.OFFSET_OUT_OF_RANGE:
+                data.epoch_before_start = partition.log.epoch_before(data.log_start_offset)
         if position.validation.diverging is not None:
             data.diverging = True
             data.diverging_epoch, data.diverging_end_offset = position.validation.diverging

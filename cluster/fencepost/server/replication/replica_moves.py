@@ -212,4 +212,4 @@ def _truncate_divergence(future: Log, current: Log) -> None:
             return
         future.truncate_to(min((each.start_offset for each in future.epochs if each.epoch == epoch), default=0))
     if (future.log_start_offset, future.log_end_offset) != (current.log_start_offset, current.log_start_offset):
-        future.truncate_fully_and_start_at(current.log_start_offset)
+        future.truncate_fully_and_start_at(current.log_start_offset, current.epoch_before(current.log_start_offset))

@@ -9,7 +9,7 @@ from uuid import UUID
 
 from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import NO_EPOCH, NO_NODE, NodeId, TopicId, TopicPartition
+from fencepost.base.ids import NO_NODE, NodeId, TopicId, TopicPartition
 from fencepost.base.ports import Disk, DiskError, Tracer
 from fencepost.base.trace.events import DiskFailed
 from fencepost.protocol.long_work import LongWork, finish
@@ -513,7 +513,10 @@ class Replicas:
         logs = []
         for (_, number), partition in self._leaderless.items():
             log = partition.log
-            end_offset = log.log_end_offset if log.data_loss is None else log.data_loss.offset
+            end_offset = (
+                log.log_end_offset if log.data_loss is None else max(log.data_loss.offset, log.log_start_offset)
+            )
+            epochs = log.epochs if log.cleaning.cleaned_offset is None else ()
             promised_offset = 0
             if log.data_loss is not None and log.data_loss.was_synced:
                 promised_offset = log.data_loss.promised_offset
@@ -522,9 +525,11 @@ class Replicas:
                     topic_id=partition.topic_id.bytes,
                     partition=number,
                     leader_epoch=partition.leader_epoch,
-                    last_epoch=log.epoch_for_offset(end_offset - 1) if end_offset > log.log_start_offset else NO_EPOCH,
+                    last_epoch=log.epoch_before(end_offset),
                     end_offset=end_offset,
                     promised_offset=promised_offset,
+                    epochs=[entry.epoch for entry in epochs],
+                    epoch_starts=[entry.start_offset for entry in epochs],
                 )
             )
         return logs

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import logging
 
+from fencepost.base.ids import NO_EPOCH
 from fencepost.base.ports import DiskError
 from fencepost.server.replication.high_watermark import high_watermark_after_truncation
 from fencepost.server.replication.partition import Partition
@@ -28,7 +29,9 @@ def truncate_by_divergence(partition: Partition, leader_end: EpochEndOffset) -> 
     truncate(partition, partition.rules.truncate_to(partition.log, partition.high_watermark, leader_end))
 
 
-def handle_offset_out_of_range(partition: Partition, leader_start_offset: int, leader_end_offset: int) -> None:
+def handle_offset_out_of_range(
+    partition: Partition, leader_start_offset: int, leader_end_offset: int, epoch_before_start: int = NO_EPOCH
+) -> None:
     """Handle OFFSET_OUT_OF_RANGE: truncate to the leader's log end offset, or restart at its log start offset.
 
     The first case can only follow an unclean election, and the second follows deletion by retention (Kafka:
@@ -39,7 +42,7 @@ def handle_offset_out_of_range(partition: Partition, leader_start_offset: int, l
         truncate(partition, leader_end_offset)
     elif partition.log.log_end_offset < leader_start_offset:
         try:
-            partition.log.truncate_fully_and_start_at(leader_start_offset)
+            partition.log.truncate_fully_and_start_at(leader_start_offset, epoch_before_start)
         except DiskError as error:
             partition.disk_failed(error)
             return

@@ -13,7 +13,7 @@ from msgspec import Struct
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import TopicId
+from fencepost.base.ids import NO_EPOCH, TopicId
 from fencepost.base.ports import Buffer, Disk, DiskError
 from fencepost.protocol.long_work import LongWork, finish
 from fencepost.protocol.records import (
@@ -85,7 +85,7 @@ class Log:
         self._epochs = recovered.epochs
         self.producers: ProducerStates = recovered.producers
         self.log_start_offset = recovered.log_start_offset
-        self._saved_start = LogStart(recovered.log_start_offset, recovered.checkpoints.log_start.moves)
+        self._saved_start = recovered.checkpoints.log_start._replace(offset=recovered.log_start_offset)
         self.log_end_offset = self._segments.active.next_offset
         self._recovery_point = RecoveryPoint(recovered.recovery_point, now_ms, self._write_checkpoints)
         self._producers_expired_ms = now_ms
@@ -486,6 +486,10 @@ class Log:
         """Return the leader epoch that contains an offset, or -1 if it is unknown."""
         return self._epochs.epoch_at(offset)
 
+    def epoch_before(self, offset: int) -> int:
+        """Return the leader epoch of the record before an offset, even at the log start, or -1 if it is unknown."""
+        return self._saved_start.epoch if offset == self._saved_start.offset else self._epochs.epoch_at(offset - 1)
+
     # Truncation
 
     def truncate_to(self, offset: int) -> bool:
@@ -497,22 +501,22 @@ class Log:
             self._epochs.truncate_from_end(offset)
             return False
         if offset <= self._segments.base_offset:
-            self.truncate_fully_and_start_at(offset)
+            self.truncate_fully_and_start_at(offset, self.epoch_before(offset))
             return True
         self._lower_recovery_point(offset)
         self._segments.truncate_to(offset)
         self._end_truncation()
         return True
 
-    def truncate_fully_and_start_at(self, offset: int) -> None:
+    def truncate_fully_and_start_at(self, offset: int, epoch_before: int = NO_EPOCH) -> None:
         """Delete all records and producer state, and restart the log at `offset`."""
         self._lower_recovery_point(offset)
         delete_snapshots(self.disk, self.directory, keep=lambda _: False)
         if offset > self.log_start_offset:  # do this first, or crash recovery would report the gap as data loss
-            self._reset_log_start(offset)
+            self._reset_log_start(offset, epoch_before)
         self._segments.replace_all(offset, self._settings.index_interval_bytes)
         self._epochs.clear()
-        self._reset_log_start(offset)
+        self._reset_log_start(offset, epoch_before)
         self._end_truncation()
         self._recovery_point.offset = offset  # an empty log has nothing to sync
 
@@ -547,7 +551,7 @@ class Log:
         self._lower_recovery_point(self.log_end_offset)
         self._epochs.truncate_from_end(self.log_end_offset)
         if self.log_start_offset > self.log_end_offset:
-            self._reset_log_start(self.log_end_offset)
+            self._reset_log_start(self.log_end_offset, self.epoch_before(self.log_end_offset))
         self._reload_producers()
 
     def _reload_producers(self) -> None:
@@ -586,7 +590,7 @@ class Log:
 
     def checkpoint_log_start(self) -> bool:
         """Save the log start offset durably, and return whether it had changed. Raises DiskError."""
-        return self._save_log_start(self.log_start_offset)
+        return self._save_log_start(self.log_start_offset, self.epoch_before(self.log_start_offset))
 
     def delete_old_segments(self) -> bool:
         """Delete the closed segments below the log start offset, and return whether there were any."""
@@ -594,7 +598,8 @@ class Log:
         if base_offset == self._segments.base_offset:
             return False
         # Save first, or crash recovery would report the missing segments as data loss.
-        self._save_log_start(max(base_offset, self._saved_start.offset))
+        if base_offset > self._saved_start.offset:
+            self._save_log_start(base_offset, self.epoch_before(base_offset))
         self._segments.delete_below(base_offset)
         self.cleaning.on_segments_deleted()
         self._epochs.truncate_from_start(self._saved_start.offset)
@@ -624,14 +629,15 @@ class Log:
             offset = segment.next_offset
         return offset
 
-    def _reset_log_start(self, offset: int) -> None:
+    def _reset_log_start(self, offset: int, epoch_before: int) -> None:
         self.log_start_offset = offset
-        self._save_log_start(offset)
+        self._save_log_start(offset, epoch_before)
 
-    def _save_log_start(self, offset: int) -> bool:
+    def _save_log_start(self, offset: int, epoch_before: int) -> bool:
         if offset == self._saved_start.offset:
             return False
-        self._saved_start = LogStart(offset, self._saved_start.moves + 1)
+        epoch = epoch_before if self._settings.has_safeguards else NO_EPOCH
+        self._saved_start = LogStart(offset, self._saved_start.moves + 1, epoch)
         write_log_start(self.disk, self.directory, self._saved_start)
         self._write_checkpoints()
         return True

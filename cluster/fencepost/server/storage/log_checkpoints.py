@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 from uuid import UUID
 
-from fencepost.base.ids import TopicId, id_text
+from fencepost.base.ids import NO_EPOCH, TopicId, id_text
 from fencepost.base.ports import Disk
 from fencepost.server.storage.checkpoints import load_checkpoint, read_properties, write_checkpoint, write_properties
 
@@ -29,6 +29,8 @@ class LogStart(NamedTuple):
 
     offset: int = 0
     moves: int = 0
+    epoch: int = NO_EPOCH
+    """The leader epoch of the last deleted record. Only the safeguards save it, to rank a log without records."""
 
 
 INITIAL_LOG_START = LogStart()
@@ -64,7 +66,10 @@ class LogCheckpoints:
 
 def write_log_checkpoints(disk: Disk, directory: str, checkpoints: LogCheckpoints) -> None:
     """Replace the recovery point file, which has a copy of every checkpoint."""
-    entries = [f"start {checkpoints.log_start.offset} {checkpoints.log_start.moves}"]
+    entries = [
+        f"start {checkpoints.log_start.offset} {checkpoints.log_start.moves}",
+        *_epoch_entry(checkpoints.log_start),
+    ]
     if checkpoints.cleaned_offset is not None:
         entries.append(f"cleaned {checkpoints.cleaned_offset}")
     if checkpoints.topic_id is not None:
@@ -76,7 +81,7 @@ def write_log_checkpoints(disk: Disk, directory: str, checkpoints: LogCheckpoint
 
 def write_log_start(disk: Disk, directory: str, log_start: LogStart) -> None:
     """Replace the log start offset file durably."""
-    entries = [f"moves {log_start.moves}", _entry(directory, log_start.offset)]
+    entries = [f"moves {log_start.moves}", *_epoch_entry(log_start), _entry(directory, log_start.offset)]
     write_checkpoint(disk, f"{directory}/{LOG_START_FILE}", entries)
 
 
@@ -101,7 +106,7 @@ def read_log_checkpoints(disk: Disk, directory: str) -> LogCheckpoints:
     start, is_start_verified = copy.log_start, not has_foreign_copy
     found = load_checkpoint(disk, f"{directory}/{LOG_START_FILE}")
     if found is not None:
-        own = LogStart(_offset(found.entries) or 0, _number(found.entries, "moves"))
+        own = LogStart(_offset(found.entries) or 0, _number(found.entries, "moves"), _start_epoch(found.entries))
         if own.moves >= copy.log_start.moves:
             start, is_start_verified = own, found.has_checksum
     cleaned_offset = copy.cleaned_offset
@@ -150,9 +155,10 @@ def _read_copy(disk: Disk, directory: str) -> LogCheckpoints:
     for line in found.entries[:-1]:
         name, *fields = line.split()
         by_name.setdefault(name, []).append(fields)
+    start_offset, moves = next(iter(by_name.get("start", ())), ("0", "0"))
     return LogCheckpoints(
         recovery_point=_offset(found.entries) or 0,
-        log_start=LogStart(*(int(number) for fields in by_name.get("start", ()) for number in fields)),
+        log_start=LogStart(int(start_offset), int(moves), _start_epoch(found.entries)),
         cleaned_offset=next((int(fields[0]) for fields in by_name.get("cleaned", ())), None),
         topic_id=next((_parse_topic_id(fields[0]) for fields in by_name.get("topic", ())), None),
         seals=tuple(SegmentSeal(*map(int, fields)) for fields in by_name.get("segment", ())),
@@ -172,11 +178,19 @@ def _entry(directory: str, offset: int) -> str:
     return f"{topic} {partition} {offset}"
 
 
+def _epoch_entry(log_start: LogStart) -> list[str]:
+    return [] if log_start.epoch == NO_EPOCH else [f"start-epoch {log_start.epoch}"]
+
+
+def _start_epoch(entries: list[str]) -> int:
+    return _number(entries, "start-epoch", NO_EPOCH)
+
+
 def _offset(entries: list[str]) -> int | None:
     fields = entries[-1].split() if entries else []
     return int(fields[-1]) if len(fields) == 3 and fields[-1].isdigit() else None
 
 
-def _number(entries: list[str], name: str) -> int:
+def _number(entries: list[str], name: str, default: int = 0) -> int:
     found = (line.split() for line in entries[:-1])
-    return next((int(fields[1]) for fields in found if fields[0] == name), 0)
+    return next((int(fields[1]) for fields in found if fields[0] == name), default)

@@ -128,6 +128,7 @@ class ActiveController:
         self._check_active()
         now_ms = self._runtime.clock.monotonic_ms()
         result = register_broker(self._speculative, self._configs, self.sessions, request, now_ms, rules=self._rules)
+        self._replica_logs.on_contact(NodeId(request.broker_id), now_ms)
         return await self._commit(result)
 
     async def heartbeat(self, request: rpc.BrokerHeartbeatRequest) -> rpc.BrokerHeartbeatReply:
@@ -143,6 +144,7 @@ class ActiveController:
         result, next_state = heartbeat(self._speculative, self._configs, self.sessions, request, self._rules)
         proposal = self._propose(result.records) if result.records else self._last_proposal
         self.sessions.touch(broker_id, request.broker_epoch, now_ms, request.current_metadata_offset)
+        self._replica_logs.on_contact(broker_id, now_ms)
         if next_state is BrokerControlState.CONTROLLED_SHUTDOWN and result.records:
             self.sessions.begin_shutdown(broker_id, self._speculative.offset)
         elif result.reply.is_fenced:
@@ -153,7 +155,7 @@ class ActiveController:
                 _logger.warning("safeguard: broker %d leaves the ISR of %d corrupt logs", broker_id, len(replaced))
                 proposal = self._propose(replaced)
         if request.leaderless:
-            leaderless = self._replica_logs.record_reports(request)
+            leaderless = self._replica_logs.record_reports(request, now_ms)
             recovered = self._replica_logs.recover(self._speculative, self._configs, leaderless, now_ms)
             if recovered:
                 _logger.warning(

@@ -1,0 +1,81 @@
+"""With the safeguards, whole clusters elect the right replica after all three have failed."""
+
+import pytest
+
+from fencepost.analysis.report import terminal_text
+from fencepost.scenario import make_plan, read_document, run_in
+
+CLUSTER = """
+lab: v2
+name: recovery
+duration: 14s
+cluster:
+  controllers: 1
+  profile: fast
+  config:
+    fencepost.safeguards.enable: true
+    log.initial.task.delay.ms: 0
+    log.flush.start.offset.checkpoint.interval.ms: 500
+  topics: {orders: {replicas: [[b1, b2, b3]]}}
+expect:
+  - {id: durable, finally: no-lost-acks}
+  - {id: end, always: hw(orders-0) == 30, between: [first + 12s, first + 13s]}
+steps:
+  - {id: first, at: 300ms, produce: {topic: orders, count: 10}}
+  - {id: second, at: 2500ms, produce: {topic: orders, count: 20}}
+"""
+OUTAGES = {
+    "registration of the intact replica empties the ELR": (
+        {"min.insync.replicas": 2},
+        """
+  - {id: stale, at: 1s, stop: b3}
+  - {id: intact, at: 3s, kill: b2, for: 7s}
+  - {id: empty, at: 5s, wipe: b1, for: 2s}
+  - {id: late-report, at: 9s, slow: b2 -> controllers, latency: 5ms, for: 3s}
+  - {id: back, at: 11s, start: b3}
+""",
+    ),
+    "intact replica outside the ELR returns after the last leader": (
+        {},
+        """
+  - {id: intact, at: 3s, kill: [b2, b3], for: 7s}
+  - {id: empty, at: 5s, wipe: b1, for: 4s}
+""",
+    ),
+    "only intact log is trimmed": (
+        {},
+        """
+  - {id: stale, at: 1s, stop: b3, for: 7s}
+  - {id: trim, at: 3s, delete-records: {partition: orders-0}}
+  - {id: trimmed, at: 4s, power-off: b2, for: 4s}
+  - {id: empty, at: 6s, wipe: b1, for: 2s}
+""",
+    ),
+    "only intact log began at the end of a trimmed one": (
+        {},
+        """
+  - {id: stale, at: 1s, stop: b3, for: 9s}
+  - {id: behind, at: 1s, stop: b2, for: 3s}
+  - {id: trim, at: 3s, delete-records: {partition: orders-0}}
+  - {id: trimmed, at: 6s, kill: b2, for: 4s}
+  - {id: empty, at: 8s, wipe: b1, for: 2s}
+""",
+    ),
+    "running broker has lost the replica's directory": (
+        {"log.dirs": "/d1,/d2", "metadata.log.dir": "/meta"},
+        """
+  - {id: disk, at: 2s, disk-error: b3, operations: [write], directory: /d1}
+  - {id: crash, at: 5s, kill: [b1, b2], for: 2s}
+""",
+    ),
+}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", OUTAGES)
+def test_log_continues_at_its_end(name):
+    config, steps = OUTAGES[name]
+    document = read_document(CLUSTER + steps)
+    document["cluster"]["config"].update(config)
+    result = run_in("sim", make_plan(document), 1, "").result
+    assert result.verdict == "as-expected", terminal_text(result)
