@@ -31,6 +31,19 @@ clients:
 steps:
   - {id: split, at: 2s, partition: {old: ["leader(orders-0)", clients], new: [rest]}, for: 2s}
 """
+REUSED_NAME = """
+lab: v2
+name: reused
+duration: 5s
+cluster: {brokers: 2, controllers: 1, profile: fast, topics: {orders: {replicas: [[b1, b2]]}}}
+clients:
+  first: {produce: orders, rate: 20/s, count: 5}
+  second: {produce: orders, rate: 5/s, starts: 2600ms}
+steps:
+  - {id: delete, at: 1s, delete-topic: {topic: orders}}
+  - {id: create, at: 2s, create-topic: {topic: orders, replicas: [[b1, b2]]}}
+  - {id: replays-metadata, at: 3s, restart: b2}
+"""
 
 
 @cache
@@ -85,6 +98,13 @@ def test_check_from_a_snapshot_finds_only_the_losses_since_its_mark(share, is_lo
 @pytest.mark.parametrize("share", [0.4, 0.8])
 def test_check_from_a_snapshot_equals_a_replay_of_the_whole_trace(name, share, tmp_path):
     assert_same_results((SCENARIOS / f"{name}.yaml").read_text(), None, share, tmp_path)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("share", [0.3, 0.5, 0.9], ids=["deleted", "recreated", "written to"])
+def test_check_from_a_snapshot_passes_on_a_topic_whose_name_was_used_before_the_mark(share, tmp_path):
+    result = assert_same_results(REUSED_NAME, None, share, tmp_path)
+    assert summary(result)[0]["no-lost-acks"] == ("holds", 0)
 
 
 @pytest.mark.thorough

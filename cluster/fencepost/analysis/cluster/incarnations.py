@@ -210,10 +210,22 @@ class Incarnations:
             case RecordsFetched() if event.topic in self.deleted:
                 self._on_response(traced, event.first_offset, event.last_offset)
 
+    def renumber_from_snapshot(self) -> None:
+        """Number the topics as a reader does whose trace begins now, so that its ledger's logs keep their keys.
+
+        A snapshot has no deleted topic. They get negative numbers, because a late node can still report them.
+        """
+        for incarnations in self._by_name.values():
+            for position, incarnation in enumerate(incarnations):
+                incarnation.number = 0 if incarnation.deletion is None else position - len(incarnations)
+
+    def _next_number(self, topic: str) -> int:
+        return max(incarnation.number for incarnation in self._by_name[topic]) + 1
+
     def _existing(self, topic: str) -> Incarnation:
         """Return the latest incarnation, or a new one if that is deleted."""
         if self.latest(topic).deletion is not None:
-            self._by_name[topic].append(Incarnation(topic, len(self._by_name[topic])))
+            self._by_name[topic].append(Incarnation(topic, self._next_number(topic)))
         return self.latest(topic)
 
     def _identify(self, traced: Traced[PartitionMetadataApplied]) -> Incarnation:
@@ -238,7 +250,7 @@ class Incarnations:
         """Add a topic that was deleted before the trace showed it. The event stands in for that deletion."""
         event = traced.event
         deletion = Traced(traced.time_us, traced.node, TopicDeleted(event.topic, event.metadata_offset, event.topic_id))
-        number = len(self._by_name[event.topic])
+        number = self._next_number(event.topic)
         earlier = self._by_id[event.topic_id] = Incarnation(event.topic, number, event.topic_id, deletion=deletion)
         self.deleted.setdefault(event.topic, self.latest(event.topic))
         self._by_name[event.topic].insert(0, earlier)

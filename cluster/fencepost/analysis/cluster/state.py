@@ -22,7 +22,8 @@ class ClusterState(ClusterView):
     """A view of a cluster that events update."""
 
     def restore(self, other: ClusterState) -> None:
-        """Take over the state of `other`, which must not be used afterwards. `setting` is kept."""
+        """After a snapshot, take over the exact state `other`, which must not be used again. `setting` is kept."""
+        other.incarnations.renumber_from_snapshot()
         vars(self).update(vars(other), setting=self.setting)
 
     @property
