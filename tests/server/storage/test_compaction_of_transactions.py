@@ -6,11 +6,12 @@ import pytest
 from compacted_histories import KeyedRecord, compact_fully, compacted, latest, records_of, walk, write
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from log_histories import NOW_MS, headers_of, open_log, sync_all
+from log_histories import DIRECTORY, NOW_MS, headers_of, open_log, sync_all
 
 from fencepost.base.config.configs import Configs
 from fencepost.protocol.records import EndMarker, build_batch, read_marker, read_records
 from fencepost.server.storage import Log, compact, dirty_range
+from fencepost.server.storage.snapshots import delete_snapshots, snapshot_path
 from memory_disk import MemoryDisk
 
 SHORT_RETENTION = compacted(delete_retention_ms="1000")
@@ -144,6 +145,54 @@ def test_follower_that_missed_an_expired_marker_keeps_the_transaction_open() -> 
     assert [header.record_count for header in headers_of(walk(txn_log.log)) if header.is_control] == [0]
     follower.append_as_follower(walk(txn_log.log), NOW_MS)
     assert follower.producers.open_transactions() == [(1, 0)]
+
+
+def log_with_outdated_snapshot(is_commit: bool, *, deletes_start: bool = False) -> TransactionalLog:
+    """Return a log whose snapshot at 1 lists a transaction of producer 1. Its marker is compacted away."""
+    txn_log = TransactionalLog()
+    txn_log.write(1, "a", "1")
+    txn_log.log.roll()
+    txn_log.log.append_marker(EndMarker(1, 1, is_commit, 0), 0, NOW_MS, True)
+    txn_log.write(2, "a", "2" * 700)
+    txn_log.end(2, True)
+    if deletes_start:
+        txn_log.log.advance_log_start_offset(1)
+        txn_log.log.delete_old_segments()
+    for now_ms in (NOW_MS, NOW_MS, NOW_MS + 1000):
+        txn_log.fill(12)
+        txn_log.compact(now_ms)
+    assert not any(header.producer_id == 1 and header.record_count for header in headers_of(walk(txn_log.log)))
+    return txn_log
+
+
+@pytest.mark.parametrize("is_commit", [True, False])
+@pytest.mark.parametrize("deletes_start", [True, False])
+@pytest.mark.parametrize("loss", ["index", "later snapshots", "tail"])
+def test_outdated_snapshot_does_not_reopen_a_transaction(is_commit: bool, deletes_start: bool, loss: str) -> None:
+    txn_log = log_with_outdated_snapshot(is_commit, deletes_start=deletes_start)
+    if loss == "index":
+        txn_log.disk.delete(f"{DIRECTORY}/{1:020d}.timeindex")
+    elif loss == "later snapshots":
+        delete_snapshots(txn_log.disk, DIRECTORY, keep=lambda offset: offset == 1)
+    else:
+        txn_log.log.truncate_to(4)
+    for log in (txn_log.log, open_log(txn_log.disk, SHORT_RETENTION)):
+        assert log.producers.open_transactions() == []
+
+
+def test_transaction_that_an_earlier_release_reopened_and_saved_is_closed() -> None:
+    txn_log = log_with_outdated_snapshot(is_commit=True)
+    txn_log.disk.rename(snapshot_path(DIRECTORY, 1), snapshot_path(DIRECTORY, txn_log.log.log_end_offset))
+    assert open_log(txn_log.disk, SHORT_RETENTION).producers.open_transactions() == []
+
+
+def test_open_transaction_whose_segment_was_deleted_stays_open() -> None:
+    txn_log = TransactionalLog()
+    txn_log.write(1, "a", "1")
+    txn_log.fill()
+    txn_log.log.advance_log_start_offset(20)
+    assert txn_log.log.delete_old_segments()
+    assert open_log(txn_log.disk, SHORT_RETENTION).producers.open_transactions() == [(1, 0)]
 
 
 def test_ongoing_transaction_is_not_compacted() -> None:

@@ -40,8 +40,9 @@ from fencepost.server.storage.log_checkpoints import (
 from fencepost.server.storage.log_cleaning import LogCleaning
 from fencepost.server.storage.log_segments import LogSegments
 from fencepost.server.storage.losses import DataLoss, clear_loss, write_loss
+from fencepost.server.storage.producer_recovery import load_producers
 from fencepost.server.storage.producers import BatchSequence, ProducerStates
-from fencepost.server.storage.recovery import RecoveredLog, load_producers, recover_log
+from fencepost.server.storage.recovery import RecoveredLog, recover_log
 from fencepost.server.storage.recovery_point import Flush, RecoveryPoint
 from fencepost.server.storage.segment import NO_TIMESTAMP, Segment
 from fencepost.server.storage.settings import LogSettings

@@ -167,6 +167,12 @@ class ProducerStates:
             self._ongoing[state.transaction_start] = producer_id
             self._ongoing = dict(sorted(self._ongoing.items()))
 
+    def drop_transaction(self, producer_id: int) -> None:
+        """End an open transaction without a marker, because compaction has removed its batches."""
+        state = self._states[producer_id]
+        del self._ongoing[state.transaction_start]
+        state.transaction_start = NO_OFFSET
+
     def keep_last_batches(self) -> None:
         """Reduce the state to what a snapshot holds: each producer's last batch, and no unreplicated transactions."""
         self._unreplicated.clear()

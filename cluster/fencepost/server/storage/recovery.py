@@ -12,7 +12,7 @@ In the first case, `data_loss` is also set if the checkpointed high watermark wa
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from msgspec import Struct
@@ -20,7 +20,7 @@ from msgspec.structs import replace as replace_fields
 
 from fencepost.base.errors import KafkaError
 from fencepost.base.ports import Disk
-from fencepost.protocol.records import BatchHeader, read_header, read_marker
+from fencepost.protocol.records import read_header
 from fencepost.protocol.records.header import HEADER
 from fencepost.server.storage.epochs import LeaderEpochs
 from fencepost.server.storage.log_checkpoints import (
@@ -31,10 +31,10 @@ from fencepost.server.storage.log_checkpoints import (
     write_log_start,
 )
 from fencepost.server.storage.losses import DataLoss, read_loss, write_loss
+from fencepost.server.storage.producer_recovery import load_producers
 from fencepost.server.storage.producers import ProducerStates
 from fencepost.server.storage.segment import RELATIVE_OFFSET_MAX, Segment, SegmentEnd
 from fencepost.server.storage.settings import LogSettings
-from fencepost.server.storage.snapshots import list_snapshots, read_snapshot, snapshot_path
 from fencepost.server.storage.swap_files import finish_swaps
 
 
@@ -232,55 +232,6 @@ class _SegmentLoader:
 
     def _segment(self, base_offset: int) -> Segment:
         return Segment(self._disk, self._directory, base_offset, self._index_interval_bytes)
-
-
-def load_producers(
-    disk: Disk,
-    directory: str,
-    segments: Sequence[Segment],
-    start_offset: int = 0,
-    on_snapshot: Callable[[ProducerStates], None] | None = None,
-) -> ProducerStates:
-    """Rebuild the producer state from the latest valid snapshot and the batches after it.
-
-    Without a snapshot, replay starts at `start_offset`. `on_snapshot` may change the snapshot's state before replay.
-    If a transaction index was lost, replay starts no later than its segment, and the index is rebuilt.
-    """
-    log_end_offset = segments[-1].next_offset
-    read_from = next((segment.base_offset for segment in segments if segment.aborted.is_lost), log_end_offset)
-    start_offset = max(start_offset, segments[0].base_offset)
-    producers = ProducerStates()
-    for offset in reversed(list_snapshots(disk, directory)):
-        found = read_snapshot(disk, directory, offset) if offset <= log_end_offset else None
-        if found is not None and offset > read_from:
-            continue
-        if found is not None:
-            producers, start_offset = found, offset
-            if on_snapshot is not None:
-                on_snapshot(producers)
-            break
-        disk.delete(snapshot_path(directory, offset))  # torn, or beyond the log end offset
-    for segment in segments:
-        if segment.next_offset > start_offset:
-            position = segment.locate(start_offset) if start_offset > segment.base_offset else 0
-            for found_at, header in segment.headers(position):
-                if header.has_producer_id:
-                    _replay(producers, segment, found_at, header)
-        segment.aborted.is_lost = False
-    return producers
-
-
-def _replay(producers: ProducerStates, segment: Segment, position: int, header: BatchHeader) -> None:
-    try:
-        marker = read_marker(segment.read_batch(position, header), 0, header) if header.is_control else None
-    except KafkaError:  # a corrupt batch that recovery left in place
-        return
-    if marker is None:
-        producers.update(header)
-        return
-    aborted = producers.end(header, marker)
-    if aborted is not None and segment.aborted.is_lost:
-        segment.aborted.append(aborted)
 
 
 def _base_offsets(disk: Disk, directory: str) -> list[int]:
