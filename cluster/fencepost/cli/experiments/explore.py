@@ -34,7 +34,7 @@ def register(app: typer.Typer) -> None:
 
 def explore(
     file: Annotated[
-        Path, typer.Argument(metavar="FILE|NAME", help="A scenario: its cluster and its clients are used.")
+        Path, typer.Argument(metavar="FILE|NAME", help="A scenario: its cluster, clients and guarantees are used.")
     ],
     *,
     seeds: Annotated[int, typer.Option(min=1, help="How many seeds to try.")] = 100,
@@ -59,7 +59,9 @@ def explore(
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object per seed.")] = False,
 ) -> None:
     """Inject random faults into a scenario's cluster, and check that Kafka's guarantees for its settings hold."""
-    from fencepost.scenario import Exploration, ExploredSeeds, ScenarioError, explored, make_plan
+    from fencepost.scenario import Exploration, ExploredSeeds, ScenarioError, make_plan
+    from fencepost.scenario.explore.budget import schedules_of
+    from fencepost.scenario.explore.omissions import omissions
     from fencepost.scenario.explore.pools import open_pool
     from fencepost.scenario.explore.process_pool import handle_sigterm
     from fencepost.scenario.explore.search import ProgramTrials, TrialPool
@@ -73,7 +75,8 @@ def explore(
         document = load(file)
         for assignment in override or ():
             document = with_setting(document, assignment)
-        plan = make_plan(explored(document, 1))  # so that an invalid scenario is reported once, not by every worker
+        schedules = schedules_of(document)
+        plan = make_plan(schedules(1))  # so that an invalid scenario is reported once, not by every worker
         plan = with_consent(plan, ["local"], allow_exec=allow_exec, port=port)
     except ScenarioError as error:
         exit_with_problems(file, error.problems, override or ())
@@ -84,8 +87,11 @@ def explore(
     command = ["fencepost", "explore", str(file), *consent_options(plan)]
     for assignment in override or ():
         command += ["--set", assignment]
+    _print_notes(omissions(schedules))
+    required = [check.id for check in schedules.stated.kept if not check.optional]
     if seed is not None:
-        raise typer.Exit(_show_one(command, document, seed, plan.execution, as_json=as_json))
+        trial = _show_one(command, schedules(seed), seed, plan.execution, as_json=as_json)
+        raise typer.Exit(_conclude([trial], required, as_json=as_json))
     begin = ExploredSeeds(document).first_untried if continues else (1 if first is None else first)
     if continues:
         typer.echo(f"continuing with seed {begin}", err=True)
@@ -98,21 +104,27 @@ def explore(
             pool = stack.push(open_pool(jobs or os.cpu_count() or 1, scheduler or ""))
         exploration = Exploration(document, pool, lambda seed: _replay(command, seed), is_hashing=as_json)
         reporter.explore(exploration, range(begin, begin + seeds), keep_going=keep_going, shrinking=shrinking)
-    raise typer.Exit(_conclude(reporter.trials, as_json=as_json))
+    raise typer.Exit(_conclude(reporter.trials, required, as_json=as_json))
+
+
+def _print_notes(notes: Sequence[str]) -> None:
+    from fencepost.analysis.report.layout import wrapped
+
+    for note in notes:
+        typer.echo("\n".join(wrapped(note, 0, 2)), err=True)
 
 
 def _show_one(
-    command: Sequence[str], document: Document, seed: int, execution: Execution | None, *, as_json: bool
-) -> int:
-    from fencepost.scenario import explored, try_document
+    command: Sequence[str], schedule: Document, seed: int, execution: Execution | None, *, as_json: bool
+) -> Trial:
+    from fencepost.scenario import try_document
 
-    schedule = explored(document, seed)
     if not as_json:
         for step in schedule["steps"]:
             typer.echo(f"  {step}", err=True)
     trial = try_document(schedule, seed, _replay(command, seed), execution=execution)
     print(json.dumps(_row(trial)) if as_json else trial.text)
-    return _conclude([trial], as_json=as_json)
+    return trial
 
 
 @dataclass
@@ -177,12 +189,12 @@ def _replay(command: Sequence[str], seed: int) -> str:
     return shlex.join([*command, "--seed", str(seed)])
 
 
-def _conclude(trials: Sequence[Trial], *, as_json: bool) -> int:
+def _conclude(trials: Sequence[Trial], required: Sequence[str], *, as_json: bool) -> int:
     """Print the verdict of all seeds together, and return the exit code."""
     from fencepost.analysis.cluster.wording import count
     from fencepost.analysis.verdicts import BY_EXIT_CODE, FAIL, INCONCLUSIVE, PASS
 
-    verdict, seeds = BY_EXIT_CODE[_exit_code(trials)], count(len(trials), "seed")
+    verdict, seeds = BY_EXIT_CODE[_exit_code(trials, required)], count(len(trials), "seed")
     reasons = {
         PASS: f"no failure in {seeds}.",
         INCONCLUSIVE: f"too little evidence in {seeds}.",
@@ -193,14 +205,14 @@ def _conclude(trials: Sequence[Trial], *, as_json: bool) -> int:
     return verdict.exit_code
 
 
-def _exit_code(trials: Sequence[Trial]) -> int:
+def _exit_code(trials: Sequence[Trial], required: Sequence[str]) -> int:
     """Report the checks for which no trial had evidence, and return the exit code."""
     from fencepost.scenario.explore.trial import missing_evidence
 
     verdicts = {trial.verdict for trial in trials}
     if not verdicts.isdisjoint(("different", "crashed")):
         return 1
-    if reason := missing_evidence(trials):
+    if reason := missing_evidence(trials, required):
         typer.echo(f"inconclusive: in all seeds together, {reason}. `fencepost run` on the file shows why.", err=True)
         return 3
     checks = dict.fromkeys(name for trial in trials for name in trial.evidence)

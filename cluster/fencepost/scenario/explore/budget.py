@@ -3,14 +3,14 @@
 Exploration never injects more than the configuration guarantees to survive, or every alarm would be false. Processes
 may die freely, since the page cache survives them, but only in a run without data loss: the controller counts every
 unclean shutdown as one. How many disks may lose data, and which checks are expected, follows
-from the same rules that explain anomalies (`fencepost.analysis.causes.contract`).
+from the same rules that explain anomalies (`fencepost.analysis.causes.contract`). The guarantees that the file itself
+expects are checked too, even if its configuration does not promise them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
-from functools import partial
 from random import Random
 
 from fencepost.analysis.causes.contract import COMMITTED_LOST, Circumstances, permission
@@ -21,8 +21,10 @@ from fencepost.base.config.configs import Configs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.generate import LOSSES, ScheduleGenerator, interleaving
+from fencepost.scenario.explore.stated_checks import StatedChecks, stated_checks
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.keys.scenario import check_schema
+from fencepost.scenario.language.keys.scenario import Client, check_schema
+from fencepost.scenario.language.planning.keyed_records import compacted_topics
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.guarantees import setting_of
@@ -34,7 +36,7 @@ FAULTS_S_MIN = 4
 """A duration that leaves room for faults between the first second and the last two."""
 
 NOT_EXPLORED = ("steps", "step-jitter", "expect", "variants", "only", "lesson", "incident", "found")
-"""The scenario keys that describe its own schedule. Exploration drops them."""
+"""The scenario keys that describe its own schedule. Exploration drops them, except for the guarantees in `expect`."""
 
 COORDINATED_COUNTS = ("offsets.topic.num.partitions", "transaction.state.log.num.partitions")
 SHARE_STATE_COUNT = "share.coordinator.state.topic.num.partitions"
@@ -76,6 +78,24 @@ class Guarantees:
     keeps_shares: bool = False
     shares_start_at_earliest: bool = False
     """Otherwise a share group skips records if its partition is reloaded before the first acknowledgement."""
+    loss_limit: str = ""
+    """The topic that would not survive one loss more than `losses_max`, and why."""
+
+
+@dataclass(frozen=True, slots=True)
+class Schedules:
+    """What all seeds of one scenario share. `document` and `plan` are the scenario without its own schedule."""
+
+    document: Document
+    plan: Plan
+    guarantees: Guarantees
+    stated: StatedChecks
+    duration_s: int
+
+    def __call__(self, seed: int) -> Document:
+        """Return the scenario of a seed."""
+        document = _with_schedule(self.document, self.plan, self.guarantees, self.duration_s, seed)
+        return document | {"expect": self.stated.added_to(expectations(self.guarantees))}
 
 
 def explored(document: Document, seed: int) -> Document:
@@ -83,7 +103,7 @@ def explored(document: Document, seed: int) -> Document:
     return schedules_of(document)(seed)
 
 
-def schedules_of(document: Document) -> Callable[[int], Document]:
+def schedules_of(document: Document) -> Schedules:
     """Return `explored` for one scenario, which is validated once for all seeds. Raises ScenarioError."""
     scenario = check_schema(document)
     duration_s = min(FAULTS_S, scenario.duration // US_PER_SECOND)
@@ -96,7 +116,7 @@ def schedules_of(document: Document) -> Callable[[int], Document]:
         raise ScenarioError(problems)
     kept = {key: value for key, value in document.items() if key not in NOT_EXPLORED}
     plan = make_plan(kept)
-    return partial(_with_schedule, kept, plan, guarantees_of(plan), duration_s)
+    return Schedules(kept, plan, guarantees_of(plan), stated_checks(scenario.expect, plan), duration_s)
 
 
 def _with_schedule(document: Document, plan: Plan, promises: Guarantees, duration_s: int, seed: int) -> Document:
@@ -123,22 +143,41 @@ def _with_schedule(document: Document, plan: Plan, promises: Guarantees, duratio
         for name, client in changed.get("clients", {}).items()
     }
     changed["cluster"] |= swarm.shape()
-    changed["expect"] = expectations(promises)
     return changed
 
 
-def guarantees_of(plan: Plan) -> Guarantees:
-    """Return what a plan's configuration guarantees. Legacy switches are ignored, so that their bugs are exposed."""
-    setting = replace(setting_of(plan), legacy=())
+def strongest_guarantees(plan: Plan) -> Guarantees:
+    """Return what the safest configuration would guarantee to a plan's clients, without any loss of data."""
     clients = plan.clients.values()
     has_groups = any(client.group is not None for client in clients)
     has_shares = any(client.share_group is not None for client in clients)
     has_transactions = any(client.is_transactional for client in clients)
-    topics = {name: _within_a_run(topic) for name, topic in setting.topics.items()}
+    is_compacted = any(name in compacted_topics(plan.cluster) for name in _topics_in_use(plan))
+    return Guarantees(
+        no_lost_acks=True,
+        exactly_once_in_order=True,
+        losses_max=0,
+        has_groups=has_groups,
+        has_transactions=has_transactions,
+        copies=any(client.reads and client.writes for client in clients),
+        keeps_offsets=has_groups,
+        keeps_transactions=has_transactions,
+        keeps_latest_values=is_compacted,
+        has_kip_848=any(client.has_member_epochs and client.group is not None for client in clients),
+        has_shares=has_shares,
+        keeps_shares=has_shares,
+        shares_start_at_earliest=True,
+    )
+
+
+def guarantees_of(plan: Plan) -> Guarantees:
+    """Return what a plan's configuration guarantees. Legacy switches are ignored, so that their bugs are exposed."""
+    setting, best = replace(setting_of(plan), legacy=()), strongest_guarantees(plan)
+    topics = {name: _within_a_run(setting.topics[name]) for name in _topics_in_use(plan)}
     internal = _internal_topics(plan, setting.default_topic)
 
-    def rules_out(anomaly: str, topic: TopicSetting, client: ClientSetting = STRICT_CLIENT, losses: int = 0) -> bool:
-        return permission(anomaly, Circumstances(client, topic, setting, DiskFault(damaged_disks=losses))) is None
+    def rules_out(anomaly: str, topic: TopicSetting, client: ClientSetting = STRICT_CLIENT) -> bool:
+        return permission(anomaly, Circumstances(client, topic, setting, DiskFault())) is None
 
     def spares_producers(*anomalies: str) -> bool:
         writers = [
@@ -146,36 +185,47 @@ def guarantees_of(plan: Plan) -> Guarantees:
         ]
         return all(rules_out(anomaly, *writer) for anomaly in anomalies for writer in writers)
 
+    def permitted_loss(fault: DiskFault) -> str:
+        for name, topic in (topics | internal).items():
+            if permitted := permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, setting, fault)):
+                return f"{name} ({permitted.reason})"
+        return ""
+
+    def topics_of(is_chosen: Callable[[Client], object]) -> list[TopicSetting]:
+        used = {name for client in filter(is_chosen, plan.clients.values()) for name in (*client.reads, client.writes)}
+        return [topic for name, topic in topics.items() if name in used]
+
+    def keeps_records(topic: TopicSetting) -> bool:
+        return rules_out("vanished", topic) and not topic.is_compacted
+
+    def keeps_markers(topic: TopicSetting) -> bool:
+        """In Kafka too, a lagging replica misses a transaction's outcome if compaction removes its marker."""
+        markers_expire = topic.is_compacted and topic.delete_retention_ms < _RUN_MS_MAX
+        return rules_out("vanished", topic) and not markers_expire
+
     losses_max = 0
-    while topics and all(
-        rules_out(COMMITTED_LOST, one, losses=losses_max + 1) for one in (*topics.values(), *internal)
-    ):
+    while topics and not permitted_loss(DiskFault(damaged_disks=losses_max + 1)):
         losses_max += 1
-    keeps_state = all(rules_out(COMMITTED_LOST, topic) for topic in internal)
-    keeps_all = keeps_state and all(rules_out("vanished", one) and not one.is_compacted for one in topics.values())
-    no_lost_acks = spares_producers("unseen") and (keeps_state or not has_transactions)
+    keeps_state = all(rules_out(COMMITTED_LOST, topic) for topic in internal.values())
+    keeps_copied = all(map(keeps_records, topics_of(lambda client: client.transact)))
+    keeps_shared = all(map(keeps_records, topics_of(lambda client: client.share_group)))
+    keeps_outcomes = all(map(keeps_markers, topics_of(lambda client: client.is_transactional)))
+    no_lost_acks = spares_producers("unseen") and (keeps_state or not best.has_transactions)
     blackout = DiskFault(power_losses=len(plan.cluster.brokers))
-    # A combined node is also a voter, which a blackout would take down too.
-    survives_blackout = not plan.scenario.cluster.combined and not any(
-        permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, one, setting, blackout))
-        for one in (*topics.values(), *internal)
-    )
-    is_compacted = any(one.is_compacted for one in topics.values())
     broker = Configs.of(plan.cluster.properties, plan.cluster.profile)
-    return Guarantees(
+    return replace(
+        best,
         no_lost_acks=no_lost_acks and not plan.programs,
         exactly_once_in_order=spares_producers("duplicate", "nonmonotonic-send") and not plan.programs,
         losses_max=losses_max,
-        has_groups=has_groups,
-        has_transactions=has_transactions,
-        copies=keeps_all and no_lost_acks and any(client.reads and client.writes for client in clients),
-        keeps_offsets=has_groups and keeps_state,
-        keeps_transactions=has_transactions and keeps_all,
-        keeps_latest_values=is_compacted and no_lost_acks and not plan.programs,
-        survives_blackout=survives_blackout,
-        has_kip_848=any(client.has_member_epochs and client.group is not None for client in clients),
-        has_shares=has_shares,
-        keeps_shares=has_shares and keeps_all,
+        loss_limit=permitted_loss(DiskFault(damaged_disks=losses_max + 1)),
+        copies=best.copies and keeps_state and keeps_copied and no_lost_acks,
+        keeps_offsets=best.keeps_offsets and keeps_state,
+        keeps_transactions=best.keeps_transactions and keeps_state and keeps_outcomes,
+        keeps_latest_values=best.keeps_latest_values and no_lost_acks and not plan.programs,
+        # A combined node is also a voter, which a blackout would take down too.
+        survives_blackout=not plan.scenario.cluster.combined and not permitted_loss(blackout),
+        keeps_shares=best.keeps_shares and keeps_state and keeps_shared,
         shares_start_at_earliest=broker.text("group.share.auto.offset.reset") == "earliest",
     )
 
@@ -205,22 +255,31 @@ def _loses_data(document: Document) -> bool:
     return any(verb in step for step in document.get("steps", ()) for verb in LOSSES)
 
 
+def _topics_in_use(plan: Plan) -> Collection[str]:
+    """Return the topics that may have records. An empty topic has nothing to lose, so it limits no fault or check."""
+    topics = plan.scenario.cluster.topics
+    written = {client.writes for client in plan.clients.values()}
+    in_use = [name for name, topic in topics.items() if name in written or topic.records]
+    return topics.keys() if plan.programs or not in_use else in_use
+
+
 def _within_a_run(topic: TopicSetting) -> TopicSetting:
     return replace(topic, retention_ms=None) if (topic.retention_ms or 0) >= _RUN_MS_MAX else topic
 
 
-def _internal_topics(plan: Plan, default: TopicSetting) -> list[TopicSetting]:
+def _internal_topics(plan: Plan, default: TopicSetting) -> dict[str, TopicSetting]:
     """Return the settings of the coordinators' topics that the plan's clients depend on."""
     broker, clients = Configs.of(plan.cluster.properties, plan.cluster.profile), plan.clients.values()
-    topics = []
+    topics = {}
     if plan.programs or any(client.commits_offsets or client.share_group for client in clients):
-        topics.append(replace(default, replication_factor=broker.integer("offsets.topic.replication.factor")))
+        factor = broker.integer("offsets.topic.replication.factor")
+        topics["__consumer_offsets"] = replace(default, replication_factor=factor)
     if plan.programs or any(client.is_transactional for client in clients):
         factor = broker.integer("transaction.state.log.replication.factor")
-        topics.append(TopicSetting(factor, broker.integer("transaction.state.log.min.isr")))
+        topics["__transaction_state"] = TopicSetting(factor, broker.integer("transaction.state.log.min.isr"))
     if any(client.share_group for client in clients):
         factor = broker.integer("share.coordinator.state.topic.replication.factor")
-        topics.append(TopicSetting(factor, broker.integer("share.coordinator.state.topic.min.isr")))
+        topics["__share_group_state"] = TopicSetting(factor, broker.integer("share.coordinator.state.topic.min.isr"))
     return topics
 
 

@@ -86,6 +86,8 @@ class ScheduleGenerator(FaultGenerator):
             self._draw["move-replica"] = self._move_replica
         backend = "local" if scenario.programs else "sim"
         available = [kind for kind in self._draw if backend in BY_VERB[kind].on]
+        self.unsupported = [kind for kind in (*self._draw, *LOSSES) if backend not in BY_VERB[kind].on]
+        """The kinds of faults that the backend cannot inject."""
         self._has_elections = False
         self._losses = LossBudget()
         losses = LOSSES[:1] if scenario.cluster.combined else LOSSES  # a wipe would also erase a voter's log

@@ -89,17 +89,25 @@ class Trial:
     traffic: int = 0
     """The total of such records over all clients, including programs."""
 
+    undecided: tuple[str, ...] = ()
+    """The checks that neither held nor failed."""
 
-def missing_evidence(trials: Sequence[Trial]) -> str:
-    """Return why a set of trials has no evidence, or an empty string. A single trial may legitimately have none."""
+
+def missing_evidence(trials: Sequence[Trial], required: Sequence[str] = ()) -> str:
+    """Return why a set of trials has no evidence, or an empty string. A single trial may legitimately have none.
+
+    Some trial must have decided each of the `required` checks.
+    """
     ended = [trial for trial in trials if trial.verdict != "crashed"]
     if ended and not any(trial.traffic for trial in ended):
         return "no record was acknowledged or delivered"
     records: Counter[str] = Counter()
     for trial in ended:
         records.update(trial.records)
-    idle = [name for name, count in records.items() if not count]
-    return f"{listed(idle)} got no record acknowledged or delivered" if idle else ""
+    if idle := [name for name, count in records.items() if not count]:
+        return f"{listed(idle)} got no record acknowledged or delivered"
+    undecided = [name for name in required if all(name in trial.undecided for trial in ended)]
+    return f"there was too little evidence for {listed(undecided)}" if undecided else ""
 
 
 def try_document(
@@ -132,10 +140,11 @@ def try_document(
         result.virtual_s,
         result.wall_s,
         result.trace_hash,
-        tuple(one for check in result.checks if check.statement == "clients-recover" for one in check.violations),
+        next((check.violations for check in result.checks if check.statement == "clients-recover"), ()),
         {check.id: check.evidence_count for check in result.checks if check.evidence_count is not None},
         {name: records[name] for name in plan.clients},
         result.acked + result.consumed,
+        tuple(check.id for check in result.checks if check.outcome == "unknown"),
     )
 
 
