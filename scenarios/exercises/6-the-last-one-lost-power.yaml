@@ -45,5 +45,5 @@ steps:
   - {id: reconnect, after: outage + 100ms, heal: cut}
 expect:
   - {id: no-acknowledged-record-is-lost, finally: no-lost-acks}
-  - {id: the-topic-accepts-records, eventually: acked(p1) > 8, within: 1s, of: cut}
+  - {id: the-topic-accepts-records, sometimes: acked(p1) > 8, within: 1s, of: cut}
   - {id: no-election-is-unclean, never: metric(UncleanLeaderElectionsPerSec) > 0}

@@ -16,6 +16,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
+from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.fault_hits import describe_miss
 from fencepost.analysis.cluster.metrics.prometheus import prometheus_text
 from fencepost.base.trace.events import Traced
@@ -116,12 +117,16 @@ class ConditionService:
             self.state, bindings, acknowledgements=self._log.ledger.acknowledgements, clients=self._log.ledger.clients
         )
         deadline_s = time.monotonic() + request["timeout_s"]
+        scope.now_us = self._target.now_us()
+        is_met = expression.wait_predicate(scope) if request["timeout_s"] else partial(expression.is_true, scope)
         while True:
             scope.now_us = self._target.now_us()
-            if expression.is_true(scope) and not self._target.tracing.staleness:
+            if is_met() and not self._target.tracing.staleness:
                 return {"is_true": True}
             if time.monotonic() >= deadline_s:
                 values = [f"{name} is {_value_text(read(scope))}" for name, read in expression.values]
+                if failed := expression.unnoticed_failures(scope):
+                    values.append(unnoticed.describe(failed))
                 if staleness := self._target.tracing.staleness:
                     values.append(staleness)
                 return {"is_true": False, "now": [*values, *self._partition_lines(text), *self._reuse_lines(text)]}

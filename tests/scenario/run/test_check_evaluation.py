@@ -45,6 +45,7 @@ from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.conditions.expressions import Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.observer import Observer
+from fencepost.scenario.run.recovery_watch import watch_for
 from fencepost.scenario.run.verdicts import CheckEvaluator
 from fencepost.scenario.run.watches import Watch
 
@@ -77,7 +78,7 @@ def evaluated(check: str, history: Sequence[Traced], *, end: float = 20, read_ba
     """Evaluate a check on a history whose fault phase starts at 0 s and whose heal phase starts at `end`."""
     one = planned(check)
     view = ClusterState({"b1": 1, "b2": 2, "b3": 3, "c1": 101}, ["b1", "b2", "b3"], ["c1"], ["p1"])
-    watches = [Watch(one)] if one.expression is not None else []
+    watches = [watch_for(one)] if one.expression is not None else []
     observer = Observer(InvariantSet([], Setting(), view), watches, Scope(view, {"victim": ("b1",)}))
     events = [*history, seconds(0, PhaseBegan("faults")), seconds(end, PhaseBegan("heal"))]
     sampled_us = 0

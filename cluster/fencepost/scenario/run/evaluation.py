@@ -40,6 +40,7 @@ from fencepost.scenario.run.built_in_checks import anomalies_of, check_contract,
 from fencepost.scenario.run.guarantees import cluster_setting
 from fencepost.scenario.run.kafka_notes import kafka_notes
 from fencepost.scenario.run.observer import Observer
+from fencepost.scenario.run.recovery_watch import watch_for
 from fencepost.scenario.run.verdicts import (
     NO_RECORDS,
     CheckEvaluator,
@@ -188,7 +189,7 @@ class Evaluation:
             if self._sees(INVARIANTS[check.invariant]):
                 self.observer.consult(INVARIANTS[check.invariant]())
         elif check.expression is not None and check.kind != "finally":
-            self.watches[check.id] = Watch(check, now_us)
+            self.watches[check.id] = watch_for(check, now_us)
             self.observer.watch(self.watches[check.id])
 
     def result(
@@ -203,7 +204,10 @@ class Evaluation:
         evaluator = CheckEvaluator(observer.moments, start_us, end_us, evidence)
         checks = [
             *require_one_observable(
-                replace(self._evaluate(evaluator, check), may_limit_outage=_may_limit_outage(check))
+                replace(
+                    evaluator.with_scope_caveat(check, self._evaluate(evaluator, check)),
+                    may_limit_outage=_may_limit_outage(check),
+                )
                 for check in self.checks
             ),
             check_invariants(invariants, start_us),
@@ -314,7 +318,7 @@ class Evaluation:
         if result.outcome == "holds" and check.expression.is_vacuous(scope):
             return replace(result, outcome="unknown", detail=NO_RECORDS)
         caveats = (latency_caveat(self.outages, name) for name in check.expression.timed_clients)
-        return replace(result, caveat=next(filter(None, caveats), ""))
+        return replace(result, caveat=next(filter(None, caveats), result.caveat))
 
     def _topics(self, evidence: Evidence, explanation: Explanation, end_us: int) -> tuple[TopicResult, ...]:
         durability = self.invariants.by_name[_TOTALS["lost"]]

@@ -59,6 +59,7 @@ class Observer:
         self._panel = panel
         panel.model.subscribe(self.moments.handlers)
         panel.model.subscribe(dict.fromkeys(_SCHEDULE_KINDS, self._on_schedule))
+        panel.model.subscribe_first(dict.fromkeys((StepFired.kind, PhaseBegan.kind), self._before_step))
         self._watches: list[Watch] = []
         for watch in watches:
             self.watch(watch)
@@ -168,7 +169,7 @@ class Observer:
         """Wait until a condition is true. Return False on timeout."""
         self.catch_up()
         self.scope.now_us = self.view.now_us
-        return await self._until(lambda: expression.is_true(self.scope), sorted(expression.kinds), timeout_us)
+        return await self._until(expression.wait_predicate(self.scope), sorted(expression.kinds), timeout_us)
 
     async def until_true(self, is_true: Callable[[], bool], kinds: Iterable[str], timeout_us: int) -> bool:
         """Wait until a predicate is true, re-evaluating it on the given kinds of event. Return False on timeout."""
@@ -191,6 +192,11 @@ class Observer:
             for waiters in lists:
                 waiters.remove(waiter)
         return True
+
+    def _before_step(self, traced: Traced, event: object) -> None:
+        if self.phase == "faults":
+            for watch in self._watches:
+                watch.before_step(self.scope)
 
     def _on_schedule(self, traced: Traced, event: StepFired | StepEnded | PhaseBegan) -> None:
         """Handle a step or phase event. A step may open a window or bind a name, so every check is re-evaluated."""

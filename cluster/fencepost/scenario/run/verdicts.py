@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.registry import WHITE_BOX
 from fencepost.analysis.outcomes.evidence import Evidence
@@ -19,6 +20,7 @@ from fencepost.lab.quantities import seconds_text
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep, StepTime
 from fencepost.scenario.run.observer import Moments
+from fencepost.scenario.run.recovery_watch import RecoveryWatch
 from fencepost.scenario.run.watches import MomentTimes, Watch, current_values, scope_of
 
 NOT_READ_BACK = "not everything could be read back"
@@ -69,6 +71,15 @@ class CheckEvaluator:
             result, evidence=subject.describe(checked), evidence_count=checked, caveat=subject.caveat(evidence)
         )
 
+    def with_scope_caveat(self, check: PlannedCheck, result: CheckResult) -> CheckResult:
+        """Add a caveat if the check's time window follows only one firing of a repeated step."""
+        step = check.moments[0].step if check.moments else ""
+        firings = self.moments.times_fired(step)
+        if firings < 2 or check.kind == "sometimes" or check.moments[-1].step != step:
+            return result
+        caveat = f"{result.caveat} Its scope follows only the first of the {firings} firings of {step}."
+        return replace(result, caveat=caveat.lstrip())
+
     def unseen(self, check: PlannedCheck) -> CheckResult:
         """Evaluate a check that the backend cannot observe.
 
@@ -83,18 +94,76 @@ class CheckEvaluator:
         """Evaluate a condition from the times at which it was true or false."""
         if check.kind in ("always", "never"):
             return self._of_always(check, watch)
-        if watch.first_true_us is not None:
-            if check.kind == "sometimes":
-                return _result(check, "holds", f"seen {watch.true_count} times from {self._when(watch.first_true_us)}")
-            return _result(check, "holds", self._how_soon(check, watch.first_true_us))
+        if watch.first_true_us is None:
+            return self._of_unmet(check, watch, "never seen")
+        if isinstance(watch, RecoveryWatch):
+            return self._of_eventually(check, watch, watch.first_true_us)
+        return _result(check, "holds", f"seen {watch.true_count} times from {self._when(watch.first_true_us)}")
+
+    def _of_unmet(self, check: PlannedCheck, watch: Watch, finding: str) -> CheckResult:
+        """Evaluate a condition that was awaited in vain."""
         if missing := self._missing(check):
             return _result(check, "unknown", f"{missing} never happened. Correct the step, or raise `duration`")
         _, end_us = scope_of(check, self.moments)
         if end_us is not None and end_us > self.faults_end_us and check.within_us is not None:
-            return _result(check, "unknown", _CUT_SHORT)
+            return self._too_early(check, _CUT_SHORT)
         if watch.evaluations == 0:
             return _result(check, "unknown", _why_unseen(watch))
-        return _result(check, "violated", _with_values("never seen", str(watch.seen)))
+        return _result(check, "violated", _with_values(finding, str(watch.seen)))
+
+    def _of_eventually(self, check: PlannedCheck, watch: RecoveryWatch, true_us: int) -> CheckResult:
+        """Evaluate a condition that was true in its scope, first at `true_us`."""
+        if watch.recovered_us is not None:
+            result = _result(check, "holds", self._how_soon(check, watch.recovered_us))
+            return replace(result, caveat=self._recovery_caveat(watch, watch.recovered_us))
+        if watch.first_false_us is None:
+            return self._of_undisturbed(check, watch, true_us)
+        _, end_us = scope_of(check, self.moments)
+        disturbed = self._when(watch.first_false_us)
+        if end_us is None or watch.first_false_us < end_us:
+            return self._of_unmet(check, watch, f"true at first, but false from {disturbed} to the end of its scope")
+        if watch.later_fault is None and not watch.has_outlasted_faults:
+            finding = f"true only until the fault took effect at {disturbed}, after the deadline"
+            return self._of_unmet(check, watch, finding)
+        if watch.later_fault is not None and watch.unnoticed_at_later_fault:
+            step, failure = watch.later_fault.event.step, unnoticed.describe(watch.unnoticed_at_later_fault)
+            detail = f"no evidence: {failure} when {step} fired, and the condition was false at {disturbed}"
+            return _result(check, "unknown", f"{detail}. Run {step} later")
+        return self._without_recovery(check, true_us, watch.first_false_us)
+
+    def _of_undisturbed(self, check: PlannedCheck, watch: RecoveryWatch, true_us: int) -> CheckResult:
+        if watch.unnoticed:
+            detail = f"no evidence: it was never false, but {unnoticed.describe(watch.unnoticed)} yet. Raise `duration`"
+            return self._too_early(check, detail)
+        may_have_recovered_unseen = watch.added_us is not None
+        if self._is_cut_short(check) and not (watch.has_outlasted_faults or may_have_recovered_unseen):
+            return self._too_early(check, _CUT_SHORT)
+        return self._without_recovery(check, true_us, self.faults_end_us)
+
+    def _without_recovery(self, check: PlannedCheck, from_us: int, until_us: int) -> CheckResult:
+        caveat = f"It was already true at {self._when(from_us)} and stayed true until {self._when(until_us)}"
+        return replace(_result(check, "holds", "never disturbed"), caveat=f"{caveat}, so it shows no recovery.")
+
+    def _recovery_caveat(self, watch: RecoveryWatch, recovered_us: int) -> str:
+        if watch.unnoticed:
+            return f"When it became true, {unnoticed.describe(watch.unnoticed)}."
+        if watch.relapsed_us is None or watch.fault is None:
+            return ""
+        _, end_us = scope_of(watch.check, self.moments)
+        follows_another_fault = end_us is not None and watch.fault.fired_us > recovered_us
+        if follows_another_fault or watch.relapsed_us == end_us:
+            return ""
+        return f"It was false again from {self._when(watch.relapsed_us)} to the end of its scope."
+
+    def _too_early(self, check: PlannedCheck, detail: str) -> CheckResult:
+        """Return an unknown result that more time would decide. A check on a running cluster then waits."""
+        return replace(_result(check, "unknown", detail), pending=self.evidence.is_running)
+
+    def _is_cut_short(self, check: PlannedCheck) -> bool:
+        """Whether a check states a period that outlasts the fault phase."""
+        _, end_us = scope_of(check, self.moments)
+        has_length = check.within_us is not None or (check.between is not None and check.between[1].plus_us > 0)
+        return has_length and end_us is not None and end_us > self.faults_end_us + _TOLERANCE_US
 
     def at_end(self, check: PlannedCheck, scope: Scope, totals: Mapping[str, Invariant]) -> CheckResult:
         """Evaluate a condition on the final state. `totals` are the invariants behind words such as `lost`."""
@@ -124,7 +193,7 @@ class CheckEvaluator:
         measured = [read(scope) for read in check.expression.outages]
         if (outage := check.expression.uncertain_outage(scope)) and (is_final or not outage.is_open):
             result = replace(_result(check, "unknown", f"no evidence: {outage.uncertainty}"), pending=outage.is_open)
-        return replace(result, caveat=next((one.caveat for one in measured if one.caveat), ""))
+        return replace(result, caveat=next((one.caveat for one in measured if one.caveat), result.caveat))
 
     def _of_always(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         wrong_us = watch.first_true_us if check.kind == "never" else watch.first_false_us
@@ -136,13 +205,12 @@ class CheckEvaluator:
             return _result(check, "unknown", f"{missing} never happened. Correct the step, or raise `duration`")
         if watch.evaluations == 0:
             return _result(check, "unknown", _why_unseen(watch))
-        _, end_us = scope_of(check, self.moments)
-        has_length = check.within_us is not None or (check.between is not None and check.between[1].plus_us > 0)
-        if has_length and end_us is not None and end_us > self.faults_end_us + _TOLERANCE_US:
+        if self._is_cut_short(check):
             return _result(check, "unknown", _CUT_SHORT)
         if watch.added_us is not None and watch.added_us > max(self.start_us, self.faults_end_us - _WATCHED_US_MIN):
             return _result(check, "unknown", "a condition is watched from the call of check() on: call it earlier")
-        return _result(check, "holds")
+        caveat = f"When its scope ended, {unnoticed.describe(watch.unnoticed)}." if watch.unnoticed else ""
+        return replace(_result(check, "holds"), caveat=caveat)
 
     def _how_soon(self, check: PlannedCheck, seen_us: int) -> str:
         start_us, _ = scope_of(check, self.moments)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Protocol
 
+from fencepost.analysis.cluster import unnoticed
+from fencepost.analysis.cluster.steps import StepExecution
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
@@ -12,8 +14,13 @@ from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
 class MomentTimes(Protocol):
     """When steps fired and ended."""
 
+    executions: dict[str, StepExecution]
+
     def time_us(self, moment: StepTime) -> int | None:
         """Return the time of a moment, or None if it has not occurred."""
+
+    def times_fired(self, step: str) -> int:
+        """Return how often a step has fired."""
 
 
 SEEN_MAX = 5
@@ -72,7 +79,8 @@ def current_values(expression: Expression, scope: Scope) -> str:
     """Describe the current values of a condition's terms."""
     seen = SeenValues(expression)
     seen.note(scope)
-    return str(seen)
+    failed = expression.unnoticed_failures(scope)
+    return f"{seen}; {unnoticed.describe(failed)}" if failed else str(seen)
 
 
 class Watch:
@@ -92,6 +100,8 @@ class Watch:
         """The nodes whose gaps kept the condition from being evaluated at some time."""
         self.seen = SeenValues(self.expression)
         """The values seen while waiting for the condition, or when it was first violated."""
+        self.unnoticed: set[str] = set()
+        """The failures that the condition did not show yet, at the last evaluation that counts."""
 
         self._began_us: int | None = None
         # A number that never existed is no evidence for `never`, although no comparison with it is true.
@@ -109,6 +119,13 @@ class Watch:
             self.missing_nodes |= missing
         else:
             self._observe(scope)
+            if self.expression.unnoticed and self.check.kind in ("always", "never"):
+                _, end_us = scope_of(self.check, moments)
+                if scope.now_us != end_us:  # the step that ends the scope may be a fault
+                    self.unnoticed = self.expression.unnoticed_failures(scope)
+
+    def before_step(self, scope: Scope) -> None:
+        """Called with the state just before a step fires, and before the final healing."""
 
     @property
     def is_decided(self) -> bool:
@@ -144,7 +161,7 @@ class Watch:
                 if self.check.kind == "never":
                     self.seen.note(scope)
             return
-        if self.first_true_us is None and self.check.kind in ("sometimes", "eventually"):
+        if self.first_true_us is None and self.check.kind == "sometimes":
             self.seen.note(scope)
         if self.first_false_us is None:
             self.first_false_us = now_us

@@ -42,8 +42,11 @@ from fencepost.scenario.language.conditions.values import (
     QUORUM_VALUES,
     STATES,
     TOTALS,
+    UNNOTICED,
+    UNNOTICED_IN_METRIC,
     VALUES_OF,
     Argument,
+    Unnoticed,
     ValueDefinition,
     source_of,
 )
@@ -150,6 +153,16 @@ class Expression:
     """The texts of the terms that are in milliseconds."""
     sources: tuple[Source, ...] = ()
     """Empty if it needs no node's events."""
+    unnoticed: tuple[Unnoticed, ...] = ()
+
+    def unnoticed_failures(self, scope: Scope) -> set[str]:
+        """Return the failed nodes and clients that its values still count, such as a dead member of an ISR."""
+        return {name for find in self.unnoticed for name in find(scope.view)}
+
+    def wait_predicate(self, scope: Scope) -> Callable[[], bool]:
+        """Return what ends a wait that begins now. A condition that is already true must outlast unnoticed failures."""
+        failed = self.unnoticed_failures(scope) if self.unnoticed and self.is_true(scope) else set()
+        return lambda: self.is_true(scope) and not (failed and failed & self.unnoticed_failures(scope))
 
     def missing_nodes(self, scope: Scope) -> set[str]:
         """Return the nodes without whose missing events the condition is unknown now."""
@@ -191,6 +204,7 @@ class _Operand:
     is_delay: bool = False
     timed_client: str = ""
     source: Source | None = None
+    unnoticed: Unnoticed | None = None
     constant: float | None = None
     definition: ValueDefinition | None = None
     sent: Callable[[Scope], Value] | None = None  # for a counter, the records that the same clients sent
@@ -270,6 +284,7 @@ def _check_error_filter(names: tuple[str, ...]) -> None:
 def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
     """Return an entry of the value table, bound to its parsed arguments."""
     read, source = definition.read, source_of(definition)
+    unnoticed = UNNOTICED.get((definition.argument, definition.name))
     return _Operand(
         lambda scope: read(scope.view, *arguments),
         definition.kinds,
@@ -278,6 +293,7 @@ def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
         of_running_clients=definition.of_running_clients,
         definition=definition,
         source=None if source is None else lambda view, unobserved: source(view, unobserved, *arguments),
+        unnoticed=None if unnoticed is None else lambda view: unnoticed(view, *arguments),
     )
 
 
@@ -323,6 +339,7 @@ def _expression(text: str, parts: list[_Operand], is_true: Callable[[Scope], boo
         ),
         basis=_basis(parts),
         sources=_sources(parts),
+        unnoticed=tuple(part.unnoticed for part in parts if part.unnoticed),
         counts_losses=any(part.counts_losses for part in parts),
         outages=tuple(part.outage for part in parts if part.outage),
         outage_subjects=tuple(part.subject for part in parts if part.outage),
@@ -595,6 +612,7 @@ class _Parser:
         metric, selection = parse_metric(arguments, self.vocabulary.nodes, self.vocabulary.topics)
         part = _Operand(lambda scope: metric.value(scope.view, scope.now_us, selection), metric.kinds, is_number=True)
         part.needs_insight, part.source = bool(metric.kinds), whole_history
+        part.unnoticed = UNNOTICED_IN_METRIC.get(metric.name)
         part.in_ms = part.of_running_clients = isinstance(metric, LatencyMetric)
         part.is_sampled = part.in_ms or (isinstance(metric, Gauge) and metric.changes_with_time)
         if isinstance(metric, Counter):

@@ -13,7 +13,7 @@ from enum import Enum, auto
 from functools import partial
 
 from fencepost.analysis.clients import client_values, group_values
-from fencepost.analysis.cluster import quorum_values
+from fencepost.analysis.cluster import quorum_values, unnoticed
 from fencepost.analysis.cluster.changes import (
     CLIENT_CHANGES,
     COMPACTION_CHANGES,
@@ -266,3 +266,31 @@ _SOURCES: dict[Argument, dict[str, sources.Source | None]] = {
 def source_of(definition: ValueDefinition) -> sources.Source | None:
     """Return which nodes' events a value needs, or None if it needs none. One that is not listed needs all."""
     return _SOURCES[definition.argument].get(definition.name, sources.whole_history)
+
+
+Unnoticed = Callable[..., set[str]]
+"""Given the state and a value's arguments, returns the failed nodes and clients that the value still counts."""
+
+UNNOTICED: dict[tuple[Argument, str], Unnoticed] = {
+    (_NONE, "active-controller"): unnoticed.as_controller,
+    (_NONE, "raft-leaders"): unnoticed.as_controller,
+    (_NONE, "all-partitions-led"): unnoticed.as_any_leader,
+    (_NONE, "isr-full"): unnoticed.in_any_isr,
+    (_PARTITION, "leader"): unnoticed.as_leader,
+    (_PARTITION, "isr"): unnoticed.in_isr,
+    (_KEY, "group-state"): unnoticed.in_group,
+    (_KEY, "members"): unnoticed.in_group,
+    (_CLIENT, "assigned"): lambda view, client: unnoticed.in_any_group(view) & {client},
+}
+"""The values that show a failure only after a timeout. A node's `view` is meant to be out of date."""
+
+_ISR_METRICS = (
+    "ActiveBrokerCount", "FencedBrokerCount", "InSyncReplicasCount", "AtMinIsr", "AtMinIsrPartitionCount",
+    "UnderMinIsr", "UnderMinIsrPartitionCount", "UnderReplicated", "UnderReplicatedPartitions",
+    "OfflinePartitionsCount", "partition-in-sync-replica", "partition-under-replicated-partition",
+)  # fmt: skip
+UNNOTICED_IN_METRIC: dict[str, Unnoticed] = {
+    **dict.fromkeys(_ISR_METRICS, unnoticed.in_reported_isr),
+    "ActiveControllerCount": unnoticed.as_controller,
+    "members": unnoticed.in_any_group,
+}

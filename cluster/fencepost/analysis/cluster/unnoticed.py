@@ -1,0 +1,107 @@
+"""Finds the failed nodes and clients that still have a role, because the cluster has not noticed their failure.
+
+A killed broker stays in the ISR until its session expires, even if it restarts meanwhile. A paused leader stays the
+leader, and a killed consumer stays in its group. A value that counts such a process is from before the fault took
+effect, so it is no evidence of a recovery.
+
+A process has failed if it is down, paused, or cut off from the peer that its role needs. A slow or lossy link is no
+failure here, because the cluster may tolerate it forever.
+"""
+
+from __future__ import annotations
+
+from itertools import permutations
+
+from fencepost.analysis.cluster.cluster_view import ClusterView
+from fencepost.analysis.cluster.faults import are_separated, sides_of
+from fencepost.base.fault_catalogue import kind_of
+from fencepost.base.ids import NO_NODE, TopicPartition
+
+
+def in_isr(view: ClusterView, partition: TopicPartition) -> set[str]:
+    """Return the failed members of an ISR. A partition without a leader keeps its last member on purpose."""
+    known = view.metadata(partition)
+    if known is None or known.leader == NO_NODE:
+        return set()
+    leader, isr = view.name(known.leader), view.isr(partition)
+    failed = {name for name in isr if _has_broker_failed(view, name)}
+    return failed or {name for name in isr if name != leader and _cannot_fetch(view, name, leader, partition)}
+
+
+def in_any_isr(view: ClusterView) -> set[str]:
+    """Return the failed members of all ISRs."""
+    return {name for partition in view.partitions for name in in_isr(view, partition)}
+
+
+def in_reported_isr(view: ClusterView) -> set[str]:
+    """Like `in_any_isr`, for metrics. A leader reports the old ISR until it has applied the controller's change."""
+    leaders = filter(None, map(view.acting_leader, view.partitions))
+    reported = {name for leader in leaders for name in view.named(leader.isr)}
+    return in_any_isr(view) | {name for name in reported if _has_broker_failed(view, name)}
+
+
+def as_leader(view: ClusterView, partition: TopicPartition) -> set[str]:
+    """Return a partition's leader if it has failed. One that is down already does not count as the leader."""
+    leader = view.leader(partition)
+    return {leader} if leader is not None and _has_broker_failed(view, leader) else set()
+
+
+def as_any_leader(view: ClusterView) -> set[str]:
+    """Return the failed leaders of all partitions."""
+    return {name for partition in view.partitions for name in as_leader(view, partition)}
+
+
+def as_controller(view: ClusterView) -> set[str]:
+    """Return the active controller if it is paused, or cannot reach a majority."""
+    active, voters = view.active_controller(), view.voters()
+    if active is None:
+        return set()
+    reached = sum(_responds(view, name) and not _is_cut_off(view, active, name) for name in voters)
+    return set() if _responds(view, active) and 2 * reached > len(voters) else {active}
+
+
+def in_group(view: ClusterView, group: str) -> set[str]:
+    """Return the failed clients that are members of a group."""
+    known = view.groups.get(group) or view.groups.get(group.removeprefix("group:"))
+    clients = () if known is None else (client for member, client in known.clients.items() if member in known.members)
+    return {client for client in clients if _has_client_failed(view, client)}
+
+
+def in_any_group(view: ClusterView) -> set[str]:
+    """Return the failed members of all groups."""
+    return {client for group in view.groups for client in in_group(view, group)}
+
+
+def describe(names: set[str]) -> str:
+    """Return a clause about unnoticed failures."""
+    return f"the cluster had not noticed the failure of {', '.join(sorted(names))}"
+
+
+def _responds(view: ClusterView, name: str) -> bool:
+    node = view.node(name)
+    return node.is_running and node.state != "paused"
+
+
+def _has_broker_failed(view: ClusterView, broker: str) -> bool:
+    controller = view.active_controller()
+    misses_heartbeats = controller is not None and _is_cut_off(view, broker, controller)
+    return not _responds(view, broker) or view.node(broker).is_restarting or misses_heartbeats
+
+
+def _has_client_failed(view: ClusterView, client: str) -> bool:
+    verbs = (fault.action for fault in view.active_steps.values() if client in fault.targets)
+    is_stopped = any(verb == "pause" or kind_of(verb).takes_down for verb in verbs)
+    return is_stopped or all(_is_cut_off(view, client, broker) for broker in view.brokers)
+
+
+def _cannot_fetch(view: ClusterView, follower: str, leader: str, partition: TopicPartition) -> bool:
+    """Whether a follower is cut off from its leader, or records wait while a fault stops messages between them."""
+    links = (sides_of(fault) for fault in view.active_steps.values() if fault.action in ("hold", "blackhole"))
+    is_blocked = any(follower in one and leader in other for ends in links for one, other in permutations(ends, 2))
+    log = view.replica(leader, partition)
+    has_uncommitted = log is not None and log.high_watermark < log.log_end_offset
+    return _is_cut_off(view, follower, leader) or (is_blocked and has_uncommitted)
+
+
+def _is_cut_off(view: ClusterView, one: str, other: str) -> bool:
+    return are_separated(view.active_steps.values(), one, other)
