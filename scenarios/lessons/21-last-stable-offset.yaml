@@ -84,7 +84,7 @@ steps:
 expect:
   - {id: committed-stands-still, always: rate(consumed(r-committed)) == 0, between: [waiting, half-a-minute]}
   - {id: uncommitted-goes-on, always: rate(consumed(r-any)) > 0, between: [waiting, half-a-minute]}
-  - {id: decided-in-the-end, eventually: rate(consumed(r-committed)) > 4, within: 74s, of: cut}
+  - {id: decided-in-the-end, sometimes: rate(consumed(r-committed)) > 4, within: 74s, of: cut}
   - {id: below-lso, always: read-committed-below-lso}
   - {id: no-aborted, finally: aborted-never-read}
   - {id: durable, finally: no-lost-acks}

@@ -24,7 +24,7 @@ def in_isr(view: ClusterView, partition: TopicPartition) -> set[str]:
     if known is None or known.leader == NO_NODE:
         return set()
     leader, isr = view.name(known.leader), view.isr(partition)
-    failed = {name for name in isr if _has_broker_failed(view, name)}
+    failed = {name for name in isr if _has_replica_failed(view, name, partition)}
     return failed or {name for name in isr if name != leader and _cannot_fetch(view, name, leader, partition)}
 
 
@@ -35,15 +35,17 @@ def in_any_isr(view: ClusterView) -> set[str]:
 
 def in_reported_isr(view: ClusterView) -> set[str]:
     """Like `in_any_isr`, for metrics. A leader reports the old ISR until it has applied the controller's change."""
-    leaders = filter(None, map(view.acting_leader, view.partitions))
-    reported = {name for leader in leaders for name in view.named(leader.isr)}
-    return in_any_isr(view) | {name for name in reported if _has_broker_failed(view, name)}
+    failed = in_any_isr(view)
+    for partition in view.partitions:
+        if (leader := view.acting_leader(partition)) is not None:
+            failed.update(name for name in view.named(leader.isr) if _has_replica_failed(view, name, partition))
+    return failed
 
 
 def as_leader(view: ClusterView, partition: TopicPartition) -> set[str]:
     """Return a partition's leader if it has failed. One that is down already does not count as the leader."""
     leader = view.leader(partition)
-    return {leader} if leader is not None and _has_broker_failed(view, leader) else set()
+    return {leader} if leader is not None and _has_replica_failed(view, leader, partition) else set()
 
 
 def as_any_leader(view: ClusterView) -> set[str]:
@@ -82,10 +84,11 @@ def _responds(view: ClusterView, name: str) -> bool:
     return node.is_running and node.state != "paused"
 
 
-def _has_broker_failed(view: ClusterView, broker: str) -> bool:
-    controller = view.active_controller()
+def _has_replica_failed(view: ClusterView, broker: str, partition: TopicPartition) -> bool:
+    controller, replica = view.active_controller(), view.replica(broker, partition)
+    awaits_role = view.node(broker).is_restarting and (replica is None or not replica.is_open)
     misses_heartbeats = controller is not None and _is_cut_off(view, broker, controller)
-    return not _responds(view, broker) or view.node(broker).is_restarting or misses_heartbeats
+    return not _responds(view, broker) or awaits_role or misses_heartbeats
 
 
 def _has_client_failed(view: ClusterView, client: str) -> bool:

@@ -86,8 +86,8 @@ class RecoveryWatch(Watch):
     def _observe_before_scope(self, scope: Scope) -> None:
         if self.fault is None or self.expression.missing_nodes(scope):
             return
-        predates_fault = self.expression.has_rate and scope.now_us < self.fault.fired_us + RATE_WINDOW_US
-        if not predates_fault and not self.expression.is_true(scope):
+        lacks_rate = self.expression.has_rate and scope.now_us < scope.began_us + RATE_WINDOW_US
+        if not lacks_rate and not self.expression.is_true(scope):
             self.first_false_us = scope.now_us
 
     def _observe_after_deadline(self, scope: Scope) -> None:
