@@ -11,36 +11,57 @@ from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.scenario import Document
 from fencepost.scenario.explore.generate import ITERATION_TIMES
 
-TOPIC = "orders"
-DIRECTORIES = ("/disk1", "/disk2")
-DURATION_MS = 5_000
+TOPIC, COPIES = "orders", "copies"
+DIRECTORIES = ("/disk1", "/disk2", "/disk3")
+DURATION_MS = 8_000
+LAG_MS = 1_000
+CLIENT_TIMEOUT_MS = 1_500
+"""The timeout of sessions, transactions and record locks."""
 
 FEATURES = {
-    "flushing": 0.5,
-    "small-segments": 0.25,
+    "flushing": 0.35,
+    "small-segments": 0.3,
     "compaction": 0.2,
-    "retention": 0.15,
-    "trimmed": 0.6,
-    "snapshots": 0.25,
-    "safeguards": 0.5,
-    "directories": 0.2,
+    "retention": 0.12,
+    "trimmed": 0.4,
+    "compacted-coordinators": 0.35,
+    "small-fetches": 0.3,
+    "snapshots": 0.35,
+    "large-snapshots": 0.04,
+    "safeguards": 0.4,
+    "directories": 0.15,
     "spare-broker": 0.15,
-    "quorum": 0.15,
-    "reader": 0.25,
-    "group": 0.12,
-    "share-group": 0.05,
-    "transactions": 0.12,
+    "quorum": 0.22,
+    "voters": 0.1,
+    "upgrade": 0.05,
+    "slow-restarts": 0.05,
+    "no-elr": 0.05,
+    "acks-1": 0.1,
+    "reader": 0.3,
+    "group": 0.28,
+    "share-group": 0.08,
+    "transactions": 0.28,
+    "copier": 0.1,
 }
-"""The fraction of seeds that have each feature."""
+"""The probability of each feature."""
 
-_BACKGROUND_TASKS = {
+_EXCLUDES = {
+    "upgrade": ("share-group",),  # the old release has none
+    "transactions": ("acks-1",),
+    "copier": ("acks-1", "trimmed", "retention"),  # it cannot copy a record that is gone
+}
+
+_SHORT_INTERVALS = {
     "log.cleaner.backoff.ms": 300,
     "log.retention.check.interval.ms": 500,
     "log.flush.scheduler.interval.ms": 500,
     "log.segment.delete.delay.ms": 500,
     "replica.high.watermark.checkpoint.interval.ms": 1000,
+    "replica.lag.time.max.ms": LAG_MS,
 }
 _FROM_START = {"auto.offset.reset": "earliest"}
+_CLASSIC_SESSION = {"session.timeout.ms": CLIENT_TIMEOUT_MS, "heartbeat.interval.ms": 400}
+_TRANSACTIONAL = {"transaction.timeout.ms": CLIENT_TIMEOUT_MS, "request.timeout.ms": 1000}
 
 
 def some_of(rng: Random, fractions: dict[str, float]) -> list[str]:
@@ -51,41 +72,82 @@ def some_of(rng: Random, fractions: dict[str, float]) -> list[str]:
 def draw_features(rng: Random) -> list[str]:
     """Return the features of a seed."""
     features = some_of(rng, FEATURES)
-    if "snapshots" in features and "quorum" not in features and rng.random() < 0.5:
-        features.append("quorum")  # a single controller sends snapshots only to brokers
-    return features
+    if "large-snapshots" in features:
+        features += ["snapshots", "quorum"]
+    if "voters" in features:
+        features.append("quorum")
+    excluded = {other for name in features for other in _EXCLUDES.get(name, ())}
+    return [name for name in FEATURES if name in features and name not in excluded]
 
 
 def draw_scenario(rng: Random, features: list[str]) -> Document:
     """Return a scenario without steps and checks."""
-    partitions = rng.choice((1, 1, 1, 2))
-    config: Document = {"min.insync.replicas": 2, **_BACKGROUND_TASKS}
-    config |= {"num.partitions": partitions, "default.replication.factor": 3}  # a client may recreate a deleted topic
+    clients = _producers(rng, features) | _consumers(rng, features)
+    cluster = _cluster(rng, features)
+    return {"lab": "v2", "name": "search", "duration": f"{DURATION_MS}ms", "cluster": cluster, "clients": clients}
+
+
+def _cluster(rng: Random, features: list[str]) -> Document:
+    spans_partitions = "group" in features or "transactions" in features
+    partitions = rng.choice((1, 2, 2, 3) if spans_partitions else (1, 1, 1, 2))
+    topics = {TOPIC: {"partitions": partitions, "replication-factor": 3, "config": topic_config(rng, features)}}
+    if "copier" in features:
+        topics[COPIES] = {"partitions": partitions, "replication-factor": 3}
+    if "large-snapshots" in features:  # replicas that do not exist make the metadata larger than one chunk
+        padding = ",".join(f"{10**9 + number}:{10**9}" for number in range(1_489))
+        topics[TOPIC]["config"] |= {
+            f"{role}.replication.throttled.replicas": padding for role in ("leader", "follower")
+        }
+    cluster: Document = {
+        "brokers": 4 if "spare-broker" in features else 3,
+        "controllers": 1,
+        "profile": "fast",
+        "iteration-time": rng.choice(("0s", *ITERATION_TIMES)),
+        # A client may recreate a deleted topic.
+        "config": {"num.partitions": partitions, "default.replication.factor": 3, **_broker_config(rng, features)},
+        "features": {"transaction.version": rng.choice((1, 2))},
+        "topics": topics,
+    }
+    if "quorum" in features:  # `explore` keeps controllers that are listed
+        count = 4 if "voters" in features else rng.choice((3, 3, 3, 3, 4, 5))
+        cluster["controllers"] = [{"id": f"c{number}"} for number in range(1, count + 1)]
+    if "voters" in features:
+        cluster["voters"] = ["c1", "c2", "c3"]
+    if "upgrade" in features:
+        cluster |= {"version": "4.0", "features": {"transaction.version": 1, "eligible.leader.replicas.version": 1}}
+    if "no-elr" in features:
+        cluster["features"]["eligible.leader.replicas.version"] = 0
+    if "slow-restarts" in features:
+        cluster["restarts"] = {"startup-time": "300ms", "shutdown-time": "200ms", "recovery-rate": "16KB/s"}
+    return cluster
+
+
+def _broker_config(rng: Random, features: list[str]) -> Document:
+    config: Document = {"min.insync.replicas": 2, **_SHORT_INTERVALS}
     if "safeguards" in features:
         config[SAFEGUARDS] = True
     if "trimmed" in features:
         config["log.flush.start.offset.checkpoint.interval.ms"] = 300
+    if "compacted-coordinators" in features:
+        config |= {"log.roll.ms": 1000, "log.cleaner.min.cleanable.ratio": "0.01"}
     if "snapshots" in features:
         config["metadata.log.max.record.bytes.between.snapshots"] = rng.choice((1, 300))
         config["metadata.max.retention.bytes"] = 100  # a node that misses a few records needs a snapshot
     if "directories" in features:
-        config |= {"log.dirs": ",".join(DIRECTORIES), "replica.fetch.max.bytes": 500}  # a move takes several steps
+        config["log.dirs"] = ",".join(DIRECTORIES[: rng.randint(2, 3)])
+    if "directories" in features or "small-fetches" in features:  # catching up or moving takes several steps
+        config["replica.fetch.max.bytes"] = rng.choice((200, 500))
+    if "group" in features:
+        config["group.consumer.session.timeout.ms"] = CLIENT_TIMEOUT_MS
     if "share-group" in features:
-        config |= {"group.share.auto.offset.reset": "earliest", "group.share.record.lock.duration.ms": 1500}
-    topic = {"partitions": partitions, "replication-factor": 3, "config": topic_config(rng, features)}
-    cluster: Document = {
-        "brokers": 4 if "spare-broker" in features else 3,
-        # `explore` keeps controllers that are listed.
-        "controllers": [{"id": name} for name in ("c1", "c2", "c3")] if "quorum" in features else 1,
-        "profile": "fast",
-        "iteration-time": rng.choice(("0s", *ITERATION_TIMES)),
-        "config": config,
-        "topics": {TOPIC: topic},
-    }
-    if "transactions" in features:
-        cluster["features"] = {"transaction.version": rng.choice((1, 2))}
-    clients = _producers(rng, features) | _consumers(rng, features)
-    return {"lab": "v2", "name": "search", "duration": f"{DURATION_MS}ms", "cluster": cluster, "clients": clients}
+        config |= {
+            "group.share.auto.offset.reset": "earliest",
+            "group.share.isolation.level": rng.choice(("read_committed", "read_uncommitted")),
+            "group.share.delivery.count.limit": rng.randint(2, 3),
+            "group.share.record.lock.duration.ms": CLIENT_TIMEOUT_MS,
+            "group.share.session.timeout.ms": CLIENT_TIMEOUT_MS,
+        }
+    return config
 
 
 def topic_config(rng: Random, features: list[str]) -> Document:
@@ -105,28 +167,62 @@ def topic_config(rng: Random, features: list[str]) -> Document:
 
 
 def _producers(rng: Random, features: list[str]) -> Document:
-    count = rng.choice((1, 1, 2, 3))
-    producer: Document = {"produce": TOPIC, "rate": f"{rng.choice((6, 12, 24)) // count}/s"}
+    count = rng.choice((1, 2, 2, 3))
+    # A seed with a copier or a group spends its time on their commits.
+    rate = 6 if {"copier", "group", "share-group"}.intersection(features) else rng.choice((6, 12, 18))
+    producer: Document = {"produce": TOPIC, "rate": f"{rate // count}/s"}
     if "compaction" in features:
         producer |= {"keys": 6, "tombstones": "15%"}
-    config = {"batch.size": 500, "linger.ms": rng.choice((0, 5))}  # a batch must fit into a segment
+    config = {"batch.size": 500, "linger.ms": rng.choice((0, 0, 5, 300))}  # a batch must fit into a segment
+    if rng.random() < 0.5:  # otherwise no request to a silent broker is retried before the seed ends
+        config["request.timeout.ms"] = 1000
     producers = {f"p{number}": {**producer, "config": dict(config)} for number in range(1, count + 1)}
+    if "acks-1" in features:
+        producers["p1"]["acks"] = 1
     if "transactions" in features:
-        producers["p1"] |= {"transactional-id": "shop", "transaction": "700ms", "abort-every": 3}
-        producers["p1"]["config"] |= {"transaction.timeout.ms": 3000, "request.timeout.ms": 1000}
+        for name in list(producers)[: rng.randint(1, 2)]:  # the transactions of two producers overlap
+            lasts = f"{rng.randint(400, 1000)}ms"
+            producers[name] |= {"transactional-id": name, "transaction": lasts, "abort-every": rng.randint(2, 4)}
+            producers[name]["config"] |= _TRANSACTIONAL | rng.choice(({}, {"delivery.timeout.ms": 2500}))
+    if "copier" in features:
+        config = _TRANSACTIONAL | _CLASSIC_SESSION
+        producers["t1"] = {"transact": TOPIC, "to": COPIES, "rate": "2/s", "abort-every": 3, "config": config}
     return producers
 
 
 def _consumers(rng: Random, features: list[str]) -> Document:
+    def reading() -> Document:
+        isolation = rng.choice(("read_committed", "read_committed", "read_uncommitted"))
+        # A small fetch begins and ends within transactions and segments.
+        return {**_FROM_START, "isolation.level": isolation, **rng.choice(({}, {"max.partition.fetch.bytes": 200}))}
+
     consumers: Document = {}
     if "reader" in features:
-        isolation = rng.choice(("read_committed", "read_uncommitted"))
-        consumers["r1"] = {"consume": TOPIC, "config": {**_FROM_START, "isolation.level": isolation}}
+        consumers["r1"] = {"consume": COPIES if "copier" in features else TOPIC, "config": reading()}
     if "group" in features:
-        classic = {"session.timeout.ms": 2000, "heartbeat.interval.ms": 500}
-        for name in ("w1", "w2")[: rng.randint(1, 2)]:
-            protocol = rng.choice((classic, {"group.protocol": "consumer"}))
-            consumers[name] = {"consume": TOPIC, "group": "g1", "commit": "after", "config": _FROM_START | protocol}
+        protocols = rng.choice((["range"], ["cooperative-sticky"], ["consumer"], ["consumer"], ["range", "consumer"]))
+        shared = reading()
+        for name in ("w1", "w2", "w3")[: rng.choice((1, 2, 2, 3))]:
+            config = shared | _group_protocol(rng, rng.choice(protocols))
+            if rng.random() < 0.2:
+                config["group.instance.id"] = name
+            consumers[name] = {"consume": TOPIC, "group": "g1", "config": config, **_member_habits(rng)}
+            if "commit" not in consumers[name]:
+                config["auto.commit.interval.ms"] = 500
     if "share-group" in features:
-        consumers["s1"] = {"consume": TOPIC, "share-group": "workers", "release": "20%", "commit": "after"}
+        member = {"consume": TOPIC, "share-group": "workers", "release": "30%", "reject": "5%"}
+        consumers |= {name: member | _member_habits(rng) for name in ("s1", "s2")[: rng.randint(1, 2)]}
     return consumers
+
+
+def _group_protocol(rng: Random, protocol: str) -> Document:
+    """Return a member's configs for the `consumer` protocol, or for the classic one with an assignor."""
+    config: Document = rng.choice(({}, {"max.poll.interval.ms": 2 * CLIENT_TIMEOUT_MS, "max.poll.records": 5}))
+    if protocol == "consumer":
+        return config | {"group.protocol": protocol}
+    return config | _CLASSIC_SESSION | {"partition.assignment.strategy": protocol}
+
+
+def _member_habits(rng: Random) -> Document:
+    habits = {"commit": "after", "work": "100ms", "lifetime": "3s", "starts": f"{rng.randint(500, 2000)}ms"}
+    return {key: habits[key] for key in some_of(rng, {"commit": 0.75, "work": 0.5, "lifetime": 0.2, "starts": 0.25})}

@@ -3,21 +3,24 @@
 from __future__ import annotations
 
 import traceback
+from dataclasses import replace
 from random import Random
 
-from tests.search.settings import draw_features, draw_scenario
-from tests.search.steps import AimedSteps
+from tests.search.consequences import expose
+from tests.search.draft import Draft, at
+from tests.search.settings import DURATION_MS, draw_features, draw_scenario
+from tests.search.steps import add_rounds
 
-from fencepost.scenario import Document, Trial, explored, make_plan, try_document
+from fencepost.scenario import Document, Plan, Trial, explored, make_plan, try_document
+from fencepost.scenario.explore.budget import expectations, guarantees_of
 from fencepost.scenario.explore.generate import LOSSES, WITH_LOSSES
 from fencepost.scenario.explore.steps import LossBudget
 from fencepost.scenario.explore.trial import crash_of
+from fencepost.scenario.explore.upgrades import add_restarts_and_upgrades
+from fencepost.scenario.explore.voter_changes import add_voter_changes
 
-WITH_FAULTS = 0.3
-"""The fraction of seeds that also have the faults of `explore`. Those make many operators' steps fail."""
-
-WITH_ACKS_1 = 0.1
-"""The fraction of seeds in which a plain producer has acks=1. It is small, because those may lose records."""
+WITH_FAULTS = 0.25
+"""The fraction of seeds that have the faults of `explore`. Those make many aimed steps miss."""
 
 LOG_START = "log-start-needs-deletion"
 """Finds a wrong checkpoint on any replica. The checks of `explore` see it only on one that later leads."""
@@ -28,24 +31,52 @@ def scenario_of(seed: int) -> Document:
     rng = Random(f"{seed}/search")
     features = draw_features(rng)
     drawn = draw_scenario(rng, features)
-    if "transactions" not in features and Random(f"{seed}/acks").random() < WITH_ACKS_1:
-        drawn["clients"]["p1"]["acks"] = 1
+    plan = make_plan(drawn)
     document = explored(drawn, seed) | {"clients": drawn["clients"]}
-    document["expect"] = [*document["expect"], {"id": LOG_START, "always": LOG_START}]
-    faults = document["steps"]
-    # `explore` limits these faults by the replicas' flushing and moves, which the aimed steps change.
-    needs_fixed_topic = any(step.get("power-off") == "brokers" or "directory" in step for step in faults)
-    if rng.random() >= WITH_FAULTS:
-        faults = []
-        del document["cluster"]["network"]  # on a slow network, a step arrives after the work that it was aimed at
-        losses = LossBudget(rng.choice(("power-off", "torn-write")), 1) if rng.random() < WITH_LOSSES else LossBudget()
-    elif needs_fixed_topic:
-        return document
+    if rng.random() < WITH_FAULTS:
+        document["steps"] += _steps_around(document["steps"], plan, rng, features)
     else:
-        losses = LossBudget(next((verb for step in faults for verb in LOSSES if verb in step), ""), 0)
-    aimed = AimedSteps(make_plan(drawn), rng, features, losses)
-    duration = document["duration"] if faults else f"{aimed.duration_ms}ms"
-    return document | {"duration": duration, "steps": faults + aimed.documents()}
+        del document["cluster"]["network"]  # on a slow network, a step arrives after the work that it was aimed at
+        document |= _aimed_schedule(plan, rng, features)
+    return document | {"expect": _checks(plan, document["steps"])}
+
+
+def _aimed_schedule(plan: Plan, rng: Random, features: list[str]) -> Document:
+    loses_data = guarantees_of(plan).losses_max > 0 and rng.random() < WITH_LOSSES
+    losses = LossBudget(rng.choice((*LOSSES, "torn-write")), 1) if loses_data else LossBudget()
+    draft = Draft(plan, rng, features, losses)
+    needed_ms = add_rounds(draft)
+    draft.steps.duration_ms = max(needed_ms, DURATION_MS if "upgrade" in features else 3_000)
+    add_voter_changes(plan.cluster, rng, draft.steps)
+    add_restarts_and_upgrades(plan, rng, draft.steps, loses_data=loses_data)
+    return {"duration": f"{draft.steps.duration_ms}ms", "steps": draft.steps.documents()}
+
+
+def _steps_around(faults: list[Document], plan: Plan, rng: Random, features: list[str]) -> list[Document]:
+    """Return rounds to run during the faults of `explore`, or a consequence to follow them."""
+    # `explore` limits these faults by the replicas' flushing, moves and restarts, which further steps would change.
+    if any(step.get("power-off") == "brokers" or "directory" in step for step in faults):
+        return []
+    spent = LossBudget(next((verb for step in faults for verb in LOSSES if verb in step), ""), 0)
+    draft = Draft(plan, rng, features, spent)
+    draft.steps.duration_ms = DURATION_MS
+    if rng.random() < 0.3:
+        add_rounds(draft)
+    else:
+        healed = draft.add(at(DURATION_MS - 2_500), {"heal": "all"})
+        expose(draft, healed, rng.choice(draft.brokers), rng.choice((*draft.partitions, *draft.coordinated)))
+    return draft.steps.documents()
+
+
+def _checks(plan: Plan, steps: list[Document]) -> list[Document]:
+    """Return the checks of `explore`, made stricter. Transactions must also survive compaction and retention."""
+    promises = guarantees_of(plan)
+    deletes_input = any("delete-topic" in step or "delete-records" in step for step in steps)
+    promises = replace(
+        promises, keeps_transactions=promises.has_transactions, copies=promises.copies and not deletes_input
+    )
+    checks = [check for check in expectations(promises) if check["id"] != "clients-recover"]
+    return [*checks, {"id": "clients-recover", "finally": "clients-recover"}, {"id": LOG_START, "always": LOG_START}]
 
 
 def try_seed(seed: int, *, is_hashing: bool = False) -> Trial:
