@@ -40,6 +40,17 @@ def commit_offsets_unreplicated(patch: pytest.MonkeyPatch) -> None:
     respond_at_once(patch, CONSUMER_OFFSETS.name)
 
 
+def never_finish_loading(patch: pytest.MonkeyPatch) -> None:
+    """A group coordinator never finishes loading."""
+    load = HostedShard.load
+
+    async def load_other_topics(hosted: HostedShard[Any]) -> None:
+        if hosted.partition.topic_partition.topic != CONSUMER_OFFSETS.name:
+            await load(hosted)
+
+    patch.setattr(HostedShard, "load", load_other_topics)
+
+
 def write_markers_before_the_decision_is_durable(patch: pytest.MonkeyPatch) -> None:
     """A transaction coordinator writes markers before PrepareCommit is committed."""
     respond_at_once(patch, TRANSACTION_STATE.name)

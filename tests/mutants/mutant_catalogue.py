@@ -23,6 +23,7 @@ from coordinator_mutants import (
     forget_producer_epochs,
     give_a_partition_to_two_members,
     lose_a_marker,
+    never_finish_loading,
     read_to_the_high_watermark,
     serve_aborted_records,
     take_commits_of_a_lost_member,
@@ -130,6 +131,7 @@ MUTANTS = (
     Mutant(compact_the_active_segment, "compaction", "compaction-keeps-the-latest", "compaction"),
     # groups and transactions
     Mutant(commit_offsets_unreplicated, "group-coordinator-crash", "committed-offsets-kept", "groups"),
+    Mutant(never_finish_loading, "lone-member", "clients-recover", "groups"),
     Mutant(take_commits_of_a_lost_member, "lost-worker", "commits-fenced-by-generation", "groups"),
     Mutant(give_a_partition_to_two_members, "group-coordinator-crash", "one-owner-per-generation", "groups"),
     Mutant(

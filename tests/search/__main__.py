@@ -34,7 +34,7 @@ def report(trials: Iterable[Trial], progress: ExploredSeeds) -> bool:
             seeds_by_kind[str(trial.failure)].append(trial.seed)
             print(f"seed {trial.seed}: {trial.failure}: {save(scenario_of(trial.seed), trial)}", flush=True)
         for stall in trial.stalled:
-            print(f"warning: seed {trial.seed}: {stall}", flush=True)
+            print(f"seed {trial.seed}: {'' if trial.failure else 'as on Kafka, '}{stall}", flush=True)
         progress.add(trial.seed)
     print(f"Seeds {min(tried)} to {max(tried)}: {sum(map(len, seeds_by_kind.values()))} failed.")
     for kind, seeds in sorted(seeds_by_kind.items(), key=lambda item: -len(item[1])):

@@ -10,6 +10,7 @@ from tests.search.consequences import expose
 from tests.search.draft import Draft, at
 from tests.search.settings import DURATION_MS, draw_features, draw_scenario
 from tests.search.steps import add_rounds
+from tests.search.stuck_clients import CLIENTS_RECOVER, exempting_known_patterns
 
 from fencepost.scenario import Document, Plan, Trial, explored, make_plan, try_document
 from fencepost.scenario.explore.budget import expectations, guarantees_of
@@ -75,13 +76,19 @@ def _checks(plan: Plan, steps: list[Document]) -> list[Document]:
     promises = replace(
         promises, keeps_transactions=promises.has_transactions, copies=promises.copies and not deletes_input
     )
-    checks = [check for check in expectations(promises) if check["id"] != "clients-recover"]
-    return [*checks, {"id": "clients-recover", "finally": "clients-recover"}, {"id": LOG_START, "always": LOG_START}]
+    checks = [check for check in expectations(promises) if check["id"] != CLIENTS_RECOVER]
+    return [*checks, {"id": CLIENTS_RECOVER, "finally": CLIENTS_RECOVER}, {"id": LOG_START, "always": LOG_START}]
 
 
 def try_seed(seed: int, *, is_hashing: bool = False) -> Trial:
     """Run a seed. Any exception is a failure of that seed, so that a bug in the analysis does not end a search."""
     try:
-        return try_document(scenario_of(seed), seed, f"python -m tests.search --seed {seed}", is_hashing)
+        return try_document(
+            scenario_of(seed),
+            seed,
+            f"python -m tests.search --seed {seed}",
+            is_hashing,
+            review=exempting_known_patterns,
+        )
     except Exception as error:  # noqa: BLE001
         return Trial(seed, "crashed", crash_of(error), traceback.format_exc(), 0.0, 0.0, None)

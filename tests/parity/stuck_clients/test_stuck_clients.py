@@ -29,14 +29,17 @@ async def java_client(
 ) -> AsyncIterator[Callable[[str], Awaitable[str]]]:
     """Start `Client.java`, and yield a function that executes one of its commands."""
     source = str(Path(__file__).with_name("Client.java"))
-    command = distribution.command(source, f"bootstrap.servers={lab.bootstrap}", "client.id=java", *configs)
+    command = distribution.command(
+        source, f"bootstrap.servers={lab.bootstrap}", "client.id=java", *configs, options=["-Dlog4j2.level=WARN"]
+    )
     process = await asyncio.create_subprocess_exec(*command, stdin=PIPE, stdout=PIPE)
 
     async def call(line: str) -> str:
         process.stdin.write(f"{line}\n".encode())
         async for printed in process.stdout:
-            if printed.startswith(b"= "):  # the client logs its errors here too
+            if printed.startswith(b"= "):
                 return printed[2:].decode().strip()
+            print(printed.decode(), end="")  # the client's log
         raise AssertionError(f"the client exited during {line!r}")
 
     try:
@@ -54,7 +57,7 @@ def run_on_kafka(story: Callable[[Lab], Awaitable[None]], partitions: int = 1, j
     run_story({"lab": "v2", "name": "stuck-client", "duration": "10m", "cluster": cluster}, story, on="kafka")
 
 
-def test_overtaken_first_batch_is_retried_until_it_expires(distribution: KafkaDistribution) -> None:
+def test_overtaken_first_batch_is_retried_until_it_expires(distribution: KafkaDistribution, capsys) -> None:
     async def story(lab: Lab) -> None:
         timeouts = ("request.timeout.ms=10000", "delivery.timeout.ms=25000")
         async with java_client(distribution, lab, *timeouts) as call:
@@ -65,7 +68,7 @@ def test_overtaken_first_batch_is_retried_until_it_expires(distribution: KafkaDi
                     await call("send 0")
                     await lab.sleep("1s")
             assert [await call("outcome"), await call("outcome")] == ["TimeoutException", "ok"]
-            assert lab.is_true("errors(client:java, OUT_OF_ORDER_SEQUENCE_NUMBER) > 5")
+            assert capsys.readouterr().out.count("OUT_OF_ORDER_SEQUENCE_NUMBER") > 5
             assert [await call("send 0"), await call("outcome")] == ["ok", "ok"]
 
     run_on_kafka(story, partitions=2)
@@ -77,15 +80,13 @@ def test_join_on_a_silent_connection_waits_for_the_poll_interval(distribution: K
         timeouts = ("request.timeout.ms=5000", "session.timeout.ms=6000", "max.poll.interval.ms=45000")
         async with java_client(distribution, lab, *MEMBER, *timeouts) as call:
             await call("subscribe")
-            while not lab.is_true("errors(client:java, MEMBER_ID_REQUIRED) > 0"):
-                assert await call("poll 1") == "0"
-            assert await call("poll 1") == "0"  # the second JoinGroup waits for the initial delay
+            assert await call("poll 10") == "0"  # its JoinGroup waits for the initial delay
             # To a client, this is a power loss: its connections are never closed, and new ones work.
             await lab.do("blackhole", "clients -> b1")
-            assert await call("poll 42") == "0"
+            assert await call("poll 38") == "0"
             assert await call("poll 60") == "1"
 
-    run_on_kafka(story, join_delay_ms=8000)
+    run_on_kafka(story, join_delay_ms=12_000)
 
 
 def test_member_waits_for_the_leader_epoch_of_a_deleted_topic(distribution: KafkaDistribution) -> None:

@@ -204,3 +204,15 @@ def test_copier_that_skips_every_record_fails_beside_one_that_works(monkeypatch:
 def test_copier_that_never_starts_owes_no_copies() -> None:
     text = LATE_WRITER.replace("LATENCY", "1ms").replace("to: archive", "to: archive, starts: 100s")
     assert not failed_checks(run_in_simulation(make_plan(read_document(text)), 1, ""))
+
+
+@pytest.mark.thorough
+def test_copier_starts_again_after_its_input_was_recreated() -> None:
+    steps = """
+steps:
+  - {at: 2s, stop: t1, for: 2s}
+  - {at: 3s, delete-topic: {topic: orders}}
+"""
+    document = read_document(scenario("5s", "1ms").replace("lab: v1", "lab: v2").replace("60/s", "5/s") + steps)
+    document["cluster"]["config"]["num.partitions"] = 2  # the producer creates it again
+    assert run_in_simulation(make_plan(document), 1, "").stalled == ()

@@ -81,7 +81,8 @@ class TransactionalCopy(Workload):
                     await consumer.start()
                     consumer.assign(await partitions_to_read(self, consumer))
                     found = await consumer.seek_to_committed()
-                    if any(found.get(partition) is None for partition in self._committed):
+                    lacks_offsets = any(found.get(partition) is None for partition in self._committed)
+                    if lacks_offsets and self.client.library == "aiokafka":
                         raise self.library.error_for(ErrorCode.COORDINATOR_NOT_AVAILABLE)
                 await self._copy_all(producer, consumer)
             except (self.library.error, TimeoutError) as error:

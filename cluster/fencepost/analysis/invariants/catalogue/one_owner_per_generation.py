@@ -12,7 +12,7 @@ from fencepost.analysis.invariants.subjects import each
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.groups import GroupAssigned, GroupStateChanged
 
-_DELETED = "Dead"
+_DELETED, _EMPTY = "Dead", "Empty"
 
 
 class OneOwnerPerGeneration(Invariant):
@@ -24,6 +24,7 @@ class OneOwnerPerGeneration(Invariant):
     def __init__(self) -> None:
         super().__init__()
         self._owners: dict[str, dict[tuple[int, str], str]] = {}
+        self._empty_generations: dict[str, int] = {}
 
     @property
     def handlers(self) -> Handlers:
@@ -38,5 +39,10 @@ class OneOwnerPerGeneration(Invariant):
                 if first != event.member:
                     message = f"{first} and {event.member} both own {partition} in generation {event.generation}"
                     self.violated(Violation(traced.time_us, f"{event.group}: {message}"))
-        elif isinstance(event, GroupStateChanged) and event.state == _DELETED:
+            return
+        # A member of the other protocol replaces an empty group with a new one.
+        is_replaced = event.generation < self._empty_generations.pop(event.group, 0)
+        if event.state == _DELETED or is_replaced:
             self._owners.pop(event.group, None)  # a new group with the same name restarts its generations
+        if event.state == _EMPTY:
+            self._empty_generations[event.group] = event.generation

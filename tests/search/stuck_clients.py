@@ -1,0 +1,88 @@
+"""Recognizes the clients that would be stuck on Apache Kafka too. Any other client that is stuck fails its seed.
+
+`tests/parity/stuck_clients` shows each pattern on Kafka. A pattern needs the events of its cause and of its symptom.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from fencepost.analysis.cluster.incarnations import with_incarnations
+from fencepost.analysis.report.result import RunResult, verdict_of
+from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched
+from fencepost.base.trace.events import BatchAppended, NodeFaulted, PartitionMetadataApplied, Traced
+from fencepost.base.trace.groups import GroupAssigned, JoinRequested, OffsetFetched
+from fencepost.base.trace.selection import select
+from fencepost.scenario.run.runner import Run
+
+CLIENTS_RECOVER = "clients-recover"
+
+_JOIN_TIMEOUT_MARGIN_MS = 5_000
+
+
+def exempting_known_patterns(run: Run) -> RunResult:
+    """Return a run's result. It accepts a violation of `clients-recover` if every stuck client shows a pattern."""
+    if not run.stalled or not all(any(shows(client, run.trace) for shows in PATTERNS) for client in run.stalled):
+        return run.result
+    checks = tuple(replace(one, expected="any") if one.id == CLIENTS_RECOVER else one for one in run.result.checks)
+    return replace(run.result, checks=checks, verdict=verdict_of(checks))
+
+
+def retries_an_overtaken_batch(client: str, trace: Sequence[Traced]) -> bool:
+    """Whether a producer still retries a batch that precedes the first one that its partition acknowledged."""
+    first_acknowledged, latest = {}, {}
+    for traced, incarnation in with_incarnations(trace, ProduceCompleted):
+        event = traced.event
+        if event.client == client:
+            producer_in_log = event.topic, event.partition, incarnation, event.producer_id
+            latest[event.topic, event.partition] = producer_in_log, event
+            if event.error == "NONE":
+                first_acknowledged.setdefault(producer_in_log, event)
+    return any(
+        retry.error == "OUT_OF_ORDER_SEQUENCE_NUMBER"
+        and (first := first_acknowledged.get(producer_in_log)) is not None
+        and first.producer_epoch == retry.producer_epoch
+        and first.base_sequence > retry.base_sequence
+        for producer_in_log, retry in latest.values()
+    )
+
+
+def awaits_a_lost_join(client: str, trace: Sequence[Traced]) -> bool:
+    """Whether a classic member's last JoinGroup went to a broker that then lost power, and has not timed out yet."""
+    own = [one for one in select(trace, JoinRequested, GroupAssigned) if one.event.client == client]
+    if not own or not isinstance((join := own[-1]).event, JoinRequested):
+        return False
+    timeout_us = 1000 * (join.event.rebalance_timeout_ms + _JOIN_TIMEOUT_MARGIN_MS)
+    lost_power = any(
+        (one.event.target, one.event.state) == (join.node, "powered-off") and one.time_us >= join.time_us
+        for one in select(trace, NodeFaulted)
+    )
+    return lost_power and trace[-1].time_us < join.time_us + timeout_us
+
+
+def awaits_an_epoch_of_a_deleted_topic(client: str, trace: Sequence[Traced]) -> bool:
+    """Whether a member resumed at a position in a deleted topic, whose leader epoch the new topic has not reached."""
+    epochs, resumed, batches = {}, {}, []
+    kinds = PartitionMetadataApplied, BatchAppended, OffsetFetched, RecordsFetched
+    for traced, incarnation in with_incarnations(trace, *kinds):
+        event = traced.event
+        partition = event.topic, event.partition
+        match event:
+            case PartitionMetadataApplied():
+                epochs[partition] = max(epochs.get(partition, (0, 0)), (incarnation, event.leader_epoch))
+            case BatchAppended():
+                batches.append((partition, incarnation, event))
+            case OffsetFetched() if event.client == client:
+                resumed[partition] = event.offset
+            case RecordsFetched() if event.client == client:
+                resumed.pop(partition, None)
+    for partition, incarnation, batch in batches:
+        newest_incarnation, newest_epoch = epochs[partition]
+        resumed_after_it = batch.base_offset < resumed.get(partition, -1) <= batch.last_offset + 1
+        if resumed_after_it and incarnation < newest_incarnation and batch.leader_epoch > newest_epoch:
+            return True
+    return False
+
+
+PATTERNS = (retries_an_overtaken_batch, awaits_a_lost_join, awaits_an_epoch_of_a_deleted_topic)

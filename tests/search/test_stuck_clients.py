@@ -1,0 +1,69 @@
+"""Each known kind of stuck client is exempt by its own pattern, and a client that a broker's bug blocks is not."""
+
+from __future__ import annotations
+
+import pytest
+from tests.mutants.coordinator_mutants import never_finish_loading
+from tests.search import stuck_clients
+from tests.search.stuck_clients import PATTERNS, exempting_known_patterns
+
+from fencepost.scenario import make_plan, read_document, run_in_simulation
+
+pytestmark = pytest.mark.thorough
+
+CLUSTER = """
+lab: v2
+name: stuck
+duration: 7s
+cluster:
+  brokers: 1
+  controllers: 1
+  profile: fast
+  config: {offsets.topic.num.partitions: 1, auto.create.topics.enable: false}
+  topics: {orders: {partitions: 1}}
+"""
+
+STORIES = {
+    stuck_clients.retries_an_overtaken_batch: """
+clients: {stuck: {produce: orders, rate: 20/s, count: 40, starts: 1s}}
+steps:
+  - {at: 0s, slow: b1 -> stuck, latency: 200ms}
+  - {at: 0s, fail: b1, apis: [Produce], error: NOT_LEADER_OR_FOLLOWER, count: 1}
+""",
+    stuck_clients.awaits_a_lost_join: """
+clients: {stuck: {consume: orders, group: g1}}
+steps:
+  - {id: joining, when: group-state(g1) == PreparingRebalance}
+  - {after: joining + 100ms, power-off: b1, for: 1s}
+""",
+    stuck_clients.awaits_an_epoch_of_a_deleted_topic: """
+clients:
+  p1: {produce: orders, rate: 5/s}
+  stuck: {consume: orders, group: g1, starts: 2s, config: {auto.offset.reset: earliest}}
+steps:
+  - {at: 0s, restart: b1}
+  - {at: 3900ms, hold: stuck -> b1, apis: [Fetch, Metadata], for: 1s}
+  - {at: 4s, delete-topic: {topic: orders}}
+  - {at: 4100ms, create-topic: {topic: orders}}
+  - {at: 4200ms, restart: stuck}
+""",
+}
+
+
+def run_of(story: str):
+    return run_in_simulation(make_plan(read_document(CLUSTER + story)), 1, "")
+
+
+@pytest.mark.parametrize("pattern", PATTERNS)
+def test_known_pattern_is_exempt(pattern) -> None:
+    run = run_of(STORIES[pattern])
+    assert (run.stalled, run.result.verdict) == (("stuck",), "different")
+    assert [shows for shows in PATTERNS if shows("stuck", run.trace)] == [pattern]
+    assert exempting_known_patterns(run).verdict == "as-expected"
+
+
+def test_power_loss_does_not_exempt_a_coordinator_that_never_loads(monkeypatch) -> None:
+    never_finish_loading(monkeypatch)
+    run = run_of("clients: {stuck: {consume: orders, group: g1}}\nsteps: [{at: 2s, power-off: b1, for: 1s}]")
+    assert run.stalled == ("stuck",)
+    assert exempting_known_patterns(run).verdict == "different"
