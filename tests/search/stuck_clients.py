@@ -14,6 +14,7 @@ from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import BatchAppended, NodeFaulted, PartitionMetadataApplied, Traced
 from fencepost.base.trace.groups import GroupAssigned, JoinRequested, OffsetFetched
 from fencepost.base.trace.selection import select
+from fencepost.base.trace.waits import WorkloadEnded
 from fencepost.scenario.run.runner import Run
 
 CLIENTS_RECOVER = "clients-recover"
@@ -23,9 +24,15 @@ _JOIN_TIMEOUT_MARGIN_MS = 5_000
 
 def exempting_known_patterns(run: Run) -> RunResult:
     """Return a run's result. It accepts a violation of `clients-recover` if every stuck client shows a pattern."""
-    if not run.stalled or not all(any(shows(client, run.trace) for shows in PATTERNS) for client in run.stalled):
+    problems = {traced.node: traced.event.problem for traced in select(run.trace, WorkloadEnded)}
+    stuck = [client for client, problem in problems.items() if problem]
+    exempt = [client for client in stuck if any(shows(client, run.trace) for shows in PATTERNS)]
+    if not exempt:
         return run.result
-    checks = tuple(replace(one, expected="any") if one.id == CLIENTS_RECOVER else one for one in run.result.checks)
+    checks = tuple(
+        replace(one, expected="any") if one.id == CLIENTS_RECOVER and one.violation_count == len(exempt) else one
+        for one in run.result.checks
+    )
     return replace(run.result, checks=checks, verdict=verdict_of(checks))
 
 

@@ -57,7 +57,7 @@ def run_of(story: str):
 @pytest.mark.parametrize("pattern", PATTERNS)
 def test_known_pattern_is_exempt(pattern) -> None:
     run = run_of(STORIES[pattern])
-    assert (run.stalled, run.result.verdict) == (("stuck",), "different")
+    assert run.result.verdict == "different"
     assert [shows for shows in PATTERNS if shows("stuck", run.trace)] == [pattern]
     assert exempting_known_patterns(run).verdict == "as-expected"
 
@@ -65,5 +65,4 @@ def test_known_pattern_is_exempt(pattern) -> None:
 def test_power_loss_does_not_exempt_a_coordinator_that_never_loads(monkeypatch) -> None:
     never_finish_loading(monkeypatch)
     run = run_of("clients: {stuck: {consume: orders, group: g1}}\nsteps: [{at: 2s, power-off: b1, for: 1s}]")
-    assert run.stalled == ("stuck",)
     assert exempting_known_patterns(run).verdict == "different"

@@ -115,8 +115,8 @@ def owns(member: str, generation: int, *partitions: str) -> tuple[str, TraceEven
     return "b1", GroupAssigned("g", generation, member, partitions)
 
 
-def group_is(state: str) -> tuple[str, TraceEvent]:
-    return "b1", GroupStateChanged("g", state, 1, (), "")
+def group_is(state: str, generation: int = 1) -> tuple[str, TraceEvent]:
+    return "b1", GroupStateChanged("g", state, generation, (), "")
 
 
 def commit_request(offset: int) -> tuple[str, TraceEvent]:
@@ -176,6 +176,9 @@ ACCEPTED = {
         owns("m1", 2, "orders-1"),
         group_is("Dead"),
         owns("m3", 1, "orders-0"),
+        group_is("Empty", generation=3),
+        group_is("PreparingRebalance", generation=0),  # a classic group replaces an empty KIP-848 group
+        owns("m4", 1, "orders-0"),
     ],
     "one-owner-at-a-time": [
         consumer_assigned("m1", 1, "orders-0", "orders-1"),

@@ -215,4 +215,4 @@ steps:
 """
     document = read_document(scenario("5s", "1ms").replace("lab: v1", "lab: v2").replace("60/s", "5/s") + steps)
     document["cluster"]["config"]["num.partitions"] = 2  # the producer creates it again
-    assert run_in_simulation(make_plan(document), 1, "").stalled == ()
+    assert run_in_simulation(make_plan(document | {"expect": []}), 1, "").result.verdict == "as-expected"
