@@ -24,6 +24,7 @@ FEATURES = {
     "compaction": 0.2,
     "retention": 0.12,
     "trimmed": 0.4,
+    "growing": 0.15,
     "compacted-coordinators": 0.35,
     "small-fetches": 0.3,
     "snapshots": 0.35,
@@ -48,7 +49,7 @@ FEATURES = {
 _EXCLUDES = {
     "upgrade": ("share-group",),  # the old release has none
     "transactions": ("acks-1",),
-    "copier": ("acks-1", "trimmed", "retention"),  # it cannot copy a record that is gone
+    "copier": ("acks-1", "trimmed", "retention", "growing"),  # it must copy every record to the same partition
 }
 
 _SHORT_INTERVALS = {

@@ -43,6 +43,8 @@ def _add_round(draft: Draft, start: Moment) -> float:
     first = work.action if rng.random() < WITH_LIKELIEST_ACTION else rng.choice(list(ACTIONS))
     if rng.random() < WITH_SECOND_ACTION:
         ACTIONS[rng.choice([name for name in ACTIONS if name != first])](draft, work)
+    if "growing" in draft.features and rng.random() < 0.5:
+        _add_partition(draft, work)
     left = ACTIONS[first](draft, work)
     if first == "recreate" and rng.random() < 0.7:  # any broker may have files of the old topic
         return restart_everything(draft, left.begins + work.lasts_ms + 500).expected_ms + 1000
@@ -74,6 +76,8 @@ def _wait(_draft: Draft, work: Work) -> Work:
 
 
 def _recreate(draft: Draft, work: Work) -> Work:
+    if "growing" in draft.features:  # never both, or clients could wait for a partition that the new topic lacks
+        return _add_partition(draft, work)
     deleted = _during(draft, work, {"delete-topic": {"topic": TOPIC}})
     topic = {"topic": TOPIC, "partitions": len(draft.partitions), "replication-factor": 3}
     topic["config"] = _other_config(draft)
@@ -87,8 +91,6 @@ def _trim(draft: Draft, work: Work) -> Work:
 
 
 def _add_partition(draft: Draft, work: Work) -> Work:
-    if "copier" in draft.features:  # its output would have too few
-        return _strike(draft, work)
     added = _during(draft, work, {"add-partitions": {"topic": TOPIC, "total": len(draft.partitions) + 1}})
     return replace(work, begins=added)
 
@@ -128,7 +130,6 @@ ACTIONS = {
     "wait": _wait,
     "recreate": _recreate,
     "trim": _trim,
-    "add-partition": _add_partition,
     "reassign": _reassign,
     "reconfigure": _reconfigure,
     "readdress": _readdress,

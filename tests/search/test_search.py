@@ -6,6 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from tests.mutants.coordinator_mutants import never_finish_loading
 from tests.mutants.flusher_mutants import await_a_finished_sync, checkpoint_a_deleted_log
 from tests.mutants.replication_mutants import commit_what_the_leader_has
 from tests.search.__main__ import FIRST_UNSEARCHED, main, report
@@ -21,7 +22,7 @@ pytestmark = pytest.mark.thorough
 SEEDS = range(1, 301)
 
 
-@pytest.mark.parametrize("seed", SEEDS[:25])
+@pytest.mark.parametrize("seed", SEEDS[:40])
 def test_seed_passes(seed: int) -> None:
     trial = try_seed(seed)
     assert trial.failure is None, trial.text
@@ -38,8 +39,13 @@ def test_each_setting_and_step_is_in_some_seeds_only() -> None:
         "reused-by",
         "move-replica",
         "torn-write",
+        "remove-controller",
+        "rolling-restart",
     )
-    assert [name for name in (*settings, *steps) if {repr(name) in text for text in texts} != {True, False}] == []
+    clients = ("transact", "transactional-id", "share-group", "group.protocol", "group.instance.id")
+    assert [
+        name for name in (*settings, *steps, *clients) if {repr(name) in text for text in texts} != {True, False}
+    ] == []
 
 
 @pytest.mark.soak
@@ -54,6 +60,19 @@ def test_search_finds_a_real_bug(plant: Callable[[pytest.MonkeyPatch], None], sy
         found = next((one for one in failed if symptom in (one.failure.error, *one.failure.checks)), None)
     assert found is not None
     assert try_seed(found.seed).failure is None
+
+
+def test_client_that_does_not_recover_fails_its_seed(monkeypatch) -> None:
+    never_finish_loading(monkeypatch)
+    trial = try_seed(next(seed for seed in SEEDS if "w1" in scenario_of(seed)["clients"]))
+    assert trial.failure.checks == ("clients-recover",)
+
+
+def test_transactions_are_checked_on_a_compacted_topic() -> None:
+    document = next(
+        one for one in map(scenario_of, SEEDS) if {"transactional-id", "tombstones"} <= one["clients"]["p1"].keys()
+    )
+    assert {"transactions-atomic", "aborted-never-read", "no-stuck-lso"} <= {one["id"] for one in document["expect"]}
 
 
 def test_search_continues_after_a_failure_and_saves_it_for_an_exact_replay(tmp_path, monkeypatch, capsys) -> None:

@@ -21,7 +21,7 @@ def keys_of(*documents):
     return {key for document in documents for step in document["steps"] for key in step}
 
 
-@pytest.mark.parametrize(("name", "is_used"), [("rolling-upgrade", True), ("transactions-v2", False)])
+@pytest.mark.parametrize(("name", "is_used"), [("rolling-upgrade", True), ("dynamic-quorum", False)])
 def test_new_steps_appear_only_where_the_scenario_calls_for_them(name, is_used):
     keys = keys_of(*schedules(name, 5))
     assert [key in keys for key in ("grace", "version", "feature")] == [is_used] * 3
