@@ -105,6 +105,7 @@ bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that 
 	$(BIN)/python -m tests.bench.record_cost
 	$(BIN)/python -m tests.bench.production
 	$(BIN)/python -m tests.bench.seeds
+	$(BIN)/python -m tests.bench.search_cost
 	$(BIN)/python -m tests.bench.sweeps
 	$(BIN)/python -m tests.bench.sequence_diagrams
 	$(BIN)/python -m tests.bench.lesson_cost
@@ -117,12 +118,6 @@ bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that 
 SEEDS ?= 10000
 explore: $(READY) ## Random settings, steps and faults, from where the last `make explore` stopped
 	$(BIN)/python -m tests.search --seeds $(SEEDS)
-	$(BIN)/fencepost explore scenarios/standard-cluster.yaml --set 'expect=[]' --continue --seeds $(SEEDS)
-	$(BIN)/fencepost explore scenarios/exactly-once-under-kills.yaml --set 'expect=[]' --continue --seeds $(SEEDS)
-	$(BIN)/fencepost explore scenarios/group-survives-its-coordinator.yaml --continue --seeds $(SEEDS)
-	for name in dynamic-quorum kip-848 rolling-upgrade share-group transactions-v2 log-directories; do \
-		$(BIN)/fencepost explore tests/soak/scenarios/$$name.yaml --continue --seeds $(SEEDS) || exit; \
-	done
 
 RUNS ?= 2000
 oracle: $(READY) ## Compare verdicts, counts and causes with what generated applications really did

@@ -1,4 +1,4 @@
-# `make explore` runs random faults on this cluster. It is small, so that a seed takes a fraction of a second.
+# This cluster is small, so that a seed of `fencepost explore` takes a fraction of a second.
 lab: v2
 name: standard-cluster
 duration: 8s

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 import traceback
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -21,6 +21,7 @@ from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.programs.program import Execution
 from fencepost.scenario.run.launch import run_in, run_in_simulation
+from fencepost.scenario.run.runner import Run
 
 _PACKAGE = Path(__file__).parents[2]
 _COMPOSITE_CHECKS = ("invariants", "contract")
@@ -78,7 +79,7 @@ class Trial:
     wall_s: float
     trace_hash: str | None
     stalled: tuple[str, ...] = ()
-    """The workloads that did not recover, each with its symptom. They do not fail a trial."""
+    """The workloads that did not recover, each with its symptom. They fail a trial only if it expects recovery."""
 
     evidence: dict[str, int] = field(default_factory=dict)
     """How many items each check was evaluated on."""
@@ -111,10 +112,17 @@ def missing_evidence(trials: Sequence[Trial], required: Sequence[str] = ()) -> s
 
 
 def try_document(
-    document: Document, seed: int, replay: str, is_hashing: bool = True, execution: Execution | None = None
+    document: Document,
+    seed: int,
+    replay: str,
+    is_hashing: bool = True,
+    execution: Execution | None = None,
+    *,
+    review: Callable[[Run], RunResult] | None = None,
 ) -> Trial:
     """Run a document with a seed: in the simulator or, given consent to execute its programs, on processes.
 
+    `review` may revise the result in the light of the trace.
     Raises ScenarioError for an invalid document, and LabError if real processes cannot be started.
     """
     plan = make_plan(document)
@@ -130,7 +138,7 @@ def try_document(
         wall_s = time.perf_counter() - began_s
         text = f"CRASHED  seed {seed}  {type(error).__name__}: {error}\n  replay: {replay}"
         return Trial(seed, "crashed", crash_of(error), text, 0.0, wall_s, None)
-    result = run.result
+    result = run.result if review is None else review(run)
     records = Counter(one.node for one in select(run.trace, RecordAcknowledged, RecordConsumed, ShareRecordProcessed))
     return Trial(
         seed,
