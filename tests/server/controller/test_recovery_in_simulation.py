@@ -79,3 +79,31 @@ def test_log_continues_at_its_end(name):
     document["cluster"]["config"].update(config)
     result = run_in("sim", make_plan(document), 1, "").result
     assert result.verdict == "as-expected", terminal_text(result)
+
+
+DEPOSED_LEADER = """
+lab: v2
+name: deposed-leader
+duration: 9s
+cluster: {controllers: 1, profile: fast, topics: {orders: {replicas: [[b1, b2]]}}}
+steps:
+  - {id: first, at: 100ms, produce: {topic: orders, count: 2}}
+  - {id: apart, at: 500ms, partition: {one: [b1], other: [b2]}, for: 5s}
+  - {id: epoch-0, at: 600ms, produce: {topic: orders, count: 3, acks: 1}}
+  - {id: prefer-b2, at: 800ms, reassign: {partition: orders-0, to: [b2, b1]}}
+  - {id: elect-b2, at: 900ms, elect: {preferred: orders-0}}
+  - {id: epoch-1, at: 1s, produce: {topic: orders, count: 6, acks: 1}}
+  - {id: b1-commits-epoch-0, at: 1500ms, kill: b2, for: 5s}
+  - {id: crash, at: 4s, kill: b1, for: 2500ms}
+expect:
+  - {id: kept, always: hw(orders-0) == 5, between: [crash + 4s, crash + 4500ms]}
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("safeguards", [False, True])
+def test_intact_last_leader_beats_deposed_leader_with_higher_epoch(safeguards):
+    document = read_document(DEPOSED_LEADER)
+    document["cluster"]["config"] = {"fencepost.safeguards.enable": safeguards}
+    result = run_in("sim", make_plan(document), 1, "").result
+    assert result.verdict == "as-expected", terminal_text(result)

@@ -82,20 +82,20 @@ def test_higher_epoch_wins_only_if_it_continues_last_leaders_log(
     assert checked_leader(cluster) == leader
 
 
-@pytest.mark.parametrize("restart", ["none", "registration", "heartbeat", "failover"])
+@pytest.mark.parametrize("restart", ["none", "registration", "heartbeat", "failover", "pause"])
 def test_last_leader_is_elected_two_sessions_after_its_report_or_the_last_contact(restart: str) -> None:
     cluster = all_killed(1, 2, 3)
     cluster.now_ms += 10 * SESSION_MS
     cluster.report_log(3, end_offset=60)
     if restart != "none":
-        cluster.now_ms += SESSION_MS
-        actions = {
-            "registration": cluster.register,
-            "heartbeat": cluster.heartbeat,
-            "failover": lambda _: cluster.logs.restart(),
-        }
-        actions[restart](1)
-    for elapsed_ms, leader in ((0, NO_NODE), (2 * SESSION_MS - 1, NO_NODE), (1, 3)):
+        cluster.now_ms += SESSION_MS if restart == "pause" else SESSION_MS // 2
+    if restart == "registration":
+        cluster.register(1)
+    elif restart == "heartbeat":
+        cluster.heartbeat(1)
+    elif restart == "failover":
+        cluster.logs.restart()
+    for elapsed_ms, leader in ((0, NO_NODE), (SESSION_MS - 1, NO_NODE), (SESSION_MS - 1, NO_NODE), (2, 3)):
         cluster.now_ms += elapsed_ms
         cluster.report_log(3, end_offset=60)
         assert checked_leader(cluster) == leader

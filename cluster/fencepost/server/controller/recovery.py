@@ -54,7 +54,13 @@ class ReplicaLogs:
         self._reports.clear()
 
     def on_contact(self, broker_id: NodeId, now_ms: int) -> None:
-        """Note a broker's registration or heartbeat, because its report may follow."""
+        """Note a broker's registration or heartbeat, because its report may follow.
+
+        After a silence, its wait for the others starts again: this controller may have been paused or cut off.
+        """
+        if now_ms - self._contact_ms.get(broker_id, now_ms) >= self._sessions.timeout_ms:
+            for reports in self._reports.values():
+                reports.pop(broker_id, None)
         self._contact_ms[broker_id] = now_ms
 
     def record_reports(self, request: rpc.BrokerHeartbeatRequest, now_ms: int) -> tuple[PartitionKey, ...]:
