@@ -286,6 +286,8 @@ def test_every_invariant_is_tested_with_an_invalid_history() -> None:
         "every-partition-assigned",
         "member-epochs-never-go-back",
         *(name for name in INVARIANTS if name.startswith("share-")),
+        # tests/analysis/invariants/test_safeguards_invariant.py
+        "safeguards-keep-records",
         # tests/mutants/voter_change_mutants.py
         "raft-leader-elected-by-voters",
         "raft-one-voter-change-at-a-time",

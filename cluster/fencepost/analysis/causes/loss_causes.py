@@ -32,6 +32,7 @@ from fencepost.analysis.causes.facts import (
     TookOver,
     TopicRemoved,
 )
+from fencepost.analysis.causes.safeguards import ignored_replica
 from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.cluster.setting import ClientSetting, Setting, TopicSetting
 from fencepost.analysis.logs.timeline import Deletion, DiskEvent, DiskFault, Leadership, PartitionLog, Timeline
@@ -50,8 +51,6 @@ from fencepost.base.units import US_PER_SECOND
 STRICT_CLIENT = ClientSetting(isolation="read_committed")
 """A client whose own configuration permits nothing."""
 
-_ELECTION_REQUEST_US = 60 * US_PER_SECOND
-"""How long after an ElectLeaders request an election is attributed to it. This is Kafka's default request timeout."""
 
 _CLOCK_TOLERANCE_MS = 50
 """Retention uses the wall clock, but the trace uses a monotonic clock."""
@@ -83,11 +82,14 @@ class LossCauses:
         """Explain why an election dropped the record that `appender` appended at an offset.
 
         acks=0 or acks=1 explains that only for a record that was never committed. Otherwise, and with acks=all (-1), it
-        takes a disk fault, an unclean election or legacy behavior.
+        takes a disk fault, an unclean election or legacy behavior. Nothing explains a loss that the safeguards
+        promise to prevent.
         """
         for successor in log.droppers(appender, offset):  # each leader that lacked what its predecessor had
             if acks != -1 and not log.was_committed(appender, offset):
                 cause: PermittedAnomaly | None = ACKS_1 if acks == 1 else ACKS_0
+            elif ignored_replica(self._timeline, log, appender, successor, offset):
+                return None
             else:
                 predecessor = log.leaders[log.leaders.index(successor) - 1]
                 elections = range(predecessor.epoch + 1, successor.epoch + 1)
@@ -225,7 +227,7 @@ class LossCauses:
             configs = self._timeline.configs.during(log.key.topic, after.node, at_us, at_us)
             topic = TopicSetting(
                 unclean_leader_election=any(config.unclean_leader_election for config in configs),
-                forced_election=self._was_election_requested(log.key, at_us),
+                forced_election=self._timeline.was_election_requested(log.key, at_us),
             )
             when = self.at(at_us, PartitionMetadataApplied, node=after.node, **log.key._asdict())
             election = ElectedUncleanly(when, leader)
@@ -236,15 +238,6 @@ class LossCauses:
             if leader_faults and was_last_known_leader:
                 return LAST_LEADER.because(*self._disk_facts(leader_faults), election)
         return None
-
-    def _was_election_requested(self, partition: TopicPartition, elected_us: int) -> bool:
-        """Whether an operator had just asked for an unclean election, in this partition or in all."""
-        all_partitions = "", -1
-        return any(
-            0 <= elected_us - requested_us <= _ELECTION_REQUEST_US
-            and (request.topic, request.partition) in (partition, all_partitions)
-            for requested_us, request in self._timeline.unclean_requests
-        )
 
     def _least_durable_setting(self, log: PartitionLog, node: str, since_us: int, until_us: int) -> TopicSetting:
         """Return the least durable replication settings that a partition had in a period.

@@ -114,6 +114,7 @@ class Setting:
     names: Mapping[int, str] = field(default_factory=dict)
     voters: tuple[str, ...] = ()
     has_dynamic_quorum: bool = False
+    has_safeguards: bool = False
 
     def client(self, name: str) -> ClientSetting:
         """Return a client's setting by process name, or the default."""

@@ -52,6 +52,7 @@ from fencepost.analysis.invariants.catalogue.raft_voter_change_after_commit impo
 from fencepost.analysis.invariants.catalogue.read_committed_below_lso import ReadCommittedBelowLso
 from fencepost.analysis.invariants.catalogue.replicas_identical_below_high_watermark import ReplicasIdentical
 from fencepost.analysis.invariants.catalogue.replication_quorum_superset import MaximalIsrCovers
+from fencepost.analysis.invariants.catalogue.safeguards_keep_records import SafeguardsKeepRecords
 from fencepost.analysis.invariants.catalogue.share_acknowledgements_kept import ShareAcknowledgementsKept
 from fencepost.analysis.invariants.catalogue.share_delivery_limit import ShareDeliveryLimit
 from fencepost.analysis.invariants.catalogue.share_locks_exclusive import ShareLocksExclusive
@@ -102,6 +103,8 @@ _OF_DYNAMIC_QUORUM: tuple[type[Invariant], ...] = (
     RaftVoterChangeAfterCommit,
     RaftLeaderElectedByVoters,
 )
+
+_OF_SAFEGUARDS: tuple[type[Invariant], ...] = (SafeguardsKeepRecords,)
 
 OF_CONTROLLERS: tuple[type[Invariant], ...] = (
     OneActiveControllerPerEpoch,
@@ -164,14 +167,18 @@ _ABOUT_BROKERS = (
 """Those of `_NAMED` that test the brokers and not an application."""
 
 INVARIANTS: Mapping[str, type[Invariant]] = {
-    invariant.name: invariant for invariant in (*_WHITE_BOX, *_OF_DYNAMIC_QUORUM, *_NAMED)
+    invariant.name: invariant for invariant in (*_WHITE_BOX, *_OF_DYNAMIC_QUORUM, *_OF_SAFEGUARDS, *_NAMED)
 }
 """Every invariant by its name."""
 
 
 def white_box_of(setting: Setting) -> tuple[str, ...]:
     """Return the broker invariants that a run on a cluster checks."""
-    return (*WHITE_BOX, *(invariant.name for invariant in _OF_DYNAMIC_QUORUM if setting.has_dynamic_quorum))
+    return (
+        *(invariant.name for invariant in _OF_SAFEGUARDS if setting.has_safeguards),  # first, as others follow from it
+        *WHITE_BOX,
+        *(invariant.name for invariant in _OF_DYNAMIC_QUORUM if setting.has_dynamic_quorum),
+    )
 
 
 def markdown() -> str:
@@ -183,6 +190,7 @@ def markdown() -> str:
     tables: dict[str, tuple[type[Invariant], ...]] = {
         "Checked in every run": _WHITE_BOX,
         "Checked with a [dynamic quorum](quorum.md)": _OF_DYNAMIC_QUORUM,
+        "Checked with the [safeguards](behavior.md#when-the-safeguards-keep-a-record)": _OF_SAFEGUARDS,
         "Checked on request": _ABOUT_BROKERS,
     }
     for heading, invariants in tables.items():

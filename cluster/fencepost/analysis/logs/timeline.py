@@ -9,6 +9,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterable, Iterator, MutableSequence
+from dataclasses import dataclass
 from itertools import pairwise
 from typing import Any, NamedTuple
 
@@ -25,6 +26,7 @@ from fencepost.base.ids import NO_NODE, TopicPartition, partition_key
 from fencepost.base.key_hash import key_hash
 from fencepost.base.trace.events import (
     BatchAppended,
+    BrokerStateChanged,
     CompactionBegan,
     ElectionRequested,
     FeatureApplied,
@@ -39,8 +41,11 @@ from fencepost.base.trace.events import (
     TopicDeleted,
     Traced,
 )
+from fencepost.base.units import US_PER_SECOND
 
 _ABOVE_ALL_OFFSETS = 2**63
+_ELECTION_REQUEST_US = 60 * US_PER_SECOND
+"""How long after an ElectLeaders request an election is attributed to it. This is Kafka's default request timeout."""
 
 
 class Leadership(Struct, eq=False):
@@ -67,6 +72,16 @@ class Leadership(Struct, eq=False):
         """Return the leader's log end offset just before a time."""
         count = bisect_left(self.batch_times_us, time_us)
         return self.batch_ends[count - 1] if count else self.inherited.end
+
+
+@dataclass(frozen=True, slots=True)
+class FollowerLog:
+    """A replica's log when it learned of a leader epoch, before it truncated. Its process began at `started_us`."""
+
+    node: str
+    epoch: int
+    started_us: int
+    log: EpochRuns
 
 
 class MetadataVersion(Struct, frozen=True):
@@ -134,6 +149,8 @@ class PartitionLog(Struct, eq=False):
     """The deletions that the latest leader had not applied in full, as after a power loss, with its start offset."""
     incarnation: int = 0
     """The number of its topic's incarnation."""
+    followers: list[FollowerLog] = field(default_factory=list)
+    """Recorded only with the safeguards, whose promise depends on them."""
     _surviving: dict[tuple[Leadership, int], Ranges] = field(default_factory=dict)
 
     def appenders(self, offset: int) -> list[Leadership]:
@@ -278,6 +295,8 @@ class Timeline:
         """The faults that may have cost a node stored data, in order."""
         self.unclean_requests: list[tuple[int, ElectionRequested]] = []
         """Each request for an unclean election, with its time."""
+        self.broker_states: dict[int, list[Traced[BrokerStateChanged]]] = {}
+        """By broker ID: each change of its registration, as first applied. Recorded only with the safeguards."""
         self.clock_faults: dict[str, int] = {}
         """By node: when a fault first changed its clock."""
         self._elr_changes = [_ElrChange(time_us=-1, metadata_offset=-1, is_enabled=setting.eligible_leader_replicas)]
@@ -304,6 +323,8 @@ class Timeline:
             StepFired.kind: self._on_step,
             **self.configs.handlers,
         }
+        if setting.has_safeguards:
+            self.handlers[BrokerStateChanged.kind] = self._on_broker_state
 
     def current(self, key: TopicPartition) -> PartitionLog | None:
         """Return a partition's log, unless its topic was deleted."""
@@ -337,11 +358,21 @@ class Timeline:
         return self._leading.get((node, topic, partition))
 
     def compact(self) -> None:
-        """Release the times of appends and the keyless records, which only reads, outcomes and causes need."""
+        """Release append times, keyless records and followers' logs, which only reads, outcomes and causes need."""
         for log in (log for logs in self.logs.values() for log in logs):
             log.keyless.clear()
+            log.followers.clear()
             for leader in log.leaders:
                 del leader.batch_ends[:-1], leader.batch_times_us[:-1]
+
+    def was_election_requested(self, partition: TopicPartition, elected_us: int) -> bool:
+        """Whether an operator had just asked for an unclean election, in this partition or in all."""
+        all_partitions = "", -1
+        return any(
+            0 <= elected_us - requested_us <= _ELECTION_REQUEST_US
+            and (request.topic, request.partition) in (partition, all_partitions)
+            for requested_us, request in self.unclean_requests
+        )
 
     def has_elr(self, since_us: int, until_us: int) -> bool:
         """Whether eligible leader replicas (KIP-966) were enabled throughout a period."""
@@ -441,6 +472,19 @@ class Timeline:
     def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
         if event.role == "leader":
             self._add_leadership(traced, event, event.log_end_offset)
+        elif event.role == "follower" and self.setting.has_safeguards:
+            log = self._log_of_event(traced)
+            if log.removal is None and (replica := self.model.replica(traced.node, log.key)):
+                started_us = self._starts_us.get(traced.node, [0])[-1]
+                log.followers.append(FollowerLog(traced.node, event.leader_epoch, started_us, replica.log.copy()))
+
+    def _on_broker_state(self, traced: Traced[Any], event: BrokerStateChanged) -> None:
+        """Record a change once. Every node reports it, and one that loads a snapshot repeats the registration."""
+        states = self.broker_states.setdefault(event.broker, [])
+        is_newest = self.model.broker_states.get(event.broker) is event
+        is_known_epoch = bool(states) and states[-1].event.broker_epoch == event.broker_epoch
+        if is_newest and not (is_known_epoch and event.state == "registered"):
+            states.append(traced)
 
     def _add_leadership(self, traced: Traced, event: PartitionRoleChanged | BatchAppended, end: int) -> Leadership:
         """Record that a node has become a partition's leader, with a log that ends at `end`.

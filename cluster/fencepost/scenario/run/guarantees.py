@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.cluster.setting import ACKS, ClientSetting, Setting, TopicSetting, topic_setting
-from fencepost.base.config.configs import Configs
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.own_clients import READER
 from fencepost.lab import ClusterSpec, TopicSpec
 from fencepost.lab.operations.models import ConfigChange, CreateTopic, DeleteTopic, Elect, Operation, Produce
@@ -35,6 +35,7 @@ def cluster_setting(spec: ClusterSpec) -> Setting:
         names={number: name for name, number in spec.node_ids.items()},
         voters=tuple(spec.controllers),
         has_dynamic_quorum=bool(spec.initial_voters),
+        has_safeguards=broker.flag(SAFEGUARDS),
     )
 
 
