@@ -176,12 +176,12 @@ def test_failed_condition_names_the_errors_of_a_recorded_producer():
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_lane_has_the_age_of_the_oldest_wait_in_bounded_memory(seed):
-    rng, parts, length_us = Random(seed), [WaitTimes(7), WaitTimes(7)], 10 ** (6 + seed)
+def test_lane_has_the_age_of_the_oldest_wait(seed):
+    rng, parts, length_us = Random(seed), [WaitTimes(), WaitTimes()], 10 ** (6 + seed)
     waits = [sorted(7 + rng.randrange(length_us // rng.choice([1, 9])) for _ in "ab") for _ in range(40)]
     for began_us, ended_us in waits:
         rng.choice(parts).add(began_us, ended_us)
-    ages_us, step_us = WaitTimes.merged(7, parts).ages_us(length_us), step_for(length_us)
+    ages_us, step_us = WaitTimes.merged(parts).ages_us(7, length_us), step_for(length_us)
     assert len(ages_us) <= CELLS_MAX
     for index, age_us in enumerate(ages_us):
         low_us, high_us = 7 + index * step_us, 7 + (index + 1) * step_us
@@ -196,7 +196,7 @@ def test_resampled_lane_keeps_its_peak_and_its_failures(columns):
 
 
 def test_reports_out_of_order_or_before_their_append_finish_only_their_own_record():
-    backlog, waits, first = PartitionBacklog(), WaitTimes(0), 5_000_000_000
+    backlog, waits, first = PartitionBacklog(), WaitTimes(), 5_000_000_000
     delays = ReadDelays(backlog, waits, first, began_us=0)
     backlog.sent.put(first, 3, 10)
     for offset in (first + 2, first + 3, 2**60, first):

@@ -65,8 +65,8 @@ def assert_headline_agrees(trace):
             # The headline has no memory of failed sends, and does not blame a partition for a wait for metadata.
             has_failed = any(writes.failures for writes in producer.partitions.values())
             has_old_send = any(item - send.queued_us >= SECOND for send in producer.client.pending.values())
-            for wait in producer.current(item) if has_old_send and not has_failed else ():
-                if wait.partition == PARTITION and wait.length_us >= producer.shortest_outage_us:
+            for wait in producer.periods(item) if has_old_send and not has_failed else ():
+                if wait.partition == PARTITION and wait.is_open:
                     assert waits != NO_WAITS, item
                     assert waits.error or not waits.producer or waits.producer_s >= wait.length_us // SECOND, item
     return whole.sends.producers["p1"], shown_s

@@ -13,6 +13,7 @@ from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.producers import ProducerWaits
 from fencepost.analysis.outages.reader import Reader
 from fencepost.analysis.outages.thresholds import DEGRADED_FACTOR, DEGRADED_LATENCY_US, OUTAGE_US, STARTUP_US
+from fencepost.analysis.outages.wait_times import Window
 
 _SAMPLES = 100
 """Lag is sampled this often in a run, and at the end of each outage."""
@@ -29,13 +30,15 @@ def client_services(
     """Yield the peak latency of each producer that reports its sends, and the peak lag of each group or consumer.
 
     If several instances share a name, the one with the highest peak is reported. Producers of a single `produce` step,
-    and those without a measured latency (a negative peak), are left out.
+    and those without a measured latency, are left out.
     """
     tracker = explanation.tracker
+    since_fault = Window(since_us=tracker.first_fault_us or 0)
     services = [
-        _latency(explanation, producer)
+        _latency(explanation, producer, slowest)
         for producer in tracker.sends.producers.values()
-        if producer.reports_its_sends and producer.peak_us >= 0 and producer.name not in tracker.one_time_producers
+        if producer.reports_its_sends and producer.name not in tracker.one_time_producers
+        if (slowest := producer.slowest(since_fault))
     ]
     services += [_lag(explanation, reader) for reader in tracker.reads.readers() if reader.positions]
 
@@ -58,18 +61,17 @@ def _was_prompt(delay: Delay) -> bool:
     return is_measured and not (delay.unusual_s or delay.failed or delay.pending)
 
 
-def _latency(explanation: Explanation, producer: ProducerWaits) -> ClientService:
+def _latency(explanation: Explanation, producer: ProducerWaits, slowest: Period) -> ClientService:
     """Return a producer's peak latency. It is degraded if that is well above the peak before the first fault.
 
     If nothing was measured before that fault, a latency as long as an outage counts as degraded.
     """
-    before_us, slowest = producer.peak_before_fault_us, producer.slowest
-    before = None if before_us < 0 else before_us / 1000
-    service = ClientService("producer", producer.name, "latency", "ms", before, producer.peak_us / 1000)
-    degraded_from_us = (
-        producer.shortest_outage_us if before is None else max(DEGRADED_FACTOR * before_us, DEGRADED_LATENCY_US)
-    )
-    if producer.peak_us < degraded_from_us:
+    service = ClientService("producer", producer.name, "latency", "ms", None, slowest.length_us / 1000)
+    degraded_from_us = producer.shortest_outage_us
+    if before := producer.slowest(Window(until_us=explanation.tracker.first_fault_us or 0)):
+        service = replace(service, before=before.length_us / 1000)
+        degraded_from_us = max(DEGRADED_FACTOR * before.length_us, DEGRADED_LATENCY_US)
+    if slowest.length_us < degraded_from_us:
         return service
     return replace(service, is_degraded=True, events=explanation.events_at_peak(slowest, sorted(producer.names)))
 

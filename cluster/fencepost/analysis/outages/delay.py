@@ -101,6 +101,12 @@ class Delay:
     """Whether a `pending` record had waited longer than usual, and was not merely in flight."""
     stall_s: float = 0.0
     """The longest finished period without progress in a partition, even if it was too short for an outage."""
+    after_startup_s: float | None = None
+    """The longest wait after its start-up, if it had one and no wait was unusual."""
+    unsent: int | None = None
+    """For a built-in producer with a rate: the records that were due, and that it never sent."""
+    is_short_of_rate: bool = False
+    """Whether those are enough to be mentioned."""
 
     @property
     def certainly_failed(self) -> int:

@@ -16,10 +16,10 @@ from fencepost.analysis.outages.wait_times import Waiting, WaitTimes, step_for
 from fencepost.base.units import US_PER_SECOND
 
 
-def delays_of(tracker: OutageTracker, now_us: int, join_delay_us: int = 0) -> tuple[Delay, ...]:
+def delays_of(tracker: OutageTracker, now_us: int, join_delay_us: int = 0, warm_up_us: int = 0) -> tuple[Delay, ...]:
     """Return the delay of each producer, group and consumer. Those with failed sends are first, then the longest.
 
-    `join_delay_us` is the brokers' group.initial.rebalance.delay.ms.
+    `join_delay_us` is the brokers' group.initial.rebalance.delay.ms, and `warm_up_us` the scenario's measure/from.
     """
     producers: defaultdict[str, list[ProducerWaits]] = defaultdict(list)
     for producer in tracker.sends.producers.values():
@@ -27,7 +27,7 @@ def delays_of(tracker: OutageTracker, now_us: int, join_delay_us: int = 0) -> tu
     readers: defaultdict[tuple[str, str], list[Reader]] = defaultdict(list)
     for reader in tracker.reads.readers():
         readers[reader.kind, reader.name].append(reader)
-    measurement = _Measurement(tracker, now_us, join_delay_us)
+    measurement = _Measurement(tracker, now_us, join_delay_us, warm_up_us)
     delays = [*map(measurement.of_producer, producers.values()), *map(measurement.of_reader, readers.values())]
     return tuple(sorted(delays, key=lambda delay: (-delay.failed, -(delay.longest_s or 0))))
 
@@ -35,11 +35,13 @@ def delays_of(tracker: OutageTracker, now_us: int, join_delay_us: int = 0) -> tu
 class _Measurement:
     """Each method takes all instances that share a name."""
 
-    def __init__(self, tracker: OutageTracker, now_us: int, join_delay_us: int) -> None:
+    def __init__(self, tracker: OutageTracker, now_us: int, join_delay_us: int, warm_up_us: int) -> None:
         """Prepare to summarize the clients' delays, from the start of the fault phase to the end of the last wait."""
         self._tracker, self._now_us = tracker, now_us
         self._join_delay_us = join_delay_us
         self._origin_us = tracker.phases["faults"]
+        self._first_fault_us = tracker.first_fault_us or now_us
+        self._warm_us = min(self._origin_us + warm_up_us, self._first_fault_us)
         self._length_us = max(0, tracker.clients_until_us(now_us) - self._origin_us)
         self._failures: defaultdict[str, list[Send]] = defaultdict(list)
         """The sends that failed in that time, by the name under which a result lists their producer."""
@@ -53,7 +55,7 @@ class _Measurement:
         A producer with acks=0 never waits for a broker, so it has no delay. For it, the result states how many records
         arrived instead. A delay is unusual if the producer's own settings cannot account for it.
         """
-        name, source = instances[0].name, instances[0].client.source
+        name, source, unsent = instances[0].name, instances[0].client.source, instances[0].unsent
         waiting = [producer.waiting(self._now_us) for producer in instances]
         waits = self._merged((producer.delays for producer in instances), waiting)
         failures = self._failures[name]
@@ -85,10 +87,13 @@ class _Measurement:
             errors=self._errors(failures),
             source=source,
             arrived=self._tracker.clients.requests.arrived[name] if can_count_arrivals else None,
-            longest_end_s=_seconds(waits.longest_end_us - self._origin_us),
+            longest_end_s=_seconds(max(0, waits.longest_end_us - self._origin_us)),
             unusual_s=_seconds(waits.longest_us) if is_unusual else 0.0,
             lane=self._lane(waits, failures),
             unknown=unknown,
+            after_startup_s=None if is_unusual else self._longest_after_s(waits, self._warm_us),
+            unsent=unsent.never_sent if source == "workload" else None,
+            is_short_of_rate=unsent.is_notable and unsent.never_sent > 0,
             stall_s=_seconds(max(producer.longest_stall_us for producer in instances)),
             is_overdue=any(records.is_overdue for records in waiting),
         )
@@ -100,6 +105,8 @@ class _Measurement:
         waits = self._merged((reader.delays for reader in instances), waiting)
         pending = sum(records.count for records in waiting)
         finished = sum(position.delays.finished for reader in instances for position in reader.positions.values())
+        started_us = self._started_us(instances[0], waits)
+        is_unusual = self._is_unusual(instances, waits, started_us)
         return Delay(
             instances[0].name,
             instances[0].kind,
@@ -108,13 +115,33 @@ class _Measurement:
             records=finished + pending,
             topics=tuple(sorted({topic for reader in instances for topic in reader.topics})),
             source=self._source(instances),
-            longest_end_s=_seconds(waits.longest_end_us - self._origin_us),
-            unusual_s=_seconds(waits.longest_us) if self._is_unusual(instances, waits) else 0.0,
+            longest_end_s=_seconds(max(0, waits.longest_end_us - self._origin_us)),
+            unusual_s=_seconds(waits.longest_us) if is_unusual else 0.0,
+            after_startup_s=None if is_unusual else self._longest_after_s(waits, max(started_us, self._warm_us)),
             lane=self._lane(waits, ()),
             stall_s=_seconds(max(reader.longest_stall_us for reader in instances)),
             joined_s=_seconds(self._joined_us(instances[0]) - self._origin_us),
             is_overdue=any(records.is_overdue for records in waiting),
         )
+
+    def _started_us(self, reader: Reader, waits: WaitTimes) -> int:
+        """Return when a reader had joined its group, and had caught up with the records that this made late."""
+        joined_us, expected_us = self._joined_us(reader), self._tracker.expected_delay_us(reader)
+        started_us = max(reader.began_us + self._tracker.startup_us(reader), joined_us - OUTAGE_US)
+        caught_up_us = started_us
+        for began_us, ended_us in waits.rows(started_us):
+            is_late_from_startup = began_us < caught_up_us and ended_us - began_us >= expected_us
+            if is_late_from_startup and ended_us <= max(self._first_fault_us, joined_us):
+                caught_up_us = ended_us
+        has_caught_up = caught_up_us < self._tracker.phases.get("heal", self._now_us)
+        return caught_up_us if has_caught_up else started_us
+
+    def _longest_after_s(self, waits: WaitTimes, started_us: int) -> float | None:
+        """Return the longest time that a record waited after a start-up, or None without a start-up."""
+        if started_us == self._origin_us:
+            return None
+        lengths_us = (ended_us - max(began_us, started_us) for began_us, ended_us in waits.rows(started_us))
+        return _seconds(max(lengths_us, default=0))
 
     def _joined_us(self, reader: Reader) -> int:
         """Return until when a new group's waits are those of its first join, even during a fault.
@@ -130,12 +157,16 @@ class _Measurement:
         is_on_time = due_us <= min(reader.assigned_us.values()) < due_us + OUTAGE_US
         return due_us + OUTAGE_US if is_on_time else self._origin_us
 
-    def _is_unusual(self, instances: Sequence[Reader], waits: WaitTimes) -> bool:
+    def _is_unusual(self, instances: Sequence[Reader], waits: WaitTimes, started_us: int) -> bool:
         """Whether a reader's longest wait is too long for its settings and its first join, or was in an outage."""
         tracker = self._tracker
         if waits.longest_end_us <= self._joined_us(instances[0]):
             return False
-        expected_us = max(tracker.expected_delay_us(reader) + tracker.startup_us(reader) for reader in instances)
+        # A record waits for the join, and then for the backlog. A reader that keeps up needs less time for the second.
+        joins = 2 if waits.longest_end_us <= started_us < self._first_fault_us - OUTAGE_US else 1
+        expected_us = max(
+            tracker.expected_delay_us(reader) + joins * tracker.startup_us(reader) for reader in instances
+        )
         if waits.longest_us >= expected_us:
             return True
         longest = Period(waits.longest_end_us - waits.longest_us, waits.longest_end_us)
@@ -161,11 +192,11 @@ class _Measurement:
         return "workload" if instances[0].is_built_in else "history"
 
     def _merged(self, finished: Iterable[WaitTimes], waiting: Sequence[Waiting]) -> WaitTimes:
-        """Return one summary of the finished waits of a client's instances, and of their waits in progress.
+        """Return one table of the finished waits of a client's instances, and of their waits in progress.
 
         Of an instance's records that still wait, only the oldest is added.
         """
-        waits = WaitTimes.merged(self._origin_us, finished)
+        waits = WaitTimes.merged(finished)
         for records in waiting:
             if records.longest_us > 0:
                 waits.add(records.until_us - records.longest_us, records.until_us)
@@ -184,7 +215,7 @@ class _Measurement:
 
         For each interval, it has the age of the oldest waiting record, and the number of sends that failed.
         """
-        step_us, ages_us = step_for(self._length_us), waits.ages_us(self._length_us)
+        step_us, ages_us = step_for(self._length_us), waits.ages_us(self._origin_us, self._length_us)
         failed, unknown = [0] * len(ages_us), [0] * len(ages_us)
         for send in failures:
             counts = unknown if _is_unknown(send) else failed

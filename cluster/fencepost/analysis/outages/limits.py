@@ -1,8 +1,9 @@
-"""Answers `outage()` and `delay()` in conditions: the longest one so far, and why it may have been longer."""
+"""Answers `outage()`, `delay()` and `latency()` in conditions, and says why a wait may have been longer."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import ceil
 from typing import NamedTuple
 
 from fencepost.analysis.outages.periods import Period
@@ -10,7 +11,10 @@ from fencepost.analysis.outages.producers import ProducerWaits
 from fencepost.analysis.outages.reader import Reader
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outages.wait_times import WHOLE_RUN, Waiting, Window
 from fencepost.base.plain_text import shown
+
+_NO_RECORD = "{} finished no record in the check's scope"
 
 
 class Longest(NamedTuple):
@@ -25,16 +29,18 @@ class Longest(NamedTuple):
     """What the measurement leaves out by definition."""
     worst_us: int | None = None
     """How long it may be despite the uncertainty, if that is known."""
+    is_missing: bool = False
+    """Whether its window has no wait to measure."""
 
 
-def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
+def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int, window: Window = WHOLE_RUN) -> Longest:
     """Return the longest outage of a client, group, topic, partition or broker, or of the controllers.
 
     An outage of the cluster that only began while the run was undoing its faults does not count, unless it never ended.
     The result is uncertain for a subject that was never seen.
     """
     if kind in ("client", "group"):
-        return _outage_of_client(tracker, kind, name, now_us)
+        return _outage_of_client(tracker, kind, name, now_us, window)
     cluster = tracker.cluster
     if kind == "controllers":
         is_known, periods = tracker.state.controller_epoch() is not None, cluster.controllers.periods(now_us)
@@ -47,10 +53,12 @@ def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int) ->
         is_known = bool(keys)
         periods = [period for key in keys for period in cluster.unwritable(key, now_us) + tracker.blocked(key, now_us)]
     uncertainty = "" if is_known else f"{shown(name)} was never seen"
-    return _longest_of([period for period in periods if tracker.is_open_or_predates_healing(period)], uncertainty)
+    return _longest_of(
+        [period for period in periods if tracker.is_open_or_predates_healing(period)], uncertainty, window
+    )
 
 
-def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
+def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int, window: Window = WHOLE_RUN) -> Longest:
     """Return the longest delay of a record of a client or a group. One that still waits counts until now.
 
     The result also has the first reason why the true delay may be longer: missing evidence, failed sends, records that
@@ -59,24 +67,41 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int) -> 
     producers, readers = _subjects(tracker, kind, name)
     waiting = [producer.waiting(now_us) for producer in producers]
     waiting += [tracker.waiting_for(reader, now_us) for reader in readers]
-    finished_us = [producer.delays.longest_us for producer in producers]
-    finished_us += [reader.delays.longest_us for reader in readers]
-    length_us = max([0, *finished_us, *(records.longest_us for records in waiting)])
+    waiting = [records for records in waiting if _is_in(window, records)]
+    finished_us = _longest_finished_us(tracker, producers, readers, window)
+    length_us = max([0, finished_us, *(records.longest_us for records in waiting)])
     uncertainty = _lack_of_evidence(shown(name), producers, readers) or _unrecorded_instance(tracker, kind, name)
     if not uncertainty and not all(producer.reports_its_sends for producer in producers):
         uncertainty = f"only the brokers' times are known for {shown(name)}. Record its history"
-    uncertainty = uncertainty or _unknown_send_times(tracker, readers) or _failed_sends(tracker, producers, readers)
+    uncertainty = (
+        uncertainty or _unknown_send_times(tracker, readers) or _failed_sends(tracker, producers, readers, window)
+    )
     longest = Longest(length_us, uncertainty, caveat=_delay_caveat(tracker, shown(name), readers))
     if uncertainty:
         return longest
     if any(records.is_overdue for records in waiting):
         return longest._replace(uncertainty=f"records of {shown(name)} were still waiting", is_open=True)
-    for reader in readers:
-        if any(producer.waiting(now_us, reader.topics).is_overdue for producer in tracker.sends.producers.values()):
-            return longest._replace(
-                uncertainty=f"records for {shown(name)} were still waiting in a producer", is_open=True
-            )
+    producing = tracker.sends.producers.values()
+    unwritten = (producer.waiting(now_us, reader.topics) for reader in readers for producer in producing)
+    longest = longest._replace(is_missing=finished_us < 0 and window != WHOLE_RUN)
+    if any(records.is_overdue and _is_in(window, records) for records in unwritten):
+        return longest._replace(uncertainty=f"records for {shown(name)} were still waiting in a producer", is_open=True)
+    if longest.is_missing:
+        return longest._replace(uncertainty=_NO_RECORD.format(shown(name)))
     return _with_late_reports(longest, shown(name), producers, now_us)
+
+
+def _is_in(window: Window, records: Waiting) -> bool:
+    return window.includes(records.until_us - records.longest_us, records.until_us, OUTAGE_US)
+
+
+def _longest_finished_us(
+    tracker: OutageTracker, producers: Sequence[ProducerWaits], readers: Sequence[Reader], window: Window
+) -> int:
+    """Return the longest delay in a window that has ended, or -1 without any."""
+    lengths_us = [producer.delays.longest_in(window, producer.expected_delay_us) for producer in producers]
+    lengths_us += [reader.delays.longest_in(window, tracker.expected_delay_us(reader)) for reader in readers]
+    return max(lengths_us, default=-1)
 
 
 def _subjects(tracker: OutageTracker, kind: str, name: str) -> tuple[list[ProducerWaits], list[Reader]]:
@@ -84,7 +109,7 @@ def _subjects(tracker: OutageTracker, kind: str, name: str) -> tuple[list[Produc
     return tracker.sends.named(name) if kind == "client" else [], tracker.reads.named(kind, name)
 
 
-def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int) -> Longest:
+def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int, window: Window) -> Longest:
     """Return the longest outage of a client or a group, with the first reason why it may have been longer.
 
     `is_open` marks an uncertainty that more time could remove. A caveat only states what the measurement leaves out.
@@ -95,18 +120,23 @@ def _outage_of_client(tracker: OutageTracker, kind: str, name: str, now_us: int)
     uncertainty = _lack_of_evidence(shown(name), producers, readers) or _unrecorded_instance(tracker, kind, name)
     if not uncertainty and not all(producer.shows_all_outages for producer in producers):
         uncertainty = f"{shown(name)} does not report all of its waits. Record its history, or limit outage(TOPIC)"
-    longest = _longest_of(periods, uncertainty)._replace(
+    longest = _longest_of(periods, uncertainty, window)._replace(
         caveat=_outage_caveat(tracker, shown(name), producers, readers)
     )
     if longest.uncertainty:
         return longest
-    if any(producer.has_failed_last for producer in producers):
+    is_calm_window = window != WHOLE_RUN and not longest.length_us
+    if is_calm_window and _longest_finished_us(tracker, producers, readers, window) < 0:
+        return longest._replace(uncertainty=_NO_RECORD.format(shown(name)), is_missing=True)
+    has_failed_last = (producer for producer in producers if producer.has_failed_last)
+    if any(window == WHOLE_RUN or producer.failed_topics(window) for producer in has_failed_last):
         return longest._replace(uncertainty=f"{shown(name)} wrote nothing after a send had failed", is_open=True)
     return _with_late_reports(longest, shown(name), producers, now_us)
 
 
-def _longest_of(periods: Sequence[Period], uncertainty: str) -> Longest:
+def _longest_of(periods: Sequence[Period], uncertainty: str, window: Window) -> Longest:
     """Return the longest outage among some periods. One that has not ended may still become the longest."""
+    periods = [period for period in periods if window.includes(period.began_us, period.ended_us, OUTAGE_US)]
     length_us = max((period.length_us for period in periods if period.length_us >= OUTAGE_US), default=0)
     if not uncertainty and any(period.is_open for period in periods):
         return Longest(length_us, "an outage had not ended", is_open=True)
@@ -115,7 +145,7 @@ def _longest_of(periods: Sequence[Period], uncertainty: str) -> Longest:
 
 def _lack_of_evidence(name: str, producers: Sequence[ProducerWaits], readers: Sequence[Reader]) -> str:
     """Return why neither an outage nor a delay of a client can be ruled out, or an empty string."""
-    has_written = any(producer.acked_us for producer in producers)
+    has_written = any(writes.acked_us for producer in producers for writes in producer.partitions.values())
     has_received = any(reader.progress for reader in readers)
     if not has_written and not has_received:
         return f"{name} wrote and received no record"
@@ -144,7 +174,9 @@ def _unknown_send_times(tracker: OutageTracker, readers: Sequence[Reader]) -> st
     return ""
 
 
-def _failed_sends(tracker: OutageTracker, producers: Sequence[ProducerWaits], readers: Sequence[Reader]) -> str:
+def _failed_sends(
+    tracker: OutageTracker, producers: Sequence[ProducerWaits], readers: Sequence[Reader], window: Window
+) -> str:
     """Return why failed sends make a measured delay uncertain, or an empty string if none has failed.
 
     After a send has failed or was cancelled, the library may still deliver the record, or the application may send it
@@ -155,8 +187,8 @@ def _failed_sends(tracker: OutageTracker, producers: Sequence[ProducerWaits], re
     """
     topics = {topic for reader in readers for topic in reader.topics}
     recorded = (producer for producer in tracker.sends.producers.values() if producer.client.source == "history")
-    failing = [producer for producer in producers if producer.failed_topics]
-    failing += [producer for producer in recorded if producer.failed_topics & topics]
+    failing = [producer for producer in producers if producer.failed_topics(window)]
+    failing += [producer for producer in recorded if producer.failed_topics(window) & topics]
     if not failing:
         return ""
     name = shown(failing[0].name)
@@ -203,11 +235,38 @@ def _delay_caveat(tracker: OutageTracker, name: str, readers: Sequence[Reader]) 
     return ""
 
 
+def latency_ms(producers: Sequence[ProducerWaits], fraction: float, now_us: int, window: Window) -> float | None:
+    """Return a quantile of the waits in a window, or None until one has ended or is overdue.
+
+    The waits of pending and of unsent records are lower bounds, so they count only if they raise the quantile.
+    """
+    ended_us: list[int] = []
+    pending_us: list[int] = []
+    unsent_us: list[int] = []
+    for producer in producers:
+        expected_us, until_us = producer.expected_delay_us, producer.client.known_until_us(now_us)
+        ended_us += producer.delays.lengths_in(window, expected_us)
+        ended_us += producer.delays_without_acks.lengths_in(window, expected_us)
+        unsent_us += producer.unsent.waits.lengths_in(window, expected_us)
+        calls_us = [send.called_us for send in producer.client.pending.values()]
+        for ages_us, starts_us in (pending_us, calls_us), (unsent_us, producer.unsent.waiting_since_us(now_us)):
+            ages_us.extend(until_us - one for one in starts_us if window.includes(one, until_us, expected_us))
+    if not ended_us and max(pending_us + unsent_us, default=0) < OUTAGE_US:
+        return None
+    ended_us.sort()
+    samples = filter(None, (ended_us, sorted(ended_us + pending_us), sorted(ended_us + pending_us + unsent_us)))
+    return max(sample[max(1, ceil(round(fraction * len(sample), 6))) - 1] for sample in samples) / 1000
+
+
 def latency_caveat(tracker: OutageTracker, name: str) -> str:
     """Return why a producer's measured latency may be low although it could not write, or an empty string."""
     producers = tracker.sends.named(name)
     if any(producer.may_use_acks_0 for producer in producers):
         return f"{shown(name)} waits for no acknowledgement, so its latency does not show whether records arrive"
+    if missed := sum(producer.unsent.missed for producer in producers if producer.unsent.is_notable):
+        return (
+            f"{missed:,} of its records were not sent when due. Each counts only until {shown(name)} could send again"
+        )
     if producers and all(producer.reports_its_sends for producer in producers):
         return ""
     return "Only the time in brokers was checked. To include all waits, call cluster.watch(producer, config)"

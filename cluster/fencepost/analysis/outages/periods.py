@@ -73,13 +73,15 @@ class Period(Struct, frozen=True):
         """Return how many of these sorted times are inside."""
         return bisect_left(times_us, self.ended_us) - bisect_left(times_us, self.began_us)
 
-    def split_at(self, times_us: Sequence[int]) -> Iterator[Period]:
-        """Yield its parts between these sorted times of service."""
+    def split_at(self, times_us: Sequence[int], shortest_us: int) -> Iterator[Period]:
+        """Yield its parts between these sorted times of service, if they last at least `shortest_us`."""
         began_us = self.began_us
         for time_us in times_us[bisect_right(times_us, began_us) : bisect_left(times_us, self.ended_us)]:
-            yield Period(began_us, time_us, partition=self.partition)
+            if time_us - began_us >= shortest_us:
+                yield Period(began_us, time_us, partition=self.partition)
             began_us = time_us
-        yield replace(self, began_us=began_us)
+        if self.ended_us - began_us >= shortest_us:
+            yield replace(self, began_us=began_us)
 
     def contains_any(self, times_us: Sequence[int]) -> bool:
         """Whether any of these sorted times is inside, apart from a margin at either end.

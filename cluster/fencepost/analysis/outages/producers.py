@@ -1,7 +1,7 @@
 """Measures how long each producer's sends waited or failed.
 
-A send's delay runs from its call to its outcome. An outage is a time without any acknowledgement in a partition: it
-begins as `wait_rules` defines, and ends with the next acknowledgement. Failures in a row are one outage. A
+A send's delay runs from its call to its outcome. The outages in a partition are the times in which some send waits,
+split at each acknowledgement, so the order of the outcomes does not matter. Failures in a row are one wait. A
 transactional workload waits twice: until the broker responds, and from the request to end its transaction until the
 outcome.
 
@@ -26,8 +26,9 @@ from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.outages.periods import Period, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US, TRANSACTION_US_MAX
-from fencepost.analysis.outages.wait_rules import shortest_outage_us, unserved_since_us, waiting_since_us
-from fencepost.analysis.outages.wait_times import Waiting, WaitTimes
+from fencepost.analysis.outages.unsent import UnsentRecords
+from fencepost.analysis.outages.wait_rules import shortest_outage_us, waiting_since_us
+from fencepost.analysis.outages.wait_times import Waiting, WaitTimes, Window
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace.event import Traced
@@ -47,11 +48,27 @@ class Failure(Struct, frozen=True):
 class PartitionWrites(Struct):
     """One producer's finished sends to one partition."""
 
-    acked_us: int = 0
-    """The time of the latest acknowledgement."""
+    waits: WaitTimes = field(default_factory=WaitTimes)
+    """How long each waited for brokers, whatever its outcome."""
+    acked_us: array[int] = field(default_factory=lambda: array("q"))
     acked_calls_us: array[int] = field(default_factory=lambda: array("q"))
     failures: list[Failure] = field(default_factory=list)
-    outages: list[Period] = field(default_factory=list)
+    long_waits: list[Period] = field(default_factory=list)
+    """The slow sends and the runs of failures. Only they can contain an outage."""
+
+    def add_long_wait(self, wait: Period) -> None:
+        self.long_waits[-1:] = union([*self.long_waits[-1:], wait])
+
+    def longest_stall_us(self) -> int:
+        """Return the longest part of a wait without an acknowledgement, even if it is too short for an outage."""
+        longest_us, waits = 0, [(wait.began_us, wait.ended_us) for wait in self.long_waits]
+        measured_us = 0  # a later wait adds nothing before the end of an earlier one
+        for began_us, ended_us in sorted([*waits, *self.waits.rows()]):
+            if ended_us - began_us > longest_us and ended_us > measured_us:
+                for part in Period(began_us, ended_us).split_at(self.acked_us, longest_us):
+                    longest_us = max(longest_us, part.length_us)
+                measured_us = ended_us
+        return longest_us
 
     def failures_in(self, period: Period) -> list[Failure]:
         """Return the failures in a period. The last one may be its end."""
@@ -62,11 +79,7 @@ class PartitionWrites(Struct):
 class ProducerWaits:
     """The waits of one producer, and of the instances that it replaced."""
 
-    def __init__(self, client: Client, origin_us: int) -> None:
-        """Begin to measure a producer. `origin_us` is when the fault phase, and so the measuring, began.
-
-        A workload is one of Fencepost's built-in clients, whose settings are known.
-        """
+    def __init__(self, client: Client) -> None:
         self.client = client
         self.name = client.subject
         self.names = client.names
@@ -80,17 +93,11 @@ class ProducerWaits:
         self.topic = ""
         """The topic that a workload is configured to write. It is empty for a user's producer."""
         self.partitions: defaultdict[TopicPartition, PartitionWrites] = defaultdict(PartitionWrites)
-        self.acked_us = array("q")
-        """When each successful send ended, in order."""
-        self.peak_us = -1
-        """The longest wait of a send, or -1 without any. It starts again at the first fault."""
-        self.peak_before_fault_us = -1
-        """The longest wait before the first fault, or -1 without any."""
-        self.slowest = Period(0, 0)
-        """The period of the wait that `peak_us` measures."""
-        self.longest_stall_us = 0
-        """The longest finished period without progress in a partition, even if it was too short for an outage."""
-        self.delays = WaitTimes(origin_us)
+        self.delays = WaitTimes()
+        """Each record's wait from its call to its outcome."""
+        self.delays_without_acks = WaitTimes()
+        """The same for successful sends with acks=0, which say nothing about a record's arrival."""
+        self.unsent = UnsentRecords()
         self.has_offsets = False
         """Whether any of its sends was acknowledged with an offset."""
         self.transaction_us = 0
@@ -117,10 +124,27 @@ class ProducerWaits:
     def transactional_id(self) -> str:
         return self.client.transactional_id
 
+    def failed_topics(self, window: Window) -> set[str]:
+        """Return the topics to which a send failed in a window."""
+        return {
+            key.topic
+            for key, writes in self.partitions.items()
+            if any(window.includes(one.called_us, one.ended_us, self.expected_delay_us) for one in writes.failures)
+        }
+
     @property
-    def failed_topics(self) -> set[str]:
-        """The topics to which a send failed."""
-        return {key.topic for key, writes in self.partitions.items() if writes.failures}
+    def longest_stall_us(self) -> int:
+        """The longest finished period without progress in a partition, even if it was too short for an outage."""
+        return max((writes.longest_stall_us() for writes in self.partitions.values()), default=0)
+
+    def slowest(self, window: Window) -> Period | None:
+        """Return the longest wait for brokers that ended in a window."""
+        waits = []
+        for key, writes in self.partitions.items():
+            rows = (row for row in writes.waits.rows(window.since_us) if row[1] <= window.until_us)
+            if longest := max(rows, key=lambda row: row[1] - row[0], default=None):
+                waits.append(Period(*longest, partition=key))
+        return max(waits, key=attrgetter("length_us"), default=None)
 
     @property
     def records(self) -> int:
@@ -167,6 +191,7 @@ class ProducerWaits:
             self.delays.add(send.called_us, now_us)
             self.has_offsets = True
         else:
+            self.delays_without_acks.add(send.called_us, now_us)
             self.may_use_acks_0 = True
         self._acknowledged(send.partition, now_us if send.waiting_us is None else send.waiting_us, now_us)
 
@@ -221,6 +246,7 @@ class ProducerWaits:
         the faults, that outage is marked as interrupted. If the run is ending (`is_at_end`), it stays open instead,
         which means that the producer was never served again.
         """
+        self.unsent.stop(interruption.time_us)
         self._unreported_us = self.unreported_us(interruption.time_us)
         now_us = self.client.known_until_us(interruption.time_us)
         if interruption.cause != "paused":  # a paused client gets its outcomes later
@@ -234,7 +260,7 @@ class ProducerWaits:
         for wait in self.current(now_us):
             if wait.partition is not None and wait.length_us >= self.shortest_outage_us:
                 outage = replace(wait, is_open=is_at_end and not has_recovered, is_interrupted=not is_at_end)
-                self.partitions[wait.partition].outages.append(outage)
+                self.partitions[wait.partition].add_long_wait(outage)
         self._failure_runs.clear()
 
     def _end_without_outcome(self, sends: Sequence[Send], now_us: int) -> None:
@@ -291,27 +317,27 @@ class ProducerWaits:
         """Return the wait in progress in each partition, however short.
 
         It is the partition's run of failures, extended to the present if a pending send continues it. Without such a
-        run, it begins with the oldest pending send, or with the last acknowledgement if that came later.
-
-        A run of failures is the period of a partition's latest sends, if those have all failed.
+        run, it begins with the oldest pending send.
         """
         now_us = self.client.known_until_us(now_us)
         waits = dict(self._failure_runs)
         for (_, key), called_us in waiting_since_us(self.client.pending.values(), now_us).items():
             failing = waits.get(key)
             if failing is None:
-                began_us = unserved_since_us(called_us, self.partitions[key].acked_us)
-                waits[key] = Period(began_us, now_us, is_open=True, partition=key)
+                waits[key] = Period(called_us, now_us, is_open=True, partition=key)
             elif self._continues_failure_run(failing, called_us, now_us):
-                waits[key] = Period(failing.began_us, now_us, is_open=True, partition=key)
+                waits[key] = Period(min(called_us, failing.began_us), now_us, is_open=True, partition=key)
         return list(waits.values())
 
     def periods(self, now_us: int) -> list[Period]:
         """Return the outages of each partition."""
-        current = {wait.partition: [wait] for wait in self.current(now_us) if wait.length_us >= self.shortest_outage_us}
-        return [
-            outage for key, writes in self.partitions.items() for outage in union(writes.outages + current.get(key, []))
-        ]
+        current = {wait.partition: [wait] for wait in self.current(now_us)}
+        outages: list[Period] = []
+        for key in filter(None, dict.fromkeys([*self.partitions, *current])):
+            writes = self.partitions[key]
+            for wait in union(writes.long_waits + current.get(key, [])):
+                outages += wait.split_at(writes.acked_us, self.shortest_outage_us)
+        return outages
 
     def without_rejections(self, now_us: int) -> Iterator[Period]:
         """Yield the parts of its outages that are not due to a record's content or to an ACL.
@@ -383,40 +409,29 @@ class ProducerWaits:
         return called_us <= failing.ended_us or now_us - called_us >= self.shortest_outage_us
 
     def _acknowledged(self, key: TopicPartition, called_us: int, now_us: int) -> None:
-        """Record a successful send. It ends its partition's run of failures, which is a period of only failed sends.
-
-        Its own wait counts from the call, or from the previous acknowledgement if that came later, and is an outage if
-        it was long. If the send continues the run of failures, that outage begins with the run.
-        """
-        writes = self.partitions[key]
-        began_us = unserved_since_us(called_us, writes.acked_us)
+        """Record a successful send. It ends its partition's run of failures, which its own wait may continue."""
+        writes, began_us = self.partitions[key], called_us
         if self._failure_runs:
+            self.unsent.end_waits(now_us)
             # It also shows that the topic's metadata is known, and that the producer has started.
             for failed_key in (key, partition_key(key.topic, ANY_PARTITION), NO_TOPIC):
                 if (failing := self._failure_runs.pop(failed_key, None)) is not None:
                     if self._continues_failure_run(failing, called_us, now_us):
                         began_us = min(began_us, failing.began_us)
-                    self._add_outage(failed_key, failing.began_us, failing.ended_us, resumed_us=now_us)
-        if now_us - began_us >= self.shortest_outage_us or now_us - began_us > self.longest_stall_us:
-            self._add_outage(key, began_us, now_us)
-        writes.acked_us, self.has_failed_last = now_us, False
+                    self.partitions[failed_key].add_long_wait(replace(failing, is_open=False, resumed_us=now_us))
+        if began_us < called_us or now_us - began_us >= self.shortest_outage_us:
+            writes.add_long_wait(Period(began_us, now_us, partition=key))
+        self.has_failed_last = False
+        writes.waits.add(called_us, now_us)
         insort(writes.acked_calls_us, called_us)
-        insort(self.acked_us, now_us)
-        if now_us - called_us > self.peak_us:
-            self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
+        insort(writes.acked_us, now_us)
 
     def _extend_failure_run(self, key: TopicPartition, called_us: int, now_us: int) -> None:
-        """Add a failed send to its partition's run of consecutive failures, which stays open until a send succeeds.
-
-        A new run begins with the call, or with the last acknowledgement if that came later. The send's wait also counts
-        toward the producer's peak latency.
-        """
-        unserved_us = unserved_since_us(called_us, self.partitions[key].acked_us)
-        began_us = self._failure_runs[key].began_us if key in self._failure_runs else unserved_us
+        """Add a failed send to its partition's run of consecutive failures, which stays open until a send succeeds."""
+        began_us = min(called_us, self._failure_runs[key].began_us) if key in self._failure_runs else called_us
         self._failure_runs[key] = Period(began_us, now_us, is_open=True, partition=key)
         self.has_failed_last = True
-        if now_us - called_us > self.peak_us:
-            self.peak_us, self.slowest = now_us - called_us, Period(called_us, now_us, partition=key)
+        self.partitions[key].waits.add(called_us, now_us)
 
     def _end_call_without_record(self, call: Send) -> None:
         """Measure a call that has no record, such as the start of the producer. Its waits are kept under NO_TOPIC.
@@ -428,12 +443,8 @@ class ProducerWaits:
             self._extend_failure_run(NO_TOPIC, called_us, call.ended_us)
         else:  # the application has got a usable producer
             failing = self._failure_runs.pop(NO_TOPIC, None)
-            self._add_outage(NO_TOPIC, called_us if failing is None else failing.began_us, call.ended_us)
-
-    def _add_outage(self, key: TopicPartition, began_us: int, ended_us: int, *, resumed_us: int = 0) -> None:
-        self.longest_stall_us = max(self.longest_stall_us, ended_us - began_us)
-        if ended_us - began_us >= self.shortest_outage_us:
-            self.partitions[key].outages.append(Period(began_us, ended_us, partition=key, resumed_us=resumed_us))
+            began_us = called_us if failing is None else failing.began_us
+            self.partitions[NO_TOPIC].add_long_wait(Period(began_us, call.ended_us, partition=NO_TOPIC))
 
 
 class ProducerOutages:
@@ -442,8 +453,6 @@ class ProducerOutages:
     def __init__(self, state: ClusterView, clients: Clients) -> None:
         """Begin without any producer. A `Client` is one instance, and its successor may continue its waits."""
         self._state, self._clients = state, clients
-        self._origin_us = 0
-        """When measuring began."""
         self.is_run_ending = False
         """Whether the faults are over, and the run is healing the cluster before it ends."""
         self.producers: dict[str, ProducerWaits] = {}
@@ -453,18 +462,23 @@ class ProducerOutages:
         """By the name that instances share, and their host: the waits that a new instance may continue."""
         self.handlers: Handlers = {WorkloadStarted.kind: self._on_started}
 
-    def begin(self, now_us: int) -> None:
+    def begin(self) -> None:
         """Subscribe to the sends of all clients from now on.
 
         A send is `responded` when a broker responds while its transaction is still open. It is `withdrawn` when its
         failure turns out to be back pressure. A client is `interrupted` when it is closed, paused or exits.
         """
-        self._origin_us = now_us
         self._clients.on.called.append(self._on_called)
         self._clients.on.responded.append(lambda send, time_us: self._waits_of(send.producer).responded(send, time_us))
         self._clients.on.ended.append(self._on_ended)
         self._clients.on.withdrawn.append(lambda send: self._waits_of(send.producer).withdrawn(send))
         self._clients.on.interrupted.append(self._on_interrupted)
+
+    def end_load(self, now_us: int) -> None:
+        """Record that the final healing has begun, in which no record is due."""
+        self.is_run_ending = True
+        for producer in self.producers.values():
+            producer.unsent.stop(now_us)
 
     def named(self, name: str) -> list[ProducerWaits]:
         """Return the producers that a name means."""
@@ -480,7 +494,7 @@ class ProducerOutages:
             peers = self._by_machine[client.subject, client.host] if client.source == "history" else []
             waits = next((peer for peer in peers if peer.is_replaceable), None)
             if waits is None:
-                waits = ProducerWaits(client, self._origin_us)
+                waits = ProducerWaits(client)
                 peers.append(waits)
                 # An instance that seemed to have given up may send again after a successor took over its waits. Those
                 # are still stored under its name, so its new waits need another key.
@@ -498,11 +512,17 @@ class ProducerOutages:
             producer.shortest_outage_us, producer.topic = shortest_outage_us(event), event.writes
             producer.transaction_us = min(event.transaction_us, TRANSACTION_US_MAX)
             producer.may_use_acks_0 |= self._state.setting.client(traced.node).acks == "0"
+            producer.unsent.set_load(event.rate, event.count, traced.time_us)
 
     def _on_called(self, send: Send) -> None:
         """Begin to measure a producer at its first send, unless it is one of the lab's own clients."""
-        if send.producer not in self._by_client and send.producer.name not in OWN_CLIENTS:
-            self._waits_of(send.producer)
+        if send.producer.name in OWN_CLIENTS:
+            return
+        producer = self._by_client.get(send.producer) or self._waits_of(send.producer)
+        if not self.is_run_ending:
+            producer.unsent.called(send.waiting_us or send.queued_us, send.queued_us, send.count)
+            if send.record is not None and not producer.has_failed_last:
+                producer.unsent.end_waits(send.queued_us)
 
     def _on_ended(self, send: Send) -> None:
         """Measure a send's outcome, unless its client had closed or exited first, which ended its wait.

@@ -100,7 +100,7 @@ class Reader:
         """The longest finished stall after the first record of a partition, even if it was too short for an outage."""
         self.stalls: list[Period] = []
         """The past periods in which records of a partition waited, and it made no progress there."""
-        self.delays = WaitTimes(backlog.origin_us)
+        self.delays = WaitTimes()
         self._backlog = backlog
 
     def records(self, key: TopicPartition) -> ReadyRecords:

@@ -16,6 +16,9 @@ TRANSACTION_US_MAX = 5 * US_PER_SECOND
 HANDOVER_US = 100_000
 """The shortest interruption that is drawn. A client's first retry covers a planned leader change."""
 
+UNSENT_SHARE = 0.2
+"""A result mentions the records that short waits kept a producer from sending if they exceed this share of its load."""
+
 DEGRADED_FACTOR = 2
 """A peak of latency or lag is reported if it is this many times the peak before the first fault."""
 

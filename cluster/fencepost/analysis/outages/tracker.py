@@ -62,7 +62,7 @@ class OutageTracker:
         if event.phase == "faults" and "faults" not in self.phases:
             self.cluster.refresh()
             self.backlog.add_existing()
-            self.sends.begin(traced.time_us)
+            self.sends.begin()
             self.reads.begin()
             if not self.backlog.is_traced:
                 self.clients.on.ended.append(self.backlog.on_ended)
@@ -72,15 +72,14 @@ class OutageTracker:
             # A step that is active already counts as the first fault.
             self.first_fault_us = traced.time_us if self.state.active_steps else None
         self.phases.setdefault(event.phase, traced.time_us)
-        # The phase `heal` undoes the faults at the end of the run.
-        self.sends.is_run_ending = self.reads.is_run_ending = "heal" in self.phases
+        if event.phase == "heal":  # it undoes the faults at the end of the run
+            self.reads.is_run_ending = True
+            self.sends.end_load(traced.time_us)
 
     def _on_step(self, traced: Traced, event: StepFired) -> None:
         """Note the clients that a scenario's step creates or stops, and the time of the first fault.
 
-        The faults are `reconfigure` and the actions of the fault catalogue, apart from `_HARMLESS_STEPS`. At the first
-        fault, each producer's peak latency so far is saved, to be compared with the peak after it. The peak is then
-        reset to -1, which means that no send has been measured.
+        The faults are `reconfigure` and the actions of the fault catalogue, apart from `_HARMLESS_STEPS`.
         """
         if event.action == "produce":
             self.one_time_producers.add(base_step(event.step))
@@ -89,8 +88,6 @@ class OutageTracker:
         is_fault = event.action in (*BY_VERB, "reconfigure") and event.action not in _HARMLESS_STEPS
         if is_fault and self.first_fault_us is None:
             self.first_fault_us = traced.time_us
-            for producer in self.sends.producers.values():
-                producer.peak_before_fault_us, producer.peak_us = producer.peak_us, -1
 
     def _on_workload(self, traced: Traced, event: WorkloadStarted) -> None:
         """Record the delays that a workload's own settings cause in its topic, because those are no outage."""
@@ -156,9 +153,8 @@ class OutageTracker:
                 if not is_served:
                     assert outage.partition is not None
                     arrivals_us = self.clients.requests.arrivals_us.get((producer.name, outage.partition), ())
-                    for part in outage.split_at(arrivals_us):
-                        if part.length_us >= producer.shortest_outage_us:
-                            yield producer, part
+                    for part in outage.split_at(arrivals_us, producer.shortest_outage_us):
+                        yield producer, part
 
     def stalls(self, reader: Reader, now_us: int) -> list[Period]:
         """Return the outages of a group or consumer in each partition.

@@ -1,8 +1,12 @@
-"""Summarizes any number of waits in bounded memory, so that the age of the oldest waiting record can be drawn."""
+"""The table of a client's waits. Its delay, its lane, and its limits in any window are queries on that table."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from array import array
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Iterator
+from math import inf
+from operator import sub
 
 from msgspec import Struct
 
@@ -10,11 +14,21 @@ CELLS_MAX = 400
 _FIRST_STEP_US = 50_000
 
 
-class _Cell(Struct):
-    """The waits that ended in one interval."""
+class Window(Struct, frozen=True):
+    """The time that a limit is about."""
 
-    first_began_us: int
-    longest_us: int
+    since_us: float = -inf
+    until_us: float = inf
+
+    def includes(self, began_us: int, ended_us: int, overdue_after_us: int) -> bool:
+        """Whether a wait counts, which it then does in full: it ends in the window, or is overdue at the window's end.
+
+        Some young record is always on its way, and a fault after the window may delay that one.
+        """
+        return self.since_us < ended_us and min(ended_us, began_us + overdue_after_us) <= self.until_us
+
+
+WHOLE_RUN = Window()
 
 
 class Waiting(Struct, frozen=True):
@@ -39,7 +53,7 @@ class Waiting(Struct, frozen=True):
 
 
 def step_for(length_us: int) -> int:
-    """Return the width of the cells for a length of time. It doubles, so that two cells become one."""
+    """Return the width of a lane's cells for a length of time."""
     step_us = _FIRST_STEP_US
     while length_us >= step_us * CELLS_MAX:
         step_us *= 2
@@ -47,96 +61,69 @@ def step_for(length_us: int) -> int:
 
 
 class WaitTimes:
-    """Waits may be added in any order. Adding a longer version of a wait corrects it."""
+    """One row for each wait, in the order of their ends. They may be added in any order."""
 
-    __slots__ = ("_cells", "_origin_us", "_step_us", "longest_end_us", "longest_us")
+    __slots__ = ("ends_us", "lengths_us", "longest_end_us", "longest_us")
 
-    def __init__(self, origin_us: int) -> None:
-        """Begin an empty summary of waits, for a chart of how long records waited over time.
-
-        The time from `origin_us` on is divided into cells of equal width, each of which summarizes the waits that ended
-        in it. The cells get wider as time passes, so that their number is bounded.
-        """
-        self._origin_us = origin_us
-        self._step_us = _FIRST_STEP_US
-        """The width of a cell."""
-        self._cells: dict[int, _Cell] = {}
-        """By their number, counted from `origin_us`. A cell in which no wait ended is absent."""
+    def __init__(self) -> None:
+        self.ends_us, self.lengths_us = array("q"), array("q")
         self.longest_us = -1
         """The length of the longest wait, or -1 without any."""
-        self.longest_end_us = origin_us
-        """When that wait ended."""
+        self.longest_end_us = 0
+
+    @classmethod
+    def merged(cls, parts: Iterable[WaitTimes]) -> WaitTimes:
+        """Return one table with the rows of several."""
+        whole = cls()
+        for ended_us, began_us in sorted((ended_us, began_us) for part in parts for began_us, ended_us in part.rows()):
+            whole.add(began_us, ended_us)
+        return whole
+
+    def add(self, began_us: int, ended_us: int) -> None:
+        ends_us, length_us = self.ends_us, ended_us - began_us
+        index = bisect_right(ends_us, ended_us) if ends_us and ended_us < ends_us[-1] else len(ends_us)
+        ends_us.insert(index, ended_us)
+        self.lengths_us.insert(index, length_us)
+        if length_us > self.longest_us:
+            self.longest_us, self.longest_end_us = length_us, ended_us
 
     @property
     def last_end_us(self) -> int:
-        """The start of the last cell in which a wait ended."""
-        return self._origin_us + max(self._cells, default=0) * self._step_us
+        return self.ends_us[-1] if self.ends_us else 0
 
-    def add(self, began_us: int, ended_us: int) -> None:
-        """Add the wait of a record."""
-        self._add_to_cell(began_us, ended_us, ended_us - began_us)
-        if ended_us - began_us > self.longest_us:
-            self.longest_us, self.longest_end_us = ended_us - began_us, ended_us
+    def rows(self, after_us: float = -inf) -> Iterator[tuple[int, int]]:
+        """Return the start and the end of each wait that ended after a time."""
+        first = bisect_right(self.ends_us, after_us)
+        ends_us = self.ends_us[first:]
+        return zip(map(sub, ends_us, self.lengths_us[first:]), ends_us, strict=True)
 
-    def _add_to_cell(self, began_us: int, ended_us: int, length_us: int) -> None:
-        """Add a wait to the cell (the interval of time) in which it ended.
+    def lengths_in(self, window: Window, overdue_after_us: int) -> array[int]:
+        """Return the lengths of the waits that a window includes."""
+        first, end = bisect_right(self.ends_us, window.since_us), bisect_right(self.ends_us, window.until_us)
+        lengths_us = self.lengths_us[first:end]
+        for began_us, ended_us in self.rows(window.until_us):
+            if window.includes(began_us, ended_us, overdue_after_us):
+                lengths_us.append(ended_us - began_us)
+        return lengths_us
 
-        A cell keeps only the earliest start and the greatest length of its waits. The number of cells is bounded, so a
-        wait that ends beyond the last one makes all of them wider first.
+    def longest_in(self, window: Window, overdue_after_us: int) -> int:
+        """Return the length of the longest wait that a window includes, or -1 without any."""
+        return self.longest_us if window == WHOLE_RUN else max(self.lengths_in(window, overdue_after_us), default=-1)
+
+    def ages_us(self, origin_us: int, length_us: int) -> list[int | None]:
+        """Return the greatest age of a waiting record in each cell of a lane, or None if none waited in it.
+
+        The cells are equal intervals that cover `length_us`. No wait may end later.
         """
-        index = (ended_us - self._origin_us) // self._step_us
-        cell = self._cells.get(index)
-        if cell is not None:
-            cell.first_began_us = min(cell.first_began_us, began_us)
-            cell.longest_us = max(cell.longest_us, length_us)
-        elif index < CELLS_MAX:
-            self._cells[index] = _Cell(began_us, length_us)
-        else:
-            self._widen(step_for(ended_us - self._origin_us))
-            self._add_to_cell(began_us, ended_us, length_us)
-
-    def _widen(self, step_us: int) -> None:
-        """Redistribute the waits over cells of a greater width."""
-        cells, narrow_us = self._cells, self._step_us
-        self._cells, self._step_us = {}, step_us
-        self._add_cells(cells, narrow_us)
-
-    def _add_cells(self, cells: dict[int, _Cell], step_us: int) -> None:
-        """Add the waits of cells that are `step_us` wide. Each cell counts as one wait that ended at its start."""
-        for index, cell in cells.items():
-            self._add_to_cell(cell.first_began_us, self._origin_us + index * step_us, cell.longest_us)
-
-    @classmethod
-    def merged(cls, origin_us: int, parts: Iterable[WaitTimes]) -> WaitTimes:
-        """Return one summary of the waits in several summaries, whose time must all count from `origin_us`.
-
-        Each divides time into cells that are `_step_us` wide. Cells can be joined but not split, so the widest are
-        used.
-        """
-        whole = cls(origin_us)
-        for part in parts:
-            if part._step_us > whole._step_us:
-                whole._widen(part._step_us)
-            whole._add_cells(part._cells, part._step_us)
-            if part.longest_us > whole.longest_us:
-                whole.longest_us, whole.longest_end_us = part.longest_us, part.longest_end_us
-        return whole
-
-    def ages_us(self, length_us: int) -> list[int | None]:
-        """Return the greatest age of a waiting record in each cell of time, or None for a cell in which none waited.
-
-        The cells are equal intervals that cover `length_us`, and are first widened to fit that. No wait may end later.
-        """
-        self._widen(step_for(length_us))
+        step_us, end = step_for(length_us), len(self.ends_us)
         ages_us: list[int | None] = []
-        later_began_us: int | None = None  # the earliest start of the waits that end in later cells
-        for index in reversed(range(length_us // self._step_us + 1)):
-            cell, cell_end_us = self._cells.get(index), self._origin_us + (index + 1) * self._step_us
-            # The oldest record is one whose wait ended in this cell, or one that still waited at the cell's end.
-            candidates_us = [] if cell is None else [cell.longest_us]
-            if later_began_us is not None and later_began_us < cell_end_us:
-                candidates_us.append(cell_end_us - later_began_us)
-            ages_us.append(max(candidates_us, default=None))
-            if cell is not None and (later_began_us is None or cell.first_began_us < later_began_us):
-                later_began_us = cell.first_began_us
+        oldest_us = origin_us + length_us + step_us  # the earliest start of the waits that end in later cells
+        for cell_us in reversed(range(origin_us, origin_us + length_us + 1, step_us)):
+            age_us = cell_us + step_us - oldest_us if oldest_us < cell_us + step_us else None
+            first = bisect_left(self.ends_us, cell_us, hi=end)
+            if lengths_us := self.lengths_us[first:end]:
+                age_us = max(age_us or 0, *lengths_us)
+                oldest_us = min(oldest_us, *map(sub, self.ends_us[first:end], lengths_us))
+            ages_us.append(age_us)
+            end = first
         return ages_us[::-1]

@@ -49,7 +49,7 @@ def has_harm(result: RunResult) -> bool:
 def harms(result: RunResult) -> list[str]:
     """Return a sentence for each kind of harm in a run, the worst first."""
     figures = figures_of(result)
-    kinds = (_losses, _failures, _longest_waits, _downtime, _reader_outage, _shortfalls, _repeats)
+    kinds = (_losses, _failures, _longest_waits, _downtime, _reader_outage, _shortfalls, _repeats, _unsent)
     sentences = [sentence for describe in kinds for sentence in describe(result, figures)]
     return sentences or [client.sentence for client in result.clients if client.is_degraded][:1]
 
@@ -114,6 +114,13 @@ def _failures(result: RunResult, figures: Figures) -> Iterator[str]:
             number = sum(map(figures.amount, harmed))
             sent = sum(max(delay.records, delay.failed) for delay in delays)
             yield f"{number:,} of {_counted(sent, 'send')} of {_senders(delays)} {predicate}."
+
+
+def _unsent(result: RunResult, figures: Figures) -> Iterator[str]:
+    if delays := [delay for delay in result.delays if Figure("unsent", delay.name) in figures.harmful and delay.unsent]:
+        unsent = sum(delay.unsent or 0 for delay in delays)
+        due = unsent + sum(delay.records for delay in delays)
+        yield f"{unsent:,} of {_counted(due)} due from {_senders(delays)} {_were(unsent)} never sent."
 
 
 def _longest_waits(result: RunResult, figures: Figures) -> Iterator[str]:

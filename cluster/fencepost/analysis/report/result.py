@@ -273,7 +273,7 @@ RESULT_FIELDS = JsonFields(
             kind name problem start_s end_s duration_s harm ended until records failed partitions waited_for events""",
         OutageEvent: "at_s kind text count obstacle lasted_s",
         ClientService: "kind name measure unit before peak is_degraded is_affected events",
-        Delay: "name kind longest_s failed pending records topics errors source arrived unknown",
+        Delay: "name kind longest_s failed pending records topics errors source arrived unknown unsent",
         SendErrors: "error count first_s last_s",
     }
 )

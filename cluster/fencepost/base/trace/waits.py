@@ -11,7 +11,8 @@ class WorkloadStarted(TraceEvent, frozen=True):
     """A workload's process began, or got new settings. It `reads` one `partition` of a topic, or all if that is -1.
 
     The delays are those that its own settings cause: linger.ms for a send, and its work and fetch.max.wait.ms for a
-    read. `transaction_us` is how long it keeps a transaction open.
+    read. `transaction_us` is how long it keeps a transaction open. A producer is to send `rate` records per second,
+    and `count` in all. Each is 0 if it states none.
     """
 
     writes: str = ""
@@ -23,6 +24,8 @@ class WorkloadStarted(TraceEvent, frozen=True):
     send_delay_us: int = 0
     read_delay_us: int = 0
     transaction_us: int = 0
+    rate: float = 0.0
+    count: int = 0
 
     @property
     def read_topics(self) -> list[str]:

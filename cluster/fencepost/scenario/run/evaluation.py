@@ -142,6 +142,8 @@ class Evaluation:
         self._steps = steps
         configs = Configs.of(spec.properties, spec.profile)
         self._join_delay_us = 1000 * configs.integer("group.initial.rebalance.delay.ms")
+        self.warm_up_us = 0
+        """How much of the run its scenario declares to be start-up."""
         self._presets = spec.presets
         self.optional_steps = {step.id for step in steps if step.is_optional}
         self.sees_inside, self._sees_disks = sees_inside, sees_disks
@@ -236,7 +238,7 @@ class Evaluation:
         idle = [describe_miss(miss) for step, miss in misses.items() if step not in optional]
         missed = [step for step in missed_steps(self._steps, observer.moments) if step not in optional]
         final = checks_without_steps(missed, checks, idle)
-        delays = delays_of(self.outages, evidence.time_us, self._join_delay_us)
+        delays = delays_of(self.outages, evidence.time_us, self._join_delay_us, self.warm_up_us)
         story = story_of(invariants, start_us)
         counts = result_totals(observer.view)
         return RunResult(
@@ -274,6 +276,7 @@ class Evaluation:
             warnings=(
                 *(f"optional step {describe_miss(miss)}" for step, miss in misses.items() if step in optional),
                 *self._short_repeats(),
+                *self._uncounted_failures(final),
                 *filter(None, [overload]),
                 *(f"{name} did not recover, because {cause}" for name, cause in stalls.items() if cause),
                 *kafka_notes(observer.trace, evidence.setting.voters, evidence.since_us, presets=self._presets),
@@ -285,6 +288,15 @@ class Evaluation:
             fired = self.observer.moments.times_fired(step.id)
             if step.every is not None and 0 < fired < (step.every.count or 0):
                 yield f"step {step.id} fired only {fired} of {step.every.count} times"
+
+    def _uncounted_failures(self, results: Sequence[CheckResult]) -> Iterator[str]:
+        holding = {result.id for result in results if result.outcome == "holds"}
+        for check in self.checks:
+            if check.id in holding and check.expression and check.expression.omits_unknown_sends(self.observer.scope):
+                yield (
+                    f"check {check.id} does not count sends that timed out or had another unknown outcome, "
+                    "and this run had some. `unknown` counts them"
+                )
 
     def _sees(self, what: type[Invariant] | Expression) -> bool:
         """Whether the backend provides what an invariant or a condition needs."""
@@ -306,9 +318,9 @@ class Evaluation:
         assert check.expression is not None
         totals = {word: self.invariants.by_name[name] for word, name in _TOTALS.items()}
         scope = replace(self.observer.scope)
-        if check.expression.outages:
-            return evaluator.of_outages(check, scope, totals, self.watches.get(check.id))
-        if check.kind == "finally":
+        if check.expression.outages or (check.expression.waits and check.moments):
+            result = evaluator.of_waits(check, scope, totals, self.watches.get(check.id))
+        elif check.kind == "finally":
             result = evaluator.at_end(check, scope, totals)
         else:
             result = evaluator.of_watch(check, self.watches[check.id])

@@ -366,6 +366,7 @@ class _Runner:
 
     def _result(self, evidence: Evidence, failure: str) -> RunResult:
         checks = [*self._programs.checks(), check_recovery(failure, evidence.read_back)]
+        self._evaluation.warm_up_us = (self._plan.scenario.measure or Measure()).from_ or 0
         result = self._evaluation.result(evidence, checks, self._explain_stall)
         drawn_us = movable_steps(self._plan) if self._plan.scenario.step_jitter else {}
         load, trace = self._load(), self._observer.trace

@@ -21,7 +21,7 @@ from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, S
 from fencepost.scenario.language.planning.plan import PlannedCheck, PlannedStep, StepTime
 from fencepost.scenario.run.observer import Moments
 from fencepost.scenario.run.recovery_watch import RecoveryWatch
-from fencepost.scenario.run.watches import MomentTimes, Watch, current_values, scope_of
+from fencepost.scenario.run.watches import MomentTimes, Watch, current_values, scope_of, window_of
 
 NOT_READ_BACK = "not everything could be read back"
 NEEDS_READ_BACK = f"{NOT_READ_BACK}. To decide it, remove the cause that the check `recovered` reports"
@@ -179,17 +179,20 @@ class CheckEvaluator:
                 return unproven
         return _result(check, "holds") if holds else _result(check, "violated", current_values(check.expression, scope))
 
-    def of_outages(
+    def of_waits(
         self, check: PlannedCheck, scope: Scope, totals: Mapping[str, Invariant], watch: Watch | None
     ) -> CheckResult:
-        """Evaluate a condition on outages. It is unknown if an outage may have been longer, and that would matter."""
+        """Evaluate a condition on waits. It is unknown if one may have been longer, and that would matter."""
         assert check.expression is not None
-        scope.now_us = self.evidence.time_us
+        scope.now_us, scope.window = self.evidence.time_us, window_of(check, self.moments)
         result = None if watch is None else self.of_watch(check, watch)
-        is_throughout = check.kind in ("always", "never") and not check.moments
-        is_final = result is None or (is_throughout and result.outcome != "violated")
-        if result is None or is_final:  # an outage may outlast the fault phase
-            result = self.at_end(check, scope, totals)
+        if result is not None and result.outcome == "unknown" and self._missing(check):
+            return result
+        is_final = result is None or (check.kind in ("always", "never") and result.outcome != "violated")
+        if result is None or (is_final and not check.expression.lacks_waits(scope)):
+            final = self.at_end(check, scope, totals)  # a wait may outlast the window, or the fault phase
+            if result is None or not check.moments or final.outcome != "holds":
+                result = final
         measured = [read(scope) for read in check.expression.outages]
         if (outage := check.expression.uncertain_outage(scope)) and (is_final or not outage.is_open):
             result = replace(_result(check, "unknown", f"no evidence: {outage.uncertainty}"), pending=outage.is_open)
@@ -329,6 +332,8 @@ def _with_values(text: str, values: str) -> str:
 def _why_unseen(watch: Watch) -> str:
     if watch.expression.has_rate:
         return f"its scope was shorter than the {seconds_text(RATE_WINDOW_US)} window of a rate. Lengthen it"
+    if watch.expression.waits and watch.check.moments:
+        return "no evidence: no record was finished in its scope. Lengthen it, or check the names in the condition"
     return "no evidence: a value in the condition never existed. Check the names in it"
 
 

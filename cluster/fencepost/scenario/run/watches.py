@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from math import inf
 from typing import Protocol
 
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.steps import StepExecution
+from fencepost.analysis.outages.wait_times import WHOLE_RUN, Window
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import RATE_WINDOW_US, Expression, Scope
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
@@ -112,6 +115,10 @@ class Watch:
 
     def evaluate(self, scope: Scope, moments: MomentTimes) -> None:
         """Evaluate the condition if the check's time window is open."""
+        if self.expression.waits and self.check.moments:
+            scope = replace(scope, window=window_of(self.check, moments))
+            if not scope.window.since_us <= scope.now_us <= scope.window.until_us or self.expression.lacks_waits(scope):
+                return
         missing = None if scope.unobserved is None else self.expression.missing_nodes(scope)
         if not self._is_due(scope, moments, is_in_gap=bool(missing)):
             return
@@ -167,6 +174,14 @@ class Watch:
             self.first_false_us = now_us
             if self.check.kind == "always":
                 self.seen.note(scope)
+
+
+def window_of(check: PlannedCheck, moments: MomentTimes) -> Window:
+    """Return the time whose waits a check is about. It is empty until its start is known."""
+    if not check.moments:
+        return WHOLE_RUN
+    start_us, end_us = scope_of(check, moments)
+    return Window(inf if start_us is None else start_us, inf if end_us is None else end_us)
 
 
 def scope_of(check: PlannedCheck, moments: MomentTimes) -> tuple[int | None, int | None]:

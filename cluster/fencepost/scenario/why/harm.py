@@ -9,7 +9,7 @@ from fencepost.scenario.language.planning.plan import Plan
 
 _INDIRECT = ("unwritable", "inactive", "check", "blocked")
 """Usually another view of what clients went through, so they are studied only if the clients show nothing."""
-OVERLAPPING = ("offline", "downtime")
+OVERLAPPING = ("offline", "downtime", "unsent")
 """Usually a part of one of those."""
 DAMAGE = ("lost", "dropped", "skipped", "aborted", "reordered", "duplicates")
 """The harms to records that one of Kafka's guarantees rules out."""

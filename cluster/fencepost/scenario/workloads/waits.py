@@ -33,6 +33,8 @@ def started(name: str, client: Client) -> WorkloadStarted:
         send_delay_us=linger_us,
         read_delay_us=client.work + fetch_wait_ms * 1000 + copy_us,
         transaction_us=client.transaction + round(US_PER_SECOND / client.rate) if client.transaction else 0,
+        rate=float(client.rate) if client.produce and not client.has_max_rate else 0.0,
+        count=client.count or 0,
     )
 
 

@@ -66,7 +66,8 @@ _DEFINITIONS = (
     ),
     Definition(
         "wait", "s", "client", "longest wait", "longest wait of {}",
-        "The longest time from the send of a record until its producer had the outcome, or its reader finished it.",
+        "The longest time from the send of a record until its producer had the outcome, or its reader finished it, "
+        "apart from a usual start-up.",
     ),
     Definition(
         "stall", "s", "client", "longest outage", "longest outage of {}",
@@ -195,6 +196,11 @@ _DEFINITIONS = (
         "window_until", "s", "run", "end of the window", "",
         "When the window ended.",
         is_windowed=True,
+        is_secondary=True,
+    ),
+    Definition(
+        "unsent", "records", "producer", "records not sent", "records that {} did not send",
+        "Records that were due at a built-in producer's rate while it was blocked, and that it never sent.",
         is_secondary=True,
     ),
 )  # fmt: skip

@@ -164,7 +164,8 @@ def _of_clients(result: RunResult) -> Iterator[_Reading]:
         client = delay.kind, delay.name
         if delay.longest_s is not None:
             is_late = delay.unusual_s > 0 or client in slower
-            yield _Reading(Figure("wait", delay.name, delay.kind), delay.longest_s, is_late)
+            wait_s = delay.longest_s if delay.after_startup_s is None else delay.after_startup_s
+            yield _Reading(Figure("wait", delay.name, delay.kind), wait_s, is_late)
         outage_s = max((outage.duration_s for outage in stalls[client]), default=0.0)
         if delay.records or outage_s:
             # A reader's longest wait misses an outage that is shorter than its first join, or whose records never came.
@@ -176,6 +177,8 @@ def _of_clients(result: RunResult) -> Iterator[_Reading]:
             yield _harm(Figure("failed", delay.name), delay.certainly_failed)
             yield _harm(Figure("unknown", delay.name), delay.unknown)
             yield _dropped(result, delay)
+        if delay.unsent is not None:
+            yield _Reading(Figure("unsent", delay.name), delay.unsent, delay.is_short_of_rate)
 
 
 def _dropped(result: RunResult, producer: Delay) -> _Reading:

@@ -19,9 +19,10 @@ from fencepost.analysis.cluster.meters import RATE_WINDOW_US, TIMER_WINDOW_US_MA
 from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, LatencyMetric
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.logs.acknowledgements import Acknowledgements
-from fencepost.analysis.outages.limits import Longest, longest_delay, longest_outage
+from fencepost.analysis.outages.limits import Longest, latency_ms, longest_delay, longest_outage
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracker import OutageTracker
+from fencepost.analysis.outages.wait_times import WHOLE_RUN, Window
 from fencepost.base.log_dirs import LogDirs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.api_names import kafka_names
@@ -78,6 +79,8 @@ class Scope:
     """Whether an outage or a delay counts as long as it may have been, instead of as long as was measured."""
     clients: Clients | None = None
     """The source of the sends that are still pending, and of the latencies in histories."""
+    window: Window = WHOLE_RUN
+    """The time whose waits `outage()`, `delay()` and `latency()` are about."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,6 +150,10 @@ class Expression:
     """A getter for each `outage()` and `delay()`."""
     outage_subjects: tuple[tuple[str, str], ...] = ()
     """The kind and the name of the subject of each."""
+    waits: tuple[Callable[[Scope], Value], ...] = ()
+    """A getter for each term that depends on `Scope.window`."""
+    failure_counts: tuple[str, ...] = ()
+    """The clients whose `failed` it reads. An empty name stands for all."""
     timed_clients: tuple[str, ...] = ()
     """The clients whose latency it reads."""
     durations: frozenset[str] = frozenset()
@@ -173,8 +180,21 @@ class Expression:
     def uncertain_outage(self, scope: Scope) -> Longest | None:
         """Return an outage that may have been longer than measured, if that would change the condition."""
         uncertain = [longest for read in self.outages if (longest := read(scope)).uncertainty]
+        if missing := [longest for longest in uncertain if longest.is_missing]:
+            return missing[0]
         is_decided = not uncertain or self.is_true(scope) == self.is_true(replace(scope, assumes_worst=True))
         return None if is_decided else min(uncertain, key=lambda longest: longest.is_open)
+
+    def lacks_waits(self, scope: Scope) -> bool:
+        """Whether the scope's window has nothing yet for one of its outages, delays or latencies to measure."""
+        return not self.tests_absence and any(read(scope) is None for read in self.waits)
+
+    def omits_unknown_sends(self, scope: Scope) -> bool:
+        """Whether it reads `failed`, which leaves out some sends because their outcome is unknown."""
+        return any(
+            client_values.count(scope.view, name, "unknown") if name else client_values.total(scope.view, "unknown")
+            for name in self.failure_counts
+        )
 
     def is_vacuous(self, scope: Scope) -> bool:
         """Whether the condition counts record outcomes, as `failed == 0` does, and there were no records."""
@@ -203,6 +223,8 @@ class _Operand:
     subject: tuple[str, str] = ("", "")
     is_delay: bool = False
     timed_client: str = ""
+    counted_client: str = ""
+    has_own_window: bool = False
     source: Source | None = None
     unnoticed: Unnoticed | None = None
     constant: float | None = None
@@ -297,22 +319,39 @@ def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
     )
 
 
-def _longest(find: Callable[[OutageTracker, str, str, int], Longest], kind: str, name: str) -> _Operand:
+def _longest(find: Callable[[OutageTracker, str, str, int, Window], Longest], kind: str, name: str) -> _Operand:
     """Return the longest outage or delay of a subject, in milliseconds."""
 
     def measure(scope: Scope) -> Longest:
         assert scope.outages is not None
-        return find(scope.outages, kind, name, scope.now_us)
+        return find(scope.outages, kind, name, scope.now_us, scope.window)
 
     def read(scope: Scope) -> Value:
         if scope.outages is None:
             return None
         longest = measure(scope)
+        if longest.is_missing:
+            return None
         if longest.uncertainty and scope.assumes_worst:
             return math.inf if longest.worst_us is None else longest.worst_us / 1000
         return longest.length_us / 1000
 
     return _Operand(read, is_sampled=True, is_number=True, in_ms=True, outage=measure, subject=(kind, name))
+
+
+def _latency_ms(scope: Scope, client: str, fraction: float, recent_us: int | None) -> Value:
+    """Read the meters, which every cluster has. Only a run's table of waits has a check's window and unsent records."""
+    producers = [] if scope.outages is None else scope.outages.sends.named(client)
+    if recent_us is None and scope.window != WHOLE_RUN:
+        return latency_ms(producers, fraction, scope.now_us, scope.window)
+    metered_ms = client_values.latency_ms(
+        scope.view, scope.clients, client, fraction, scope.now_us, window_us=recent_us
+    )
+    if not any(producer.unsent.missed or producer.unsent.waiting_since_us(scope.now_us) for producer in producers):
+        return metered_ms
+    window = WHOLE_RUN if recent_us is None else Window(scope.now_us - recent_us)
+    with_unsent_ms = latency_ms(producers, fraction, scope.now_us, window)
+    return max((value for value in (metered_ms, with_unsent_ms) if value is not None), default=None)
 
 
 def _lost(scope: Scope) -> Value:
@@ -343,6 +382,10 @@ def _expression(text: str, parts: list[_Operand], is_true: Callable[[Scope], boo
         counts_losses=any(part.counts_losses for part in parts),
         outages=tuple(part.outage for part in parts if part.outage),
         outage_subjects=tuple(part.subject for part in parts if part.outage),
+        waits=tuple(part.value for part in parts if (part.outage or part.timed_client) and not part.has_own_window),
+        failure_counts=tuple(
+            part.counted_client for part in parts if part.definition and part.definition.name == "failed"
+        ),
         timed_clients=tuple(part.timed_client for part in parts if part.timed_client),
         durations=frozenset(part.text for part in parts if part.in_ms),
     )
@@ -574,6 +617,7 @@ class _Parser:
         part.value = reading(part.value)
         part.source = self._source_about("client", client) or part.source
         if function in COUNTERS:
+            part.counted_client = client
             part.sent = lambda scope: client_values.count(scope.view, client, "sent")
         if function in ("acked", "consumed"):
             part.per_second = reading(lambda scope: client_values.rate(scope.view, client, function, scope.now_us))
@@ -591,14 +635,9 @@ class _Parser:
             raise SelectorError(f"{self.text!r}: {error}") from None
         if window_us is not None and not US_PER_SECOND <= window_us <= TIMER_WINDOW_US_MAX:
             raise SelectorError(f"{self.text!r}: the window must be from 1s to {TIMER_WINDOW_US_MAX // US_PER_SECOND}s")
-
-        def read(scope: Scope) -> Value:
-            return client_values.latency_ms(
-                scope.view, scope.clients, client, fraction, scope.now_us, window_us=window_us
-            )
-
         return _Operand(
-            read,
+            lambda scope: _latency_ms(scope, client, fraction, window_us),
+            has_own_window=window_us is not None,
             is_sampled=True,
             is_number=True,
             in_ms=True,
