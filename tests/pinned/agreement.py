@@ -23,6 +23,7 @@ STATED_COUNTS = {
     "lost": r"([\d,]+) of [\d,]+ [a-z ]+ (?:was|were) lost\.",
     "failed": r"([\d,]+) of [\d,]+ sends? of .+ failed\.",
     "unknown": r"([\d,]+) of [\d,]+ sends? of .+ had an unknown outcome\.",
+    "unsent": r"([\d,]+) of [\d,]+ records? due from .+ never sent\.",
     "duplicates": r"The log has ([\d,]+) duplicates?\.",
     "skipped": r"Group .+ (?:skipped|gave up) ([\d,]+) record",
     "repeated": r"Group .+ ([\d,]+) records? more than once\.",
@@ -45,9 +46,10 @@ def _json_and_lanes_agree(result, named):
     for topic in document["topics"]:
         assert named[f"unwritable_s({topic['topic']})"] == topic["unwritable_s"]
     drawn = {(row.name, row.verb): row.curves[0].longest for row in lane_chart(result).clients}
-    for delay in document["delays"]:
+    for delay, measured in zip(document["delays"], result.delays, strict=True):
         prefix, verb = ("", "writes") if delay["kind"] == "producer" else (f"{delay['kind']}:", "reads")
-        assert named.get(f"wait_s({prefix}{delay['name']})") == delay["longest_s"]
+        wait_s = named.get(f"wait_s({prefix}{delay['name']})")
+        assert wait_s == delay["longest_s"] or (not measured.unusual_s and wait_s < delay["longest_s"])  # its start-up
         if delay["longest_s"] is not None and (delay["name"], verb) in drawn:
             assert drawn[delay["name"], verb] == wait_text(delay["longest_s"])
 

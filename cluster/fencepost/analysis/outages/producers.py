@@ -336,8 +336,16 @@ class ProducerWaits:
         for key in filter(None, dict.fromkeys([*self.partitions, *current])):
             writes = self.partitions[key]
             for wait in union(writes.long_waits + current.get(key, [])):
-                outages += wait.split_at(writes.acked_us, self.shortest_outage_us)
+                for part in wait.split_at(writes.acked_us, self.shortest_outage_us):
+                    is_continued = bool(outages) and self._is_one_transaction(outages[-1], part)
+                    outages.append(replace(part, began_us=outages.pop().began_us) if is_continued else part)
         return outages
+
+    def _is_one_transaction(self, earlier: Period, later: Period) -> bool:
+        """Whether only a broker's response in an open transaction separates two outages. That is no recovery."""
+        between = Period(earlier.ended_us, later.began_us + 1)
+        is_adjacent = earlier.partition == later.partition and between.length_us < OUTAGE_US
+        return bool(self.transactional_id) and is_adjacent and not between.count_of(self.delays.ends_us)
 
     def without_rejections(self, now_us: int) -> Iterator[Period]:
         """Yield the parts of its outages that are not due to a record's content or to an ACL.
@@ -368,10 +376,14 @@ class ProducerWaits:
         starts_us = range(outage.began_us, outage.began_us + 3 * third_us, third_us)
         return all(Period(began_us, began_us + third_us).count_of(calls_us) for began_us in starts_us)
 
-    def unacknowledged_calls_us(self, outage: Period) -> list[int]:
-        """Return when the sends were called that failed in an outage, or that are still pending, in order."""
+    def unserved_calls_us(self, outage: Period) -> list[int]:
+        """Return when the sends were called that failed or waited in an outage, in order."""
         assert outage.partition is not None
-        calls_us = [failure.called_us for failure in self.partitions[outage.partition].failures_in(outage)]
+        writes = self.partitions[outage.partition]
+        calls_us = [failure.called_us for failure in writes.failures_in(outage)]
+        if not self.transactional_id:  # a transaction also waits for its end, when readers may have its records
+            first, end = (bisect_left(writes.acked_calls_us, edge_us) for edge_us in (outage.began_us, outage.ended_us))
+            calls_us += writes.acked_calls_us[first:end]
         return sorted(calls_us + self._pending_calls_us(outage))
 
     def sends_during(self, outages: Sequence[Period]) -> tuple[int, int]:
@@ -405,8 +417,15 @@ class ProducerWaits:
             )
 
     def _continues_failure_run(self, failing: Period, called_us: int, now_us: int) -> bool:
-        """Whether a later send belongs to a run of failures: it was called before the last one, or is slow itself."""
-        return called_us <= failing.ended_us or now_us - called_us >= self.shortest_outage_us
+        """Whether a later send belongs to a run of failures: it follows without a long pause, or is slow itself.
+
+        The pause after a rejected record is no wait, because the cluster was working.
+        """
+        assert failing.partition is not None
+        was_rejected = any(last.is_rejected for last in self.partitions[failing.partition].failures[-1:])
+        pause_us = called_us - failing.ended_us
+        follows_soon = pause_us <= 0 or (pause_us < OUTAGE_US and not was_rejected)
+        return follows_soon or now_us - called_us >= self.shortest_outage_us
 
     def _acknowledged(self, key: TopicPartition, called_us: int, now_us: int) -> None:
         """Record a successful send. It ends its partition's run of failures, which its own wait may continue."""

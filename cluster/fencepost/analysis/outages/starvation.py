@@ -1,7 +1,8 @@
 """A reader is also out while the records for one of its partitions fail to reach the log.
 
 Those records have no offset, so the reader's own measurement cannot see them. If the only replica is down for 20 s and
-every send times out, a group receives nothing for 20 s although it has no backlog.
+every send times out, a group receives nothing for 20 s although it has no backlog. Nor does it see a record that reaches
+the log only after a later one has ended the stall.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: 
             assert outage.partition is not None
             topic, number = outage.partition
             keys = [key for key in reader.positions if key.topic == topic and number in (ANY_PARTITION, key.partition)]
-            calls_us = producer.unacknowledged_calls_us(outage) if keys else []
+            calls_us = producer.unserved_calls_us(outage) if keys else []
             moves_us = [reader.positions[key].times_us for key in keys]
             for began_us, ended_us in _gaps(calls_us, moves_us, reader.began_us, min(outage.ended_us, end_us)):
                 if ended_us - began_us >= reader.shortest_outage_us:

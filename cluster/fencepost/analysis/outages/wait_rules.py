@@ -28,11 +28,6 @@ def waiting_since_us(pending: Iterable[Send], now_us: int) -> dict[tuple[Client,
     return since_us
 
 
-def unserved_since_us(waiting_us: int, served_us: int) -> int:
-    """Return since when a producer has been without service. `served_us` is the time of its last success, or 0."""
-    return max(waiting_us, served_us)
-
-
 def shortest_outage_us(workload: WorkloadStarted) -> int:
     """Return the shortest wait that a workload's settings do not account for.
 

@@ -28,7 +28,7 @@ from fencepost.analysis.cluster.faults import affects_traffic_of
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
 from fencepost.analysis.logs.connections import ObservedConnection
 from fencepost.analysis.outages.thresholds import OUTAGE_US
-from fencepost.analysis.outages.wait_rules import shortest_outage_us, unserved_since_us, waiting_since_us
+from fencepost.analysis.outages.wait_rules import shortest_outage_us, waiting_since_us
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace import events
 from fencepost.base.trace.events import Traced
@@ -272,7 +272,7 @@ class WriteWaits:
         """Return an attempt's wait. `served_us` is the time of its producer's previous success, or 0."""
         send, client = attempt.send, attempt.send.producer.name
         # Equal records with equal timestamps look like retries, so a wait does not reach back beyond a success.
-        began_us = min(send.called_us, unserved_since_us(attempt.first_arrived_us, served_us))
+        began_us = min(send.called_us, max(attempt.first_arrived_us, served_us))
         # A request that failed may have outlasted its client's delivery timeout. Only a retry shows that it had not.
         awaited_until_us = send.ended_us if attempt.is_served else send.called_us
         stalled_us = self._stalled_us(client, progress, served_us) if attempt.is_served else None
