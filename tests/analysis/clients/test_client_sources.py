@@ -109,4 +109,4 @@ def test_instance_that_replaces_a_failing_one_continues_its_outage():
             (number + 0.6, f"shop#{number}", histories.SendEnded(0, "unknown" if number < 3 else "acknowledged", 0, 5)),
         )
     ]
-    assert longest_outage(followed(*events).tracker, "client", "shop", 9 * SECOND)[:2] == (2_600_000, "")
+    assert longest_outage(followed(*events).tracker, "client", "shop", 9 * SECOND)[:2] == (3_600_000, "")

@@ -206,7 +206,7 @@ class Reader:
         """
         position = self.positions[key]
         since_us = None
-        if now_us - position.active_us >= OUTAGE_US:
+        if now_us - position.active_us >= OUTAGE_US or position.other_work:
             if (since_us := self.waiting_since_us(key, now_us)) is not None:
                 self._add_stall(key, since_us, now_us, ready_us=self.ready_us(key, now_us))
         elif now_us - position.active_us > self.longest_stall_us:
@@ -241,7 +241,10 @@ class Reader:
             return None if since_us == NO_RECORD else since_us
         since_us = self._after_other_work(key, since_us, ready_us)
         position.examined_us = now_us
-        is_stalled = now_us - since_us >= self.shortest_outage_us
+        idle_us, other_work = now_us - since_us, position.other_work
+        if other_work is not None and since_us - other_work.work_us < idle_us:  # that work was only an interlude
+            idle_us += other_work.work_us - other_work.since_us
+        is_stalled = idle_us >= self.shortest_outage_us
         return self._stall_start_us(position, since_us) if is_stalled else since_us
 
     def _after_other_work(self, key: TopicPartition, since_us: int, ready_us: int) -> int:

@@ -1,8 +1,8 @@
 """A reader is also out while the records for one of its partitions fail to reach the log.
 
 Those records have no offset, so the reader's own measurement cannot see them. If the only replica is down for 20 s and
-every send times out, a group receives nothing for 20 s although it has no backlog. Nor does it see a record that reaches
-the log only after a later one has ended the stall.
+every send times out, a group receives nothing for 20 s although it has no backlog. Nor does it see a record that
+reaches the log only after a later one has ended the stall.
 """
 
 from __future__ import annotations
@@ -15,14 +15,15 @@ from fencepost.analysis.outages.backlog import Backlog
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.producers import ProducerWaits
 from fencepost.analysis.outages.reader import Reader
+from fencepost.analysis.outages.thresholds import OUTAGE_US
 
 
 def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: int, now_us: int) -> Iterator[Period]:
     """Yield the periods until `end_us` in which a group or consumer got nothing because producers could not write.
 
-    A period runs from an unacknowledged send to the reader's next progress in that partition, and ends with the
-    producer's outage at the latest. Only periods that are long enough for an outage are yielded. A send whose partition
-    is not known counts for every partition of its topic.
+    A period runs from an unacknowledged send to the reader's next progress in that partition. It ends with the
+    producer's outage if no progress follows that within a second. Only periods that are long enough for an outage are
+    yielded. A send whose partition is not known counts for every partition of its topic.
 
     Sends that a healthy cluster would reject too, for their content or by an ACL, are left out.
     """
@@ -60,18 +61,16 @@ def periods_of_lost_writes(reader: Reader, backlog: Backlog, end_us: int) -> Ite
 def _gaps(
     calls_us: Sequence[int], moves_us: Sequence[Sequence[int]], since_us: int, until_us: int
 ) -> Iterator[tuple[int, int]]:
-    """Yield each period from the call of a send to the reader's next progress, within `since_us` and `until_us`.
+    """Yield each period from the call of a send to the reader's next progress, or else to `until_us`.
 
     `moves_us` has, for each partition, the sorted times at which the reader advanced in it. A call during a period does
     not begin another. For example, calls at 1, 2 and 6 with moves at 5 and 9 give (1, 5) and (6, 9).
     """
     index = 0
     while index < len(calls_us):
-        began_us, ended_us = max(calls_us[index], since_us), until_us
-        for times_us in moves_us:
-            next_move = bisect_right(times_us, began_us)
-            if next_move < len(times_us):
-                ended_us = min(ended_us, times_us[next_move])
+        began_us = max(calls_us[index], since_us)
+        next_moves_us = (times[bisect_right(times, began_us)] for times in moves_us if times and times[-1] > began_us)
+        ended_us = min((time_us for time_us in next_moves_us if time_us < until_us + OUTAGE_US), default=until_us)
         yield began_us, ended_us
         first_call_after_period = bisect_right(calls_us, ended_us - 1)
         index = max(index + 1, first_call_after_period)

@@ -64,10 +64,10 @@ class RecoveryWatch(Watch):
             self._steps_seen = len(moments.executions)
         if end_us is not None and scope.now_us > end_us:
             if self.is_undisturbed:
-                self._observe_after_deadline(scope)
+                self._observe_after_deadline(self._in_window(scope, moments))
             return
         super().evaluate(scope, moments)
-        if not self.evaluations and self.first_false_us is None:
+        if not self.evaluations and self.first_false_us is None and not self.expression.waits:
             self._observe_before_scope(scope)
 
     def before_step(self, scope: Scope) -> None:

@@ -116,7 +116,7 @@ class Watch:
     def evaluate(self, scope: Scope, moments: MomentTimes) -> None:
         """Evaluate the condition if the check's time window is open."""
         if self.expression.waits and self.check.moments:
-            scope = replace(scope, window=window_of(self.check, moments))
+            scope = self._in_window(scope, moments)
             if not scope.window.since_us <= scope.now_us <= scope.window.until_us or self.expression.lacks_waits(scope):
                 return
         missing = None if scope.unobserved is None else self.expression.missing_nodes(scope)
@@ -138,6 +138,9 @@ class Watch:
     def is_decided(self) -> bool:
         """Whether one observation has settled the check, whatever happened at other times."""
         return (self.first_false_us if self.check.kind == "always" else self.first_true_us) is not None
+
+    def _in_window(self, scope: Scope, moments: MomentTimes) -> Scope:
+        return replace(scope, window=window_of(self.check, moments)) if self.expression.waits else scope
 
     def _is_due(self, scope: Scope, moments: MomentTimes, *, is_in_gap: bool) -> bool:
         if self._began_us is None and self.check.kind == "never":
