@@ -1,0 +1,71 @@
+"""Waits, outages, latencies and counts, as the manual defines them, from the rows of `--records` alone.
+
+This file imports nothing from Fencepost. A wait is a pair of times in seconds, and so is a window.
+"""
+
+from itertools import pairwise
+from math import ceil, inf
+
+WHOLE_RUN = (-inf, inf)
+
+
+def counts(rows):
+    return {
+        "sent": len(rows),
+        "acked": sum(row["send"] == "acknowledged" for row in rows),
+        "failed": sum(row["send"] == "failed" for row in rows),
+        "unknown": sum(row["send"] == "unknown" for row in rows),
+        "lost": sum(row["send"] == "acknowledged" and row["copies"] == 0 for row in rows),
+        "duplicates": sum(max(0, row["copies"] - 1) for row in rows),
+    }
+
+
+def waits(rows, end, exit_s):
+    """`end` is the column `ended_s` for the producer, and `read_s` for its reader, which exits at `exit_s`."""
+    return [
+        (row["sent_s"], row[end] or exit_s) for row in rows if row[end] or (row["copies"] and row["sent_s"] < exit_s)
+    ]
+
+
+def unsent(rows, rate, duration_s, shift=0):
+    """A record that was due between two calls waits until the later one, or after a failure until a success."""
+    calls = [row["sent_s"] for row in rows if row["sent_s"] < duration_s]
+    outcomes = sorted((row["ended_s"], row["send"] == "acknowledged") for row in rows)
+    found, due = [], calls[0] + shift / rate
+    for call in [*calls, duration_s]:
+        has_failed = [is_acked for ended, is_acked in outcomes if ended <= call][-1:] == [False]
+        next_success = min([duration_s, *(ended for ended, is_acked in outcomes if is_acked and ended > call)])
+        while due + 1.001 / rate < call:
+            found.append((due, next_success if has_failed else call))
+            due += 1 / rate
+        due += 1 / rate
+    return found
+
+
+def outages(rows, end, exit_s):
+    """Between two successes in a partition, an outage begins with the oldest record that is still to be served."""
+    found = []
+    for partition in {row["partition"] for row in rows}:
+        own = [row for row in rows if row["partition"] == partition]
+        successes = {row[end] for row in own if row[end] and (end == "read_s" or row["send"] == "acknowledged")}
+        spans = [(row["sent_s"], row[end] or (exit_s if row["copies"] else row["ended_s"])) for row in own]
+        for previous, success in pairwise([-inf, *sorted(successes), exit_s]):
+            oldest = min((sent for sent, ended in spans if ended > previous), default=inf)
+            if success - max(previous, oldest) >= 1:
+                found.append((max(previous, oldest), success))
+    return found
+
+
+def lengths(periods, window=WHOLE_RUN, late_s=1):
+    """A wait counts in full if it ends in the window, or is late at the window's end."""
+    since, until = window
+    return [ended - began for began, ended in periods if since < ended <= until or began + late_s <= until < ended]
+
+
+def percentile(values, share):
+    return sorted(values)[ceil(round(share * len(values), 6)) - 1]
+
+
+def records_per_second(rows, window):
+    since, until = window
+    return sum(row["send"] == "acknowledged" and since <= row["ended_s"] < until for row in rows) / (until - since)
