@@ -19,6 +19,7 @@ from fencepost.base.trace.events import (
     DiskFailed,
     NodeFaulted,
     PartitionMetadataApplied,
+    PartitionRoleChanged,
     Traced,
 )
 from fencepost.base.trace.faults import ClientFaulted
@@ -90,10 +91,28 @@ class Circumstances:
         if not (leader := self.leader(time_us)):
             return f"{self._partition} has no leader"
         if not (absence := self.absence(leader, time_us)):
-            return ""
+            has_restarted = self._has_restarted(leader, time_us)
+            return f"{leader} has restarted, and no broker leads {self._partition} yet" if has_restarted else ""
         if self.lacks_controller(time_us):
             return f"the leader {leader} is {absence}, and no controller is active"
         return f"{leader} is {absence}, but still the leader of {self._partition}"
+
+    def _has_restarted(self, name: str, time_us: int) -> bool:
+        """Whether a broker has started again, and has no role in the partition yet. The metadata may still name it."""
+        starts = (one for one in select(self._processes, NodeFaulted) if one.event.state == "started")
+        if (start := latest((one for one in starts if one.event.target == name), time_us)) is None:
+            return False
+        roles = self._conversation.events(start.time_us, time_us, PartitionRoleChanged)
+        return not any(one.node == name and partition_of(one.event) == self._partition for one in roles)
+
+    def _is_leading(self, path: RecordPath, time_us: int) -> bool:
+        """Whether the last leader that had a record still acts as one. A deposed leader does until it finds out."""
+        name = _leader_with(path, time_us)
+        if self.absence(name, time_us) == "down" or self._has_restarted(name, time_us):
+            return False
+        roles = self._conversation.events(path.append.time_us, time_us, PartitionRoleChanged)
+        own = [one.event.role for one in roles if one.node == name and partition_of(one.event) == self._partition]
+        return not own or own[-1] == "leader"
 
     def overload(self, time_us: int) -> str:
         """Return a clause about a resource that the leader used fully around a time, if there is one."""
@@ -104,13 +123,17 @@ class Circumstances:
         return ""
 
     def awaited_followers(self, path: RecordPath, time_us: int) -> list[str]:
-        """Return the followers in the ISR that have not fetched beyond a record."""
+        """Return the followers in the ISR that have not fetched beyond a record, while its broker leads."""
+        if not self._is_leading(path, time_us):
+            return []
         confirmed = [name for name, fetch in path.confirmations.items() if fetch.time_us <= time_us]
         return [name for name in self.isr(time_us) if name not in (_leader_with(path, time_us), *confirmed)]
 
     def replication_wait(self, path: RecordPath, time_us: int) -> str:
         """Describe what keeps a record uncommitted."""
         leader, isr = _leader_with(path, time_us), self.isr(time_us)
+        if not self._is_leading(path, time_us):
+            return f"{leader} stored it, but does not lead {self._partition} now"
         if followers := self.awaited_followers(path, time_us):
             obstacle = "; no controller is active" if self.lacks_controller(time_us) else self.overload(time_us)
             return f"{leader} waits for {listed(followers)} to fetch beyond it{obstacle}"
