@@ -16,7 +16,7 @@ from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.analysis.report.figures.table import Row, table_of
 from fencepost.analysis.report.figures.text import side_by_side
 from fencepost.analysis.report.result import CheckResult, RunResult
-from fencepost.analysis.verdicts import BY_NAME
+from fencepost.analysis.report.variants import verdict_label
 
 _UNSEEN = "not seen"
 _UNLISTED = "not violated"
@@ -74,7 +74,7 @@ def comparison_table(results: Sequence[RunResult]) -> list[str]:
     """Return the lines of a table with a column for each target."""
     first = results[0]
     variant = "" if first.variant is None else f" [{first.variant}]"
-    rows = [Row([result.target], [figures_of(result)], BY_NAME[result.verdict].label) for result in results]
+    rows = [Row([result.target], [figures_of(result)], verdict_label(result)) for result in results]
     outages = [outage for result in results for outage in result.outages if outage.kind in CLIENT_KINDS]
     stalls = [Figure("stall", outage.name, outage.kind) for outage in outages]
     table = table_of([f"{first.scenario}{variant}"], rows, always=[*map(Figure, _ALWAYS_SHOWN), *stalls])

@@ -9,6 +9,8 @@ from fencepost.analysis.outages.delay import Delay, SendErrors
 from fencepost.analysis.outages.elections import Elections
 from fencepost.analysis.outages.outage import ClientService, Outage, OutageEvent, SubjectDowntime
 from fencepost.analysis.outcomes.counts import GroupRecords, ShareGroupRecords, TopicRecords
+from fencepost.analysis.report.fault_duration import FaultDuration
+from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, SteadyState
 from fencepost.analysis.report.timeline import Timeline
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
@@ -59,6 +61,13 @@ class CheckResult:
     """What the evidence does not show, and how to provide it."""
     may_limit_outage: bool = False
     """It is a condition over time or on a duration, which an outage could violate."""
+    figures: tuple[Figure, ...] = ()
+    """The figures that measure what it is about."""
+
+    def is_about(self, figure: Figure) -> bool:
+        """Whether the check limits a figure. A total includes every subject."""
+        subjects = [own.subject for own in self.figures if own.kind == figure.kind]
+        return any(not subject or figure.subject in ("", subject) for subject in subjects)
 
     @property
     def is_as_expected(self) -> bool:
@@ -223,6 +232,16 @@ class RunResult:
     load: OfferedLoad | None = None
     steady_state: SteadyState | None = None
     """Measured only if the scenario asks for it, because that takes another pass over the trace."""
+    fault_durations: tuple[FaultDuration, ...] = ()
+    """Those that were shorter or much longer than stated. Each is also among the warnings."""
+    untried: tuple[tuple[str, str], ...] = ()
+    """The path of each setting of a step that the run did not test, and what happened instead."""
+
+    @property
+    def failed_checks(self) -> list[CheckResult]:
+        """The violated checks that should have held, or else those that the scenario expects to be violated."""
+        violated = [check for check in self.checks if check.outcome == "violated" and check.expected != "any"]
+        return [check for check in violated if not check.is_as_expected] or violated
 
     @property
     def step_times_text(self) -> str:

@@ -7,16 +7,17 @@ from typing import NamedTuple
 
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.plurals import noun_for
+from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, figures_of
 from fencepost.analysis.report.figures.phrases import PREDICATES
 from fencepost.analysis.report.figures.table import Row, Table, table_of
 from fencepost.analysis.report.figures.text import lines_by_topic, table_lines, time_legend
-from fencepost.analysis.report.harm import wait_clause
+from fencepost.analysis.report.harm import has_loss, wait_clause
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.result import RunResult
 from fencepost.analysis.report.terminal import title
-from fencepost.analysis.verdicts import BY_NAME, FAILS_AS_EXPECTED
+from fencepost.analysis.verdicts import BY_NAME, FAILS_AS_EXPECTED, PASS
 
 _SETTING_LENGTH_MAX = 40
 _HEADLINE_FIGURES_MAX = 2
@@ -60,8 +61,17 @@ def name_of(result: RunResult) -> str:
 
 
 def verdict_label(result: RunResult) -> str:
-    """Return a run's verdict for a table."""
-    return "failed as expected" if title(result) == FAILS_AS_EXPECTED else BY_NAME[result.verdict].label
+    """Return a run's verdict for a table. A pass says so if it lost records, or had another fault than stated."""
+    if result.verdict != PASS.run:
+        return BY_NAME[result.verdict].label
+    if title(result) == FAILS_AS_EXPECTED:
+        return "failed as expected"
+    durations = [duration for duration in result.fault_durations if not duration.is_tried]
+    remarks = ["loss permitted"] if has_loss(result) else []
+    remarks += dict.fromkeys("fault cut short" if one.is_cut_short else "fault prolonged" for one in durations)
+    changed = [change.partition("=")[0] for change in result.changes]
+    label = "not tried" if any(is_among(duration.path, changed) for duration in durations) else PASS.label
+    return f"{label} ({', '.join(remarks)})" if remarks else label
 
 
 def _labels(results: Sequence[RunResult], names: list[str]) -> list[str]:

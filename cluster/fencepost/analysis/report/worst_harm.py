@@ -1,10 +1,13 @@
-"""Chooses the harm that a run's sequence diagram shows, by the figures of the result's headline."""
+"""Chooses the harm that a run's sequence diagram shows: that of a failed check, or else the worst figure."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
+from itertools import chain
 
 from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.outages.outage import Outage
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import (
     NOTABLE_WAIT_S,
@@ -14,7 +17,7 @@ from fencepost.analysis.report.figures.measurement import (
     worst_downtime,
 )
 from fencepost.analysis.report.harm import LOSSES, wait_clause
-from fencepost.analysis.report.result import RunResult
+from fencepost.analysis.report.result import CheckResult, RunResult
 from fencepost.analysis.sequence.harm import Harm, HarmKind
 
 _SKIPS = ("group-skip", "share-archived", "share-skip", "share-removed", "share-unprocessed")
@@ -25,7 +28,40 @@ _REORDERINGS = ("nonmonotonic-send", "int-nonmonotonic-send")
 
 def worst_harm(result: RunResult) -> Harm | None:
     """Return a record that was lost, skipped, failed, repeated, delayed or reordered, or else an outage."""
-    return next(_harms(result, figures_of(result)), None)
+    figures, failed = figures_of(result), result.failed_checks
+    # Even a usual wait is harm if it fails a check.
+    waits = {figure for figure in figures.values if figure.kind == "wait" and figures.amount(figure)}
+    checked = {figure for figure in figures.harmful | waits if any(check.is_about(figure) for check in failed)}
+    candidates = chain(
+        *(_harms_of_check(check, result) for check in failed if check.scope),  # a figure's record may be outside it
+        _harms(result, replace(figures, harmful=frozenset(checked))),
+        *(_harms_of_check(check, result) for check in failed),
+        _harms(result, figures),
+    )
+    return next(candidates, None)
+
+
+def _harms_of_check(check: CheckResult, result: RunResult) -> Iterator[Harm]:
+    """Yield the records at which a check was violated, and the outages of the cluster that it is about."""
+    of_reader = any(figure.kind in ("skipped", "repeated", "aborted") for figure in check.figures)
+    kind: HarmKind = "read" if of_reader else "order" if check.is_about(Figure("reordered")) else "write"
+    group = check.figures[0].subject if of_reader else ""
+    for place in check.sightings:
+        if place.partition and place.offset >= 0:
+            yield Harm(kind, f"Check {check.id} failed.", "", group, place.partition, place.offset, place.value)
+    for outage in result.outages:
+        topic = outage.name.rpartition("-")[0]
+        of_topic = check.is_about(Figure("offline", topic)) or check.is_about(Figure("unwritable", topic))
+        if of_topic if outage.kind == "partition" else check.is_about(Figure("inactive")):
+            yield from _of_cluster(outage)
+
+
+def _of_cluster(outage: Outage) -> Iterator[Harm]:
+    start_s, end_s = outage.start_s, outage.end_s
+    if outage.kind == "controllers":
+        yield Harm("quorum-outage", outage.sentence, start_s=start_s, end_s=end_s)
+    elif outage.kind == "partition":
+        yield Harm("partition-outage", outage.sentence, partition=outage.name, start_s=start_s, end_s=end_s)
 
 
 def _harms(result: RunResult, figures: Figures) -> Iterator[Harm]:
@@ -82,12 +118,7 @@ def _wait(figure: Figure, summary: str, topics: tuple[str, ...], start_s: float,
 
 def _outages(result: RunResult, figures: Figures) -> Iterator[Harm]:
     if Figure("downtime") in figures.harmful and (downtime := worst_downtime(result)) and (outage := downtime.longest):
-        if outage.kind == "controllers":
-            yield Harm("quorum-outage", outage.sentence, start_s=outage.start_s, end_s=outage.end_s)
-        elif outage.kind == "partition":
-            yield Harm(
-                "partition-outage", outage.sentence, partition=outage.name, start_s=outage.start_s, end_s=outage.end_s
-            )
+        yield from _of_cluster(outage)
     for stall in figures.harms("stall"):
         outage = client_outages(result)[stall.role, stall.subject][0]
         topics = next(delay.topics for delay in result.delays if (delay.kind, delay.name) == (outage.kind, outage.name))

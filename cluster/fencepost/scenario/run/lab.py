@@ -124,6 +124,8 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self.bindings = bindings
         self.duration_us = duration_us
         self.optional_ids: list[str] = []
+        self.fired: dict[str, PlannedStep] = {}
+        """The step of each firing so far, by the ID of its fault."""
         self.target = self._target = target
         self._observer = observer
         self.trace = observer.trace
@@ -479,6 +481,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         directory: str = "",
         options: str = "",
     ) -> None:
+        self.fired[fault_id] = step
         action = step.verb or ("when" if step.when else "note")
         self._target.emit(LAB, StepFired(fault_id, action, targets, step.note, sides, files, directory, options))
 

@@ -32,13 +32,15 @@ from fencepost.lab.targets.sim import SimTarget
 from fencepost.lab.targets.trace_recording import TraceRecording
 from fencepost.scenario.language.keys.client_configs import ignored_client_configs
 from fencepost.scenario.language.keys.scenario import Measure
-from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.plan import Plan, PlannedStep
 from fencepost.scenario.language.planning.planner import step_planner
 from fencepost.scenario.language.planning.step_jitter import jitter_warnings, jittered, movable_steps
 from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.run.built_in_checks import check_recovery
+from fencepost.scenario.run.checked_figures import checked_figures
 from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.external_programs import programs_of
+from fencepost.scenario.run.fault_durations import FaultDurations, unreached_settings
 from fencepost.scenario.run.guarantees import setting_of
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.read_back import RECOVERY_US_MAX, ReadBack
@@ -138,6 +140,7 @@ class _Runner:
         self._observer.scope.program_value = self._programs.value
         self._attached_us = 0
         self._locked_out: Collection[str] = ()
+        self._fired: Mapping[str, PlannedStep] = {}
 
     def _new_evaluation(self, *, sees_inside: bool, keeps_details: bool = True) -> Evaluation:
         plan = self._plan
@@ -297,7 +300,7 @@ class _Runner:
             sampling.cancel()
             await lab.close()
         self._evaluation.optional_steps.update(lab.optional_ids)
-        self._locked_out = lab.locked_out
+        self._locked_out, self._fired = lab.locked_out, lab.fired
         self._read_back.interrupted_steps = lab.interrupted_operations
 
     async def _sample(self) -> None:
@@ -371,12 +374,20 @@ class _Runner:
         drawn_us = movable_steps(self._plan) if self._plan.scenario.step_jitter else {}
         load, trace = self._load(), self._observer.trace
         steady = steady_state(load, trace, RecordTimes(trace)) if self._plan.scenario.measures_throughput else None
+        moments = self._observer.moments
+        durations = tuple(FaultDurations(moments, trace, self._observer.phases["heal"]).unlike_stated(self._fired))
+        untried = [(duration.path, duration.sentence) for duration in durations if not duration.is_tried]
+        figures = {check.id: checked_figures(check) for check in self._evaluation.checks}
         return replace(
             result,
+            checks=tuple(replace(check, figures=figures.get(check.id, ())) for check in result.checks),
+            fault_durations=durations,
+            untried=(*untried, *unreached_settings(self._plan.steps, moments)),
             load=load,
             steady_state=steady,
             warnings=(
                 *result.warnings,
+                *(duration.sentence for duration in durations),
                 *ignored_client_configs(self._plan.clients),
                 *self._workloads.warnings(),
                 *jitter_warnings(self._plan),

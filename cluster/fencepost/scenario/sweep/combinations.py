@@ -31,6 +31,8 @@ class Combination:
     overrides: tuple[str, ...]
     warnings: tuple[str, ...] = ()
     """Those about the variations, which a single run does not have."""
+    paths: tuple[str, ...] = ()
+    """The settings that are varied."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +112,7 @@ def plan_sweep(
             combination = Combination(variant, values, (*overrides, *assignments))
             varied = _validated(document, combination, assignments, backend)
             warnings = tuple(filter(None, (override_warning(path, varied) for path in paths)))
-            found.append(replace(combination, warnings=warnings))
+            found.append(replace(combination, warnings=warnings, paths=tuple(paths)))
             has_jitter |= varied.scenario.step_jitter > 0
             has_exact_steps |= _has_exact_steps(varied)
     repeats_moments = len(seeds) > 1 and has_exact_steps and not has_jitter

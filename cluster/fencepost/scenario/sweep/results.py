@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
 from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.report.fault_duration import FaultDuration
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import in_order
 from fencepost.analysis.report.figures.phrases import PREDICATES
@@ -104,7 +105,15 @@ class SweepResults:
 
     def warnings(self) -> list[str]:
         """Return each warning of any run once, with the rows that it concerns."""
-        return list(with_rows(self.table(), self.by_combination(), lambda run: run.combination.warnings + run.warnings))
+        lasted_s: defaultdict[FaultDuration, list[float]] = defaultdict(list)
+        for duration in (duration for run in self.runs() for duration in run.fault_durations):
+            lasted_s[duration] += duration.lasted_s
+        merged = {duration: replace(duration, lasted_s=tuple(times)).sentence for duration, times in lasted_s.items()}
+
+        def warnings_of(run: MeasuredRun) -> list[str]:
+            return [*run.combination.warnings, *run.warnings, *(merged[duration] for duration in run.fault_durations)]
+
+        return list(with_rows(self.table(), self.by_combination(), warnings_of))
 
     def remarks(self) -> list[str]:
         """Return the warnings, and the notes on throughput and steady latencies if the sweep is about those."""

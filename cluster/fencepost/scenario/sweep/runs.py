@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
+from fencepost.analysis.report.fault_duration import FaultDuration, is_among
 from fencepost.analysis.report.figures.measurement import Figures, figures_of
-from fencepost.analysis.verdicts import BY_NAME, INCONCLUSIVE
+from fencepost.analysis.report.variants import verdict_label
+from fencepost.analysis.verdicts import BY_NAME, INCONCLUSIVE, PASS
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.pools import Pool
@@ -33,28 +35,36 @@ class MeasuredRun:
     send_errors: tuple[str, ...] = ()
     """The errors of the sends that failed or had an unknown outcome."""
     warnings: tuple[str, ...] = ()
+    fault_durations: tuple[FaultDuration, ...] = ()
+    """Their warnings are not among the others, because a sweep merges them."""
+    qualified_label: str = ""
 
     @classmethod
     def of(cls, combination: Combination, run: Run) -> MeasuredRun:
-        """Measure a finished run."""
+        """Measure a finished run. It does not pass if a varied value never applied."""
         result = run.result
-        unexpected = (f"check {check.id}: {check.outcome}" for check in result.checks if not check.is_as_expected)
+        problems = [f"check {check.id}: {check.outcome}" for check in result.checks if not check.is_as_expected]
+        untried = [instead for path, instead in result.untried if is_among(path, combination.paths)]
+        if untried and result.verdict == PASS.run:
+            result, problems = replace(result, verdict="inconclusive"), untried
         errors = dict.fromkeys(sends.error for delay in result.delays for sends in delay.errors)
-        figures = figures_of(result, run.trace)
+        of_durations = {duration.sentence for duration in result.fault_durations}
         return cls(
             combination,
             result.seed,
             result.verdict,
-            figures,
-            "; ".join(unexpected),
+            figures_of(result, run.trace),
+            "; ".join(problems),
             send_errors=tuple(errors),
-            warnings=(*result.unfired, *result.warnings),
+            warnings=(*result.unfired, *(warning for warning in result.warnings if warning not in of_durations)),
+            fault_durations=result.fault_durations,
+            qualified_label=verdict_label(result),
         )
 
     @property
     def label(self) -> str:
-        """The verdict for people, such as `passed`."""
-        return CRASHED if self.verdict == CRASHED else BY_NAME[self.verdict].label
+        """The verdict for people, such as `passed (loss permitted)`."""
+        return CRASHED if self.verdict == CRASHED else self.qualified_label or BY_NAME[self.verdict].label
 
     @property
     def conclusive_figures(self) -> Figures:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from itertools import islice
 
 from fencepost.analysis.report import RunResult
+from fencepost.analysis.report.fault_duration import FaultDuration
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.lab import LabError
@@ -55,6 +56,7 @@ class Observed:
     harm: Figures
     outcomes: Mapping[str, str] = field(default_factory=dict)
     error: str = ""
+    fault_durations: tuple[FaultDuration, ...] = ()
 
     @property
     def has_idle_steps(self) -> bool:
@@ -100,7 +102,8 @@ def observe(document: Document, seed: int) -> Observed:
         result = run_in_simulation(plan, seed, "", is_hashing=False).result
     except (SimulationError, LabError, ScenarioError) as error:
         return Observed(Figures(), error=f"seed {seed}: {type(error).__name__}: {error}")
-    return Observed(harm_of(plan, result), {check.id: check.outcome for check in result.checks})
+    outcomes = {check.id: check.outcome for check in result.checks}
+    return Observed(harm_of(plan, result), outcomes, fault_durations=result.fault_durations)
 
 
 def _observe_numbered(number: int, document: Document, seed: int) -> tuple[int, Observed]:
@@ -117,6 +120,7 @@ class Experiment:
         self.stated_phases = plan.scenario.timer_phases
         self.has_drawn_phases = plan.varies_phases(result.seed)
         """Whether the seed drew the timers' phases of the run to explain."""
+        self.fault_durations = result.fault_durations
         self.runs_max = runs_max
         self.run_count = 0
         self.is_finished = False
@@ -124,7 +128,7 @@ class Experiment:
         self._as_written = [harm_of(plan, result)]
         self._violated = {check.id for check in result.checks if check.outcome == "violated"}
         self.baseline = Baseline(self._as_written, seeds)
-        self.studied: tuple[Figure, ...] = studied(self._as_written[0])
+        self.studied: tuple[Figure, ...] = studied(self._as_written[0], result.failed_checks)
         self.tested: list[Tested] = []
         self.invalid: list[Change] = []
         """The changes with which the scenario is not valid."""

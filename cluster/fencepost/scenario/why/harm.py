@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from fencepost.analysis.report import RunResult
+from collections.abc import Sequence
+
+from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import Figures, figures_of
 from fencepost.scenario.language.planning.plan import Plan
@@ -39,11 +41,19 @@ def harm_rank(figure: Figure) -> tuple[int, bool]:
     return max(Figure(kind).rank for kind in SEND_ERRORS) if is_reordered else figure.rank, is_reordered
 
 
-def studied(run: Figures) -> tuple[Figure, ...]:
-    """Return the harms to explain, the worst first: the largest of each kind, then the next largest ones."""
-    found = sorted(run.harmful, key=lambda figure: (harm_rank(figure), -run.amount(figure), figure))
+def studied(run: Figures, failed: Sequence[CheckResult] = ()) -> tuple[Figure, ...]:
+    """Return the harms to explain: those of the failed checks, the largest of each kind, then the next largest ones."""
+    found = sorted(run.harmful, key=lambda figure: (_order_of_study(figure), -run.amount(figure), figure))
+    of_checks = {next(filter(check.is_about, found), Figure("check", check.id)) for check in failed}
+    chosen = [figure for figure in found if figure in of_checks]
     found = [figure for figure in found if figure.kind != "unread"]  # the default of auto.offset.reset
     for last_resort in (OVERLAPPING, _INDIRECT):
         found = [figure for figure in found if figure.kind not in last_resort] or found
     largest = {figure.kind: figure for figure in reversed(found)}
-    return tuple(sorted(found, key=lambda figure: figure != largest[figure.kind]))[:_STUDIED_MAX]
+    found.sort(key=lambda figure: figure != largest[figure.kind])
+    return tuple(dict.fromkeys((*chosen, *found)))[:_STUDIED_MAX]
+
+
+def _order_of_study(figure: Figure) -> tuple[bool, tuple[int, bool]]:
+    """Damaged records and failed sends precede waits, which every failover has."""
+    return figure.kind not in (*DAMAGE, *SEND_ERRORS), harm_rank(figure)

@@ -201,6 +201,7 @@ function browseRuns({ runs = [] }) {
         {},
         h("a", linkTo({ run: run.run }), [run.scenario, run.variant, `seed ${run.seed}`].filter(Boolean).join(" · ")),
         ` ${VERDICT_LABELS[run.verdict] ?? run.verdict}${run.lost ? `, ${run.lost} lost` : ""}`,
+        run.lost && run.verdict === "as-expected" ? " (loss permitted)" : "",
       ),
     ),
   );

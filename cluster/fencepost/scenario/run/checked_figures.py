@@ -1,0 +1,59 @@
+"""The figures that a check limits, so that `--why` and `trace` can explain the check that failed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.scenario.language.conditions.expressions import Expression
+from fencepost.scenario.language.planning.plan import PlannedCheck
+
+_OF_INVARIANT = {
+    "no-lost-acks": "lost",
+    "no-duplicates": "duplicates",
+    "per-partition-order": "reordered",
+    "per-key-order": "reordered",
+    "worked-at-least-once": "skipped",
+    "share-no-record-skipped": "skipped",
+    "worked-at-most-once": "repeated",
+    "aborted-never-read": "aborted",
+    "no-stuck-lso": "blocked",
+}
+_OF_GROUPS = ("skipped", "repeated", "aborted")
+_OF_TOPICS = ("lost", "duplicates", "blocked")
+_SEND_ERRORS = ("failed", "unknown")
+
+
+def checked_figures(check: PlannedCheck) -> tuple[Figure, ...]:
+    """Return the figures that measure what a check is about, if any do. One without a subject stands for all."""
+    if check.expression is not None:
+        return (*_of_outages(check.expression), *_of_terms(check.expression))
+    if (kind := _OF_INVARIANT.get(check.statement)) is None:
+        return ()
+    subjects = dict.fromkeys(_OF_GROUPS, check.scope.group) | dict.fromkeys(_OF_TOPICS, check.scope.topic)
+    return (Figure(kind, subjects.get(kind, "")),)
+
+
+def _of_outages(condition: Expression) -> Iterator[Figure]:
+    yield from (Figure("wait", name) for name in condition.timed_clients)
+    for kind, name in condition.outage_subjects:
+        if kind in ("client", "group"):
+            yield from (Figure("wait", name), Figure("stall", name))
+        elif kind in ("topic", "partition"):
+            yield Figure("unwritable", name if kind == "topic" else name.rpartition("-")[0])
+        elif kind == "controllers":
+            yield Figure("inactive")
+
+
+def _of_terms(condition: Expression) -> Iterator[Figure]:
+    calls = (term.partition("(") for term, _ in condition.values)
+    terms = [(name, rest.partition(")")[0].strip().removeprefix("client:")) for name, _, rest in calls]
+    for name, argument in terms:
+        if name in ("lost", "duplicates", *_SEND_ERRORS):
+            yield Figure(name, argument)
+        elif name == "acked" and ("sent", argument) in terms:
+            yield from (Figure(kind, argument) for kind in _SEND_ERRORS)
+        elif name in ("leader", "all-partitions-led"):
+            yield Figure("offline", argument.rpartition("-")[0])
+        elif name == "active-controller":
+            yield Figure("inactive")

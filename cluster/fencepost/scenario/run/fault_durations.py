@@ -1,0 +1,129 @@
+"""Compare how long and how often faults were active with what their steps stated.
+
+A step's own end is not enough: another fault can keep its process down for longer, or start it earlier.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from fencepost.analysis.cluster.steps import StepExecution, Steps
+from fencepost.analysis.report.fault_duration import FaultDuration
+from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.base.trace.events import NodeFaulted, Traced
+from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.selection import select
+from fencepost.base.units import US_PER_SECOND
+from fencepost.lab.faults.actions import FaultAction
+from fencepost.scenario.language.planning.plan import PlannedStep
+
+_EARLY_US = 100_000
+"""A fault may end this much early, or a tenth of its duration if that is less, because steps fire a little late."""
+
+_LATE_US = 2_000_000
+"""A fault may end this much late, or half of its duration if that is more, because processes take time to stop."""
+
+
+class _Period(NamedTuple):
+    """From a step's firing until one of its targets was back. `down_us` is when that process had ended or paused."""
+
+    fired_us: int
+    down_us: int
+    ended_us: int
+
+
+class FaultDurations:
+    """Measures the faults of a finished run, whose final healing began at `heal_us`."""
+
+    def __init__(self, moments: Steps, trace: Sequence[Traced], heal_us: int) -> None:
+        self._moments, self._heal_us = moments, heal_us
+        self._states: defaultdict[str, list[tuple[int, str]]] = defaultdict(list)
+        for traced in select(trace, NodeFaulted, ClientFaulted):
+            event = traced.event
+            assert isinstance(event, NodeFaulted | ClientFaulted)
+            name = event.target if isinstance(event, NodeFaulted) else event.client
+            self._states[name].append((traced.time_us, event.state))
+
+    def unlike_stated(self, fired: Mapping[str, PlannedStep]) -> Iterator[FaultDuration]:
+        """Yield the durations that were shorter or much longer than stated. `fired` has the step of each firing."""
+        executions: defaultdict[str, list[StepExecution]] = defaultdict(list)
+        for fault_id, step in fired.items():
+            executions[step.id].append(self._moments.executions[fault_id])
+        for step in {step.id: step for step in fired.values()}.values():
+            if step.lasts_us is not None:
+                firings = [self._periods(execution) for execution in executions[step.id]]
+                yield from self._compare(step.id, "for", step.lasts_us, firings)
+            if down_us := _setting(step, "down"):
+                firings = [list(self._first_downtimes(execution)) for execution in executions[step.id]]
+                yield from self._compare(step.id, "down", down_us, firings)
+
+    def _compare(self, step: str, key: str, stated_us: int, firings: list[list[_Period]]) -> Iterator[FaultDuration]:
+        shortest_us = stated_us - min(_EARLY_US, stated_us // 10)
+        longest_us = stated_us + max(_LATE_US, stated_us // 2)
+
+        def is_as_stated(period: _Period) -> bool:
+            return shortest_us <= period.ended_us - period.fired_us <= longest_us
+
+        is_occasional = any(periods and all(map(is_as_stated, periods)) for periods in firings)
+        found: defaultdict[tuple[str, bool, bool], list[float]] = defaultdict(list)
+        for period in (period for periods in firings for period in periods if not is_as_stated(period)):
+            lasted_us = period.ended_us - period.fired_us
+            is_short = lasted_us < shortest_us
+            is_slow_shutdown = not is_short and shortest_us <= period.ended_us - period.down_us <= longest_us
+            cause = ""
+            if is_short and period.ended_us >= self._heal_us:
+                cause = ", because the run's duration was over"
+            elif is_slow_shutdown:
+                cause = ", including the time to shut down"
+            found[cause, is_short, is_occasional or is_slow_shutdown].append(lasted_us / US_PER_SECOND)
+        for (cause, is_short, is_tried), lasted_s in found.items():
+            stated_s = stated_us / US_PER_SECOND
+            yield FaultDuration(step, key, stated_s, cause, is_short, is_occasional, is_tried, tuple(lasted_s))
+
+    def _periods(self, execution: StepExecution) -> list[_Period]:
+        """Return the period of each process that a fault took out of service, or else that of the fault itself."""
+        verb = execution.event.action
+        holds_processes = verb == "pause" or (verb in BY_VERB and BY_VERB[verb].takes_down)
+        absences = list(self._absences(execution)) if holds_processes else []
+        return absences or [_Period(execution.fired_us, execution.fired_us, self._end_us(execution))]
+
+    def _first_downtimes(self, execution: StepExecution) -> Iterator[_Period]:
+        """Yield the first downtime of each target of a crash loop or a roll, which takes them down in turn."""
+        return (period._replace(fired_us=period.down_us) for period in self._absences(execution))
+
+    def _absences(self, execution: StepExecution) -> Iterator[_Period]:
+        is_pause = execution.event.action == "pause"
+        for name in execution.event.targets:
+            down_us = None
+            for time_us, state in self._states[name]:
+                goes_down = state == "paused" if is_pause else state not in ("paused", "resumed", "started")
+                if down_us is None:
+                    if goes_down and execution.fired_us <= time_us <= self._end_us(execution):
+                        down_us = time_us
+                elif is_pause or state == "started":
+                    yield _Period(execution.fired_us, down_us, time_us)
+                    break
+
+    def _end_us(self, execution: StepExecution) -> int:
+        return self._heal_us if execution.ended_us is None else execution.ended_us
+
+
+def unreached_settings(steps: Sequence[PlannedStep], moments: Steps) -> Iterator[tuple[str, str]]:
+    """Yield the path of each fault that had no effect and of each count that was not reached, with what happened."""
+    missed = moments.misses()
+    for step in steps:
+        fired, hits = moments.times_fired(step.id), moments.hits.get(step.id, 0)
+        counts_hits = step.verb in BY_VERB and BY_VERB[step.verb].counts_hits
+        if step.action is not None and (not fired or step.id in missed or step.id in moments.refused):
+            yield f"steps/{step.id}", f"step {step.id} had no effect"
+            continue
+        if step.every is not None and fired < (step.every.count or 0):
+            yield f"steps/{step.id}/every/count", f"step {step.id} fired only {fired} of {step.every.count} times"
+        if counts_hits and step.id in moments.hits and hits < (stated := _setting(step, "count")):
+            yield f"steps/{step.id}/count", f"step {step.id} had only {hits} of {stated} hits"
+
+
+def _setting(step: PlannedStep, name: str) -> int:
+    return step.action.settings.get(name, 0) if isinstance(step.action, FaultAction) else 0

@@ -1,0 +1,98 @@
+"""A fault that did not last as stated shows its real duration, and no table lists an untried value as passed."""
+
+import re
+
+import pytest
+
+import fencepost
+from fencepost.analysis.report.comparison import comparison_text
+from fencepost.analysis.report.variants import verdict_label
+from fencepost.scenario import make_plan, read_document, run_in_simulation
+
+pytestmark = pytest.mark.thorough
+
+HEAD = """
+lab: v2
+name: durations
+duration: 6s
+cluster: {brokers: 2, controllers: 1, profile: fast, topics: {orders: {replicas: [[b1]]}}}
+clients: {shop: {produce: orders, rate: 2/s}}
+"""
+OVER = ", because the run's duration was over"
+
+
+def scenario(fault, others=""):
+    return read_document(f"{HEAD}steps: [{{id: down, at: 1s, {fault}}}, {others}]")
+
+
+def result_of(document, *overrides, variant=None):
+    return run_in_simulation(make_plan(document, variant, overrides), 1, "").result
+
+
+@pytest.mark.parametrize(
+    ("fault", "others", "warning"),
+    [
+        ("kill: b1, for: 30s", "", f"step down lasted only 5s instead of 30s{OVER}"),
+        ("pause: shop, for: 30s", "", f"step down lasted only 5s instead of 30s{OVER}"),
+        ("reconfigure: {client: shop, rate: 1/s}, for: 30s", "", f"step down lasted only 5s instead of 30s{OVER}"),
+        ("isolate: b1, for: 4s", "{at: 2s, heal: all}", "step down lasted only 1s instead of 4s"),
+        ("kill: brokers, for: 4s", "{at: 2s, start: b1}", "step down lasted only 1s instead of 4s"),
+        ("pause: b1, for: 4s", "{at: 2s, restart: b1}", "step down lasted only 1s instead of 4s"),
+        ("kill: b1, for: 1s", "{at: 1500ms, power-off: b1, for: 4s}", "step down lasted 4.5s instead of 1s"),
+        ("pause: b1, every: 4s, for: 2s", "", f"a firing of step down lasted only 1s instead of 2s{OVER}"),
+        ("crash-loop: b1, down: 1m", "", f"step down kept a process down for only 5s instead of 60s{OVER}"),
+        ("stop: b1, for: 5s", "", None),
+        ("kill: b1", "", None),
+    ],
+)
+def test_run_warns_of_a_duration_unlike_the_stated_one(fault, others, warning):
+    result = result_of(scenario(fault, others))
+    assert [text for text in result.warnings if "instead of" in text] == ([warning] if warning else [])
+    assert result.verdict == "as-expected"
+
+
+def test_slow_shutdown_is_shown_but_its_downtime_counts_as_tried():
+    result = result_of(scenario("stop: b1, for: 1s"), "cluster/restarts={shutdown-time: 3s}")
+    assert re.search(r"lasted 4\S* instead of 1s, including the time to shut down", str(result.warnings))
+    assert not result.untried
+
+
+@pytest.mark.parametrize(
+    ("fault", "setting", "values"),
+    [
+        ("stop: b1, for: 1s", "down/for", ["2s", "10m"]),
+        ("stop: b1, for: 1s", "/steps/down/", [{"for": "2s"}, {"for": "10m"}]),
+        ("pause: b1, for: 100ms, every: {period: 2s}", "steps/down/every/count", [2, 50]),
+        ("fail: b1, apis: [Produce], error: NOT_ENOUGH_REPLICAS, count: 1", "down/count", [2, 5000]),
+        ("lose-reply: b1, apis: [Produce], count: 1, optional: true", "steps/down/lose-reply", ["b1", "b2"]),
+    ],
+)
+def test_sweep_is_inconclusive_for_a_value_that_it_did_not_try(fault, setting, values):
+    sweep = fencepost.sweep(scenario(fault), {setting: values}, jobs=1)
+    assert [row["verdict"] for row in sweep] == ["as-expected", "inconclusive"]
+    assert sweep.rows[1]["problem"].startswith("step down ")
+
+
+def test_runs_share_one_warning_and_their_pass_is_qualified():
+    sweep = fencepost.sweep(scenario("kill: b1, for: 1h"), {"down/at": ["1s", "2s"]}, seeds=2, jobs=1)
+    (warning,) = [text for text in sweep.warnings if "instead of" in text]
+    assert re.match(r"step down lasted only 4s to 5s instead of 3600s", warning)
+    assert "2 passed (fault cut short)" in repr(sweep)
+
+
+def test_variant_whose_duration_did_not_apply_is_not_listed_as_passed():
+    variants = {"long": {"patch": {"steps": {"down": {"for": "1h"}}}}}
+    result = result_of(scenario("kill: b1, for: 1s") | {"variants": variants}, variant="long")
+    assert verdict_label(result) == "not tried (fault cut short)"
+
+
+@pytest.mark.parametrize(
+    ("checks", "label"),
+    [([], "passed (loss permitted)"), ([{"finally": "no-lost-acks", "verdict": "violated"}], "failed as expected")],
+)
+def test_tables_never_have_a_bare_pass_beside_a_loss(checks, label, tmp_path):
+    document = scenario("wipe: b1, for: 1s") | {"expect": checks}
+    sweep = fencepost.sweep(document, {}, seeds=1, jobs=1)
+    tables = repr(sweep), sweep.save(tmp_path).read_text(), comparison_text([result_of(document)])
+    assert all(label in table for table in tables)
+    assert sweep.rows[0]["verdict"] == "as-expected"

@@ -1,0 +1,57 @@
+"""A failed check chooses what `--why` and `trace` explain, whatever other harm the run has."""
+
+import pytest
+
+from fencepost.analysis.report.worst_harm import worst_harm
+from fencepost.analysis.sequence.diagram import draw
+from fencepost.analysis.sequence.query import Query
+from fencepost.scenario import make_plan, read_document, run_in_simulation
+from fencepost.scenario.run.capture import capture_run
+from fencepost.scenario.why.experiment import Experiment
+
+pytestmark = pytest.mark.thorough
+
+MANY_HARMS = """
+lab: v2
+name: many-harms
+duration: 7s
+cluster:
+  controllers: 1
+  profile: fast
+  topics: {logs: {replicas: [[b1]]}, audit: {replicas: [[b1]]}, orders: {replicas: [[b2, b3]]}}
+clients:
+  logger: {produce: logs, rate: 4/s}
+  auditor: {produce: audit, rate: 2/s}
+  shop: {produce: orders, rate: 4/s, config: {enable.idempotence: false}}
+steps:
+  - {id: reply, at: 500ms, lose-reply: b2, apis: [Produce], count: 1}
+  - {id: disk, at: 1s, wipe: b1, for: 4s}
+  - {id: crash, at: 3s, kill: b2, for: 3s}
+"""
+
+
+@pytest.mark.parametrize(
+    ("checks", "figure", "title"),
+    [
+        ("", "lost(logs)", "The run lost"),
+        ("{finally: no-duplicates}", "duplicates(orders)", "The log has"),
+        ("{finally: duplicates == 0, verdict: violated}", "duplicates(orders)", "The log has"),
+        ("{finally: no-lost-acks, verdict: violated}, {finally: no-duplicates}", "duplicates(orders)", "The log has"),
+        ("{finally: no-lost-acks, topic: audit}", "lost(audit)", "audit-0"),
+        ("{finally: delay(shop) < 500ms}", "wait_s(shop)", "shop"),
+        ("{never: leader(orders-0) == none}", "check(check-1)", "orders-0"),
+        ("{finally: outage(audit) < 1s}", "unwritable_s(audit)", "audit-0"),
+        ("{id: full, always: isr(orders-0).size == 2}", "check(full)", "The run lost"),
+    ],
+)
+def test_failed_check_comes_first(checks, figure, title):
+    plan = make_plan(read_document(f"{MANY_HARMS}expect: [{checks}]"))
+    assert Experiment(plan, run_in_simulation(plan, 1, "").result).studied[0].name == figure
+    assert title in draw(capture_run(plan, 1, finds_harm=True), Query("harm")).title
+
+
+def test_duplicates_precede_a_failover_without_any_check():
+    plan = make_plan(read_document(MANY_HARMS), None, ("steps/disk=null",))
+    result = run_in_simulation(plan, 1, "").result
+    assert [figure.kind for figure in Experiment(plan, result).studied] == ["duplicates", "wait"]
+    assert "duplicate" in worst_harm(result).summary
