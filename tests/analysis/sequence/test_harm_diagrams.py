@@ -180,6 +180,6 @@ def test_titles_agree_with_the_histories_of_the_clients(seed):
 
 def test_restarted_broker_that_leads_nothing_does_not_wait_for_followers():
     text = scenario(f"{CUT}, {{id: crash, at: 1100ms, kill: b1, for: 100ms}}").replace("  profile: fast\n", "")
-    rows = "\n".join(row.text for row in diagram_of(text, "harm").rows if row.at_s >= 1.2)
+    rows = "\n".join(row.text for row in diagram_of(text, "harm").rows() if row.at_s >= 1.2)
     assert "b1 has restarted, and no broker leads orders-0 yet" in rows
     assert "b1 waits for b2" not in rows

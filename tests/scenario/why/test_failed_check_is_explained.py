@@ -55,3 +55,18 @@ def test_duplicates_precede_a_failover_without_any_check():
     result = run_in_simulation(plan, 1, "").result
     assert [figure.kind for figure in Experiment(plan, result).studied] == ["duplicates", "wait"]
     assert "duplicate" in worst_harm(result).summary
+
+
+def test_limit_with_a_window_is_not_explained_by_a_longer_wait_outside_it():
+    document = read_document(MANY_HARMS) | {
+        "duration": "12s",
+        "steps": [
+            {"id": "long", "at": "1s", "hold": "shop -> brokers", "for": "4s"},
+            {"id": "short", "at": "8s", "hold": "shop -> brokers", "for": "2s"},
+        ],
+        "expect": [{"id": "prompt", "always": "delay(shop) < 1s", "within": "3s", "of": "short"}],
+    }
+    plan = make_plan(document)
+    result = run_in_simulation(plan, 1, "").result
+    assert Experiment(plan, result).studied[0].name == "check(prompt)"
+    assert worst_harm(result).start_s == pytest.approx(8, abs=0.5)

@@ -93,7 +93,7 @@ def advice(monkeypatch, harm, results, stuck="", plan=PLAN):
         return Figures({LOST: 0, **values}, frozenset(figure for figure, value in values.items() if value))
 
     monkeypatch.setattr("fencepost.scenario.why.experiment.harm_of", lambda *_: figures({harm: 20}))
-    experiment = Experiment(plan, SimpleNamespace(seed=1, checks=[]), seeds=1)
+    experiment = Experiment(plan, SimpleNamespace(seed=1, checks=[], failed_checks=[], fault_durations=()), seeds=1)
     for tested in experiment.tested:
         outcomes = {"clients-recover": "violated" if tested.change.label == stuck else "holds"}
         tested.runs.append(Observed(figures(results.get(tested.change.label, {harm: 20})), outcomes))
@@ -140,7 +140,9 @@ def test_free_cure_precedes_a_costly_one_and_a_stuck_client_is_no_cure(monkeypat
 def test_long_wait_that_is_no_harm_suggests_a_check(monkeypatch, wait_s, has_hint):
     figures = Figures({LOST: 0, WAIT: wait_s, Figure("wait"): wait_s})
     monkeypatch.setattr("fencepost.scenario.why.experiment.harm_of", lambda *_: figures)
-    findings = findings_of(Experiment(PLAN, SimpleNamespace(seed=1, checks=[]), seeds=1))
+    findings = findings_of(
+        Experiment(PLAN, SimpleNamespace(seed=1, checks=[], failed_checks=[], fault_durations=()), seeds=1)
+    )
     assert ("delay(group:billing) < 1s" in str(findings)) == has_hint
 
 

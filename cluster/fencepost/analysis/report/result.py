@@ -63,6 +63,8 @@ class CheckResult:
     """It is a condition over time or on a duration, which an outage could violate."""
     figures: tuple[Figure, ...] = ()
     """The figures that measure what it is about."""
+    window_s: tuple[float, float] | None = None
+    """Its window in seconds since the faults began, if it has one."""
 
     def is_about(self, figure: Figure) -> bool:
         """Whether the check limits a figure. A total includes every subject."""

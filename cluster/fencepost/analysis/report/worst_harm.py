@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import chain
+from math import inf
 
 from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.outages.outage import Outage
-from fencepost.analysis.report.figures.definitions import LOST, Figure
+from fencepost.analysis.report.figures.definitions import LOST, Figure, wait_text
 from fencepost.analysis.report.figures.measurement import (
     NOTABLE_WAIT_S,
     Figures,
@@ -18,6 +19,7 @@ from fencepost.analysis.report.figures.measurement import (
 )
 from fencepost.analysis.report.harm import LOSSES, wait_clause
 from fencepost.analysis.report.result import CheckResult, RunResult
+from fencepost.analysis.report.timeline import Interruption
 from fencepost.analysis.sequence.harm import Harm, HarmKind
 
 _SKIPS = ("group-skip", "share-archived", "share-skip", "share-removed", "share-unprocessed")
@@ -33,7 +35,8 @@ def worst_harm(result: RunResult) -> Harm | None:
     waits = {figure for figure in figures.values if figure.kind == "wait" and figures.amount(figure)}
     checked = {figure for figure in figures.harmful | waits if any(check.is_about(figure) for check in failed)}
     candidates = chain(
-        *(_harms_of_check(check, result) for check in failed if check.scope),  # a figure's record may be outside it
+        # A figure's record may be outside a check's scope or window.
+        *(_harms_of_check(check, result) for check in failed if check.scope or check.window_s),
         _harms(result, replace(figures, harmful=frozenset(checked))),
         *(_harms_of_check(check, result) for check in failed),
         _harms(result, figures),
@@ -42,18 +45,33 @@ def worst_harm(result: RunResult) -> Harm | None:
 
 
 def _harms_of_check(check: CheckResult, result: RunResult) -> Iterator[Harm]:
-    """Yield the records at which a check was violated, and the outages of the cluster that it is about."""
+    """Yield the records at which a check was violated, and the outages in its window that it is about."""
     of_reader = any(figure.kind in ("skipped", "repeated", "aborted") for figure in check.figures)
     kind: HarmKind = "read" if of_reader else "order" if check.is_about(Figure("reordered")) else "write"
     group = check.figures[0].subject if of_reader else ""
+    summary = f"Check {check.id} failed."
     for place in check.sightings:
         if place.partition and place.offset >= 0:
-            yield Harm(kind, f"Check {check.id} failed.", "", group, place.partition, place.offset, place.value)
-    for outage in result.outages:
-        topic = outage.name.rpartition("-")[0]
-        of_topic = check.is_about(Figure("offline", topic)) or check.is_about(Figure("unwritable", topic))
-        if of_topic if outage.kind == "partition" else check.is_about(Figure("inactive")):
-            yield from _of_cluster(outage)
+            yield Harm(kind, summary, "", group, place.partition, place.offset, place.value)
+    for (_, name), outages in client_outages(result).items():
+        if check.is_about(Figure("wait", name)):
+            yield from (_of_client(outage, result) for outage in outages if _is_in_window(outage, check))
+    if check.is_about(Figure("inactive")):
+        for outage in result.outages:
+            if outage.kind == "controllers" and _is_in_window(outage, check):
+                yield from _of_cluster(outage)
+    for lane in result.timeline.states:  # these also have the interruptions that are too short to be outages
+        periods = [period for period in lane.interruptions if _is_in_window(period, check)]
+        is_checked = lane.topic and any(check.is_about(Figure(name, lane.topic)) for name in ("offline", "unwritable"))
+        if periods and is_checked:
+            start_s, end_s, _ = max(periods, key=lambda period: period.end_s - period.start_s)
+            text = f"{summary} {lane.name} was interrupted for {wait_text(end_s - start_s)}."
+            yield Harm("partition-outage", text, partition=lane.name, start_s=start_s, end_s=end_s)
+
+
+def _is_in_window(period: Outage | Interruption, check: CheckResult) -> bool:
+    start_s, end_s = check.window_s or (-inf, inf)
+    return period.start_s <= end_s and start_s < period.end_s
 
 
 def _of_cluster(outage: Outage) -> Iterator[Harm]:
@@ -120,6 +138,9 @@ def _outages(result: RunResult, figures: Figures) -> Iterator[Harm]:
     if Figure("downtime") in figures.harmful and (downtime := worst_downtime(result)) and (outage := downtime.longest):
         yield from _of_cluster(outage)
     for stall in figures.harms("stall"):
-        outage = client_outages(result)[stall.role, stall.subject][0]
-        topics = next(delay.topics for delay in result.delays if (delay.kind, delay.name) == (outage.kind, outage.name))
-        yield _wait(stall, outage.sentence, topics, outage.start_s, outage.end_s)
+        yield _of_client(client_outages(result)[stall.role, stall.subject][0], result)
+
+
+def _of_client(outage: Outage, result: RunResult) -> Harm:
+    topics = next(delay.topics for delay in result.delays if (delay.kind, delay.name) == (outage.kind, outage.name))
+    return _wait(Figure("stall", outage.name, outage.kind), outage.sentence, topics, outage.start_s, outage.end_s)

@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
+from math import inf
 
+from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.conditions.expressions import Expression
 from fencepost.scenario.language.planning.plan import PlannedCheck
+from fencepost.scenario.run.watches import MomentTimes, scope_of
 
 _OF_INVARIANT = {
     "no-lost-acks": "lost",
@@ -24,7 +29,18 @@ _OF_TOPICS = ("lost", "duplicates", "blocked")
 _SEND_ERRORS = ("failed", "unknown")
 
 
-def checked_figures(check: PlannedCheck) -> tuple[Figure, ...]:
+def with_figures(result: CheckResult, check: PlannedCheck | None, moments: MomentTimes, zero_us: int) -> CheckResult:
+    """Add the figures and the window of a stated check to its result. The faults began at `zero_us`."""
+    if check is None:
+        return result
+    start_us, end_us = scope_of(check, moments)
+    window_s = None
+    if check.moments and start_us is not None:
+        window_s = (start_us - zero_us) / US_PER_SECOND, inf if end_us is None else (end_us - zero_us) / US_PER_SECOND
+    return replace(result, figures=_figures(check), window_s=window_s)
+
+
+def _figures(check: PlannedCheck) -> tuple[Figure, ...]:
     """Return the figures that measure what a check is about, if any do. One without a subject stands for all."""
     if check.expression is not None:
         return (*_of_outages(check.expression), *_of_terms(check.expression))

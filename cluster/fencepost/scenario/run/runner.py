@@ -37,7 +37,7 @@ from fencepost.scenario.language.planning.planner import step_planner
 from fencepost.scenario.language.planning.step_jitter import jitter_warnings, jittered, movable_steps
 from fencepost.scenario.language.planning.step_planner import StepPlanner
 from fencepost.scenario.run.built_in_checks import check_recovery
-from fencepost.scenario.run.checked_figures import checked_figures
+from fencepost.scenario.run.checked_figures import with_figures
 from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.external_programs import programs_of
 from fencepost.scenario.run.fault_durations import FaultDurations, unreached_settings
@@ -374,13 +374,15 @@ class _Runner:
         drawn_us = movable_steps(self._plan) if self._plan.scenario.step_jitter else {}
         load, trace = self._load(), self._observer.trace
         steady = steady_state(load, trace, RecordTimes(trace)) if self._plan.scenario.measures_throughput else None
-        moments = self._observer.moments
-        durations = tuple(FaultDurations(moments, trace, self._observer.phases["heal"]).unlike_stated(self._fired))
+        moments, phases = self._observer.moments, self._observer.phases
+        durations = tuple(FaultDurations(moments, trace, phases["heal"]).unlike_stated(self._fired))
         untried = [(duration.path, duration.sentence) for duration in durations if not duration.is_tried]
-        figures = {check.id: checked_figures(check) for check in self._evaluation.checks}
+        stated = {check.id: check for check in self._evaluation.checks}
         return replace(
             result,
-            checks=tuple(replace(check, figures=figures.get(check.id, ())) for check in result.checks),
+            checks=tuple(
+                with_figures(check, stated.get(check.id), moments, phases["faults"]) for check in result.checks
+            ),
             fault_durations=durations,
             untried=(*untried, *unreached_settings(self._plan.steps, moments)),
             load=load,

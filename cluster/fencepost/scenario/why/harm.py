@@ -44,7 +44,7 @@ def harm_rank(figure: Figure) -> tuple[int, bool]:
 def studied(run: Figures, failed: Sequence[CheckResult] = ()) -> tuple[Figure, ...]:
     """Return the harms to explain: those of the failed checks, the largest of each kind, then the next largest ones."""
     found = sorted(run.harmful, key=lambda figure: (_order_of_study(figure), -run.amount(figure), figure))
-    of_checks = {next(filter(check.is_about, found), Figure("check", check.id)) for check in failed}
+    of_checks = {_figure_of(check, found) for check in failed}
     chosen = [figure for figure in found if figure in of_checks]
     found = [figure for figure in found if figure.kind != "unread"]  # the default of auto.offset.reset
     for last_resort in (OVERLAPPING, _INDIRECT):
@@ -52,6 +52,12 @@ def studied(run: Figures, failed: Sequence[CheckResult] = ()) -> tuple[Figure, .
     largest = {figure.kind: figure for figure in reversed(found)}
     found.sort(key=lambda figure: figure != largest[figure.kind])
     return tuple(dict.fromkeys((*chosen, *found)))[:_STUDIED_MAX]
+
+
+def _figure_of(check: CheckResult, harms: Sequence[Figure]) -> Figure:
+    """Return the harm that a check limits, or else its own failure. A harm covers the whole run, and no window."""
+    own = Figure("check", check.id)
+    return own if check.window_s else next(filter(check.is_about, harms), own)
 
 
 def _order_of_study(figure: Figure) -> tuple[bool, tuple[int, bool]]:
