@@ -195,6 +195,18 @@ def test_open_transaction_whose_segment_was_deleted_stays_open() -> None:
     assert open_log(txn_log.disk, SHORT_RETENTION).producers.open_transactions() == [(1, 0)]
 
 
+def test_producer_whose_batch_was_compacted_survives_the_loss_of_its_next_batch() -> None:
+    txn_log = TransactionalLog()
+    txn_log.write(1, "a", "1")
+    txn_log.end(1, False)
+    txn_log.fill()
+    sync_all(txn_log.log, txn_log.disk)
+    txn_log.write(1, "a", "2")
+    assert compact_fully(txn_log.log, txn_log.disk)
+    txn_log.disk.lose_power(survivors_percent=0)
+    assert open_log(txn_log.disk, SHORT_RETENTION).producers.get(1).last_sequence == 0
+
+
 def test_ongoing_transaction_is_not_compacted() -> None:
     txn_log = TransactionalLog()
     txn_log.write(1, "a", "1")

@@ -86,7 +86,8 @@ def _is_compacted_away(segments: Sequence[Segment], producer_id: int, first_offs
 
 def _replay(producers: ProducerStates, segments: Sequence[Segment], start_offset: int, end_offset: int) -> None:
     for segment, position, header in _batches(segments, start_offset, end_offset):
-        if not header.has_producer_id:
+        is_removed_marker = header.is_control and not header.record_count  # an append ignores it too, as in Kafka
+        if not header.has_producer_id or is_removed_marker:
             continue
         try:
             marker = read_marker(segment.read_batch(position, header), 0, header) if header.is_control else None

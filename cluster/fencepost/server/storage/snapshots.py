@@ -32,7 +32,10 @@ def snapshot_path(directory: str, offset: int) -> str:
 
 
 def write_snapshot(disk: Disk, directory: str, offset: int, producers: ProducerStates) -> None:
-    """Write the producer state as of `offset`, without syncing it."""
+    """Write the producer state as of `offset`. The log's next sync makes it durable.
+
+    That comes before a compaction takes effect, after which the log alone may lack a producer's sequence number.
+    """
     entries = bytearray()
     for producer_id, state in producers:
         no_batch = BatchSequence(NO_SEQUENCE, _NONE, _NONE, state.last_timestamp)
@@ -43,9 +46,7 @@ def write_snapshot(disk: Disk, directory: str, offset: int, producers: ProducerS
         entries += _ENTRY.pack(producer_id, state.epoch, *position, *transaction)
     count = len(producers)
     crc = crc32c(count.to_bytes(4, "big") + entries)
-    path = snapshot_path(directory, offset)
-    disk.delete(path)
-    disk.append(path, (_HEAD.pack(_VERSION, crc, count), entries))
+    disk.put(snapshot_path(directory, offset), _HEAD.pack(_VERSION, crc, count) + entries)
 
 
 def read_snapshot(disk: Disk, directory: str, offset: int) -> ProducerStates | None:
