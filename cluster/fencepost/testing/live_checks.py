@@ -17,7 +17,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from fencepost.analysis.invariants.registry import INVARIANTS
-from fencepost.analysis.report import RunResult, terminal_text
+from fencepost.analysis.report import CheckResult, RunResult, terminal_text
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import PhaseBegan, Traced
@@ -26,6 +26,7 @@ from fencepost.lab.supervisor.server import Supervisor
 from fencepost.lab.supervisor.trace_log import TraceCheckpoint, TraceLog
 from fencepost.lab.supervisor.trace_segments import TraceGone
 from fencepost.runtime.collector import keep_existing_objects
+from fencepost.runtime.live.processes.launcher import NodeExit
 from fencepost.scenario import Run
 from fencepost.scenario.language.conditions.expressions import Vocabulary
 from fencepost.scenario.language.keys.scenario import Check
@@ -152,10 +153,11 @@ class LiveChecks:
     async def _evaluate(self, checks: Sequence[PlannedCheck], bindings: Bindings, start: TraceCheckpoint) -> Run:
         try:
             await self._settle(start)
-            return await self._replay(checks, bindings, start, await self._log.events_since(start))
+            run = await self._replay(checks, bindings, start, await self._log.events_since(start))
         except TraceGone as gone:
             run = await self._replay(checks, bindings, self._log.checkpoint(), [])
-            return Run(_without_history(run.result, str(gone)), run.trace)
+            run = Run(_without_history(run.result, str(gone)), run.trace)
+        return Run(_with_crashes(run.result, self._target.crashes_since(start.time_us)), run.trace)
 
     async def _replay(
         self, checks: Sequence[PlannedCheck], bindings: Bindings, start: TraceCheckpoint, events: Sequence[Traced]
@@ -209,6 +211,15 @@ def _first_offsets(events: Sequence[Traced], since_us: int) -> dict[TopicPartiti
             partition = TopicPartition(event.topic, event.partition)
             offsets[partition] = min(event.base_offset, offsets.get(partition, event.base_offset))
     return offsets
+
+
+def _with_crashes(result: RunResult, crashes: Sequence[NodeExit]) -> RunResult:
+    """Fail a result if a node has crashed. The other nodes can hide that from every check."""
+    if not crashes:
+        return result
+    detail = "; ".join(f"{end.name} has crashed: {end.description}" for end in crashes)
+    failed = CheckResult("no-node-crash", "always", "no node crashes", "violated", "holds", detail)
+    return replace(result, verdict="different", checks=(*result.checks, failed))
 
 
 def _without_history(result: RunResult, cause: str) -> RunResult:

@@ -108,7 +108,7 @@ class FaultInjector:
 
     @property
     def crashed(self) -> list[str]:
-        """The nodes that are down because of a bug or a signal. Healing does not start them in a run."""
+        """The nodes that a bug or a signal has ended, even if they are running again."""
         return [name for name in self._target.node_names if self._processes.has_crashed(name)]
 
     async def start_unless_crashed(self, name: str) -> None:

@@ -65,6 +65,7 @@ class ProcessControl:
         """The nodes that are down on purpose, each with the verb that took it down."""
         # Nodes with a faulty or limited disk may exit by themselves.
         self._faulty_disks = dict.fromkeys(broker.name for broker in target.spec.brokers if broker.disk_bytes)
+        self._past_crashes: set[str] = set()  # healing may have started these nodes again
         self._locks = {name: asyncio.Lock() for name in target.node_names}
         self._slow_shutdowns: dict[str, asyncio.Future[None]] = {}
         self._controls: dict[str, ClientControl] = {}
@@ -80,8 +81,11 @@ class ProcessControl:
         return self._down.get(name) not in (_ABSENT, "remove-broker")
 
     def has_crashed(self, name: str) -> bool:
-        """Whether a node is down because of a bug or a signal, and not a fault or an error that it reported."""
-        return name not in self._down and isinstance(self._target, ReportsHalts) and self._target.has_crashed(name)
+        """Whether a bug or a signal has ever ended a node, and not a fault or an error that it reported."""
+        return name in self._past_crashes or self._is_down_by_crash(name)
+
+    def _is_down_by_crash(self, name: str) -> bool:
+        return isinstance(self._target, ReportsHalts) and self._target.has_crashed(name)
 
     def controls(self, name: str) -> bool:
         """Whether a name is that of a node, or of a client whose process can be signalled."""
@@ -228,11 +232,12 @@ class ProcessControl:
         # A simulated node exits only where Kafka's would: any other exit ends the run.
         target = self._target
         has_halted = target.kind == "sim" or (isinstance(target, ReportsHalts) and target.has_halted(name))
-        is_disk_error = name in self._faulty_disks and not self.has_crashed(name)
+        is_disk_error = name in self._faulty_disks and not self._is_down_by_crash(name)
         if self._restarts_crashed or is_disk_error or has_halted:
             self._down[name] = "kill"
         elif verb not in ("start", "resume"):
-            self._down[name] = "kill"  # the error reports the crash, so healing may start it
+            self._down[name] = "kill"
+            self._past_crashes.add(name)  # a script may catch the error
             raise LabError(f"{name} is not running: it exited by itself.", "See its log.")
 
     async def _change_while_down(self, verb: str, name: str, state: str, settings: Mapping[str, Any]) -> bool:
@@ -246,6 +251,8 @@ class ProcessControl:
             case "wipe" | "readdress":
                 await self._take_down(verb, name, settings)
             case "start":
+                if self._is_down_by_crash(name):  # during the shutdown that the fault requested
+                    self._past_crashes.add(name)
                 await self._target.start_node(name)
                 del self._down[name]
             case _:

@@ -39,6 +39,8 @@ class NodeProcesses:
         self._expected_exits: dict[str, None] = {}
         self.paused: dict[str, None] = {}
         self.crashes: dict[str, NodeExit] = {}
+        self.unrequested_exits: list[tuple[int, NodeExit]] = []
+        """Every entry that `crashes` has had, with its time in microseconds."""
         self.last_exits: dict[str, NodeFaulted] = {}
         """How the last process of each node ended."""
         self.failed_stops: list[str] = []
@@ -78,6 +80,7 @@ class NodeProcesses:
     def record_crash(self, end: NodeExit) -> None:
         """Record an exit that the lab did not request."""
         self.crashes[end.name] = end
+        self.unrequested_exits.append((self._trace.now_us(), end))
         self._record_exit(end.name, "killed", KILLED_FROM_OUTSIDE if end.status == -signal.SIGKILL else end.description)
 
     def record_external_stop(self, name: str) -> None:

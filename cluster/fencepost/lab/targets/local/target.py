@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import shutil
+import signal
 import tempfile
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
@@ -64,6 +65,8 @@ START_S = 60.0
 """The timeout for a starting cluster to accept acks=all writes."""
 
 _CLEAR_RULES_S = 1.0
+
+_REPORTED_EXITS = (HALTED, COULD_NOT_START)
 
 
 class LocalTarget:
@@ -289,7 +292,12 @@ class LocalTarget:
 
     def has_crashed(self, name: str) -> bool:
         """Whether a node is down because of a bug or a signal."""
-        return name in self.crashes and self.crashes[name].status not in (HALTED, COULD_NOT_START)
+        return name in self.crashes and self.crashes[name].status not in _REPORTED_EXITS
+
+    def crashes_since(self, since_us: int) -> list[NodeExit]:
+        """Return the crashes from a time on. Users break a running cluster with `kill -9`, so that is not one."""
+        exits = (end for time_us, end in self._processes.unrequested_exits if time_us >= since_us)
+        return [end for end in exits if end.status not in (0, -signal.SIGKILL, *_REPORTED_EXITS)]
 
     def _is_halt(self, end: NodeExit) -> bool:
         return end.status == HALTED
