@@ -9,6 +9,7 @@ from random import Random
 from tests.search.consequences import expose
 from tests.search.draft import Draft, at
 from tests.search.settings import DURATION_MS, draw_features, draw_scenario
+from tests.search.state.comparison import with_state_compared
 from tests.search.steps import add_rounds
 from tests.search.stuck_clients import CLIENTS_RECOVER, exempting_known_patterns
 
@@ -82,13 +83,10 @@ def _checks(plan: Plan, steps: list[Document]) -> list[Document]:
 
 def try_seed(seed: int, *, is_hashing: bool = False) -> Trial:
     """Run a seed. Any exception is a failure of that seed, so that a bug in the analysis does not end a search."""
+    replay = f"python -m tests.search --seed {seed}"
     try:
-        return try_document(
-            scenario_of(seed),
-            seed,
-            f"python -m tests.search --seed {seed}",
-            is_hashing,
-            review=exempting_known_patterns,
+        return with_state_compared(
+            lambda: try_document(scenario_of(seed), seed, replay, is_hashing, review=exempting_known_patterns)
         )
     except Exception as error:  # noqa: BLE001
         return Trial(seed, "crashed", crash_of(error), traceback.format_exc(), 0.0, 0.0, None)

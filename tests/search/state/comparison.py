@@ -26,6 +26,8 @@ from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.runner import _Runner
 from fencepost.server.node.node import Node
 from fencepost.server.raft import METADATA_DIRECTORY
+from fencepost.server.transactions.shard import TransactionShard
+from fencepost.server.transactions.transaction import Transaction
 
 INTERVAL_US = 1_000_000
 
@@ -36,6 +38,7 @@ def with_state_compared(run: Callable[[], Trial]) -> Trial:
     with ExitStack() as stack:
         stack.enter_context(_calling_first(_Runner, "_phase", comparison.on_phase))
         stack.enter_context(_calling_first(Observer, "sample", comparison.on_sample))
+        stack.enter_context(_calling_first(TransactionShard, "_forget", comparison.on_failed_write))
         for ends_process in ("kill", "power_off", "stop_within"):
             stack.enter_context(_calling_first(SimTarget, ends_process, comparison.compare))
         trial = run()
@@ -68,6 +71,10 @@ class _Comparison:
         """The first difference of each check."""
         self._metadata = MetadataHistory()
         self._due_us = 0
+        self._failed_writes: list[Transaction] = []
+
+    def on_failed_write(self, _: TransactionShard, written: Transaction) -> None:
+        self._failed_writes.append(written)
 
     def on_phase(self, runner: _Runner, phase: str) -> None:
         self._target = runner._target
@@ -109,4 +116,4 @@ class _Comparison:
                 yield from compare_log(partition, files, batches, node._runtime.clock.wall_ms())
         if node.ready:
             yield from compare_replicas(broker.replicas, node.image, node.config.node_id)
-            yield from compare_coordinators(broker._context, logs)
+            yield from compare_coordinators(broker._context, logs, self._failed_writes)

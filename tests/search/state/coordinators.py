@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 
 from msgspec.structs import replace
 from tests.search.state.differences import Difference, differences
@@ -19,6 +20,7 @@ from fencepost.server.groups.shard import AnyGroup, GroupShard
 from fencepost.server.groups.share.group import ShareGroup
 from fencepost.server.share.shard import ShareShard
 from fencepost.server.transactions.shard import TransactionShard
+from fencepost.server.transactions.transaction import Transaction
 
 _TIMERS = ("expires_ms", "join_deadline_ms", "sync_deadline_ms", "revoke_deadline_ms", "initial_delay_left_ms")
 _WAITING_REQUESTS = ("join_token", "sync_token", "is_pending_sync", "pending", "is_new", "has_new_members")
@@ -27,11 +29,11 @@ _UNSTORED_IN_TRANSACTIONS = ("last_epoch", "is_stuck")
 
 
 def compare_coordinators(
-    context: BrokerContext, logs: Mapping[TopicPartition, Sequence[Batch]]
+    context: BrokerContext, logs: Mapping[TopicPartition, Sequence[Batch]], failed_writes: Sequence[Transaction]
 ) -> Iterator[Difference]:
     comparisons = (
         (context.groups, _compare_groups),
-        (context.transactions, _compare_transactions),
+        (context.transactions, partial(_compare_transactions, failed_writes)),
         (context.shares, _compare_shares),
     )
     for coordinator, compare in comparisons:
@@ -60,8 +62,16 @@ def _load(shard: Shard, batches: Sequence[Batch], start_offset: int) -> None:
     shard.loaded(0)
 
 
-def _compare_transactions(held: TransactionShard, rebuilt: TransactionShard) -> Iterator[Difference]:
-    return differences("transactions", "ID", held._transactions, rebuilt._transactions, _UNSTORED_IN_TRANSACTIONS)
+def _compare_transactions(
+    failed_writes: Sequence[Transaction], held: TransactionShard, rebuilt: TransactionShard
+) -> Iterator[Difference]:
+    """As in Kafka, a coordinator does not apply a write that timed out, although it stays in the log."""
+    compare = partial(differences, "transactions", ignored=_UNSTORED_IN_TRANSACTIONS)
+    for name in held._transactions | rebuilt._transactions:
+        loaded = rebuilt._transactions.get(name)
+        has_timed_out = any(not list(compare(name, written, loaded)) for written in failed_writes)
+        if not has_timed_out:
+            yield from compare(name, held._transactions.get(name), loaded)
 
 
 def _compare_shares(held: ShareShard, rebuilt: ShareShard) -> Iterator[Difference]:
