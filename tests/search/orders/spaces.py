@@ -6,6 +6,7 @@ import traceback
 from collections.abc import Callable, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, replace
+from functools import partial
 from random import Random
 
 from tests.search.orders import replicas, voters
@@ -62,7 +63,9 @@ def try_case(space: str, number: int) -> tuple[int, Trial]:
 
 def _compare(case: Case, seed: int, replay: str) -> Trial:
     """Accept a loss only if the schedule allows one, and the same check also fails without the safeguards."""
-    trial = with_state_compared(lambda: try_document(case.document, seed, replay, is_hashing=False))
+    run = partial(try_document, case.document, seed, replay, is_hashing=False)
+    is_damaged = any("damage" in step for step in case.document["steps"])  # such a file differs from a node's memory
+    trial = run() if is_damaged else with_state_compared(run)
     if trial.failure is None or case.must_keep:
         return trial
     is_only_loss = trial.verdict == "different" and set(trial.failure.checks) <= set(KEPT)
