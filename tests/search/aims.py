@@ -25,22 +25,27 @@ def draw_work(draft: Draft, start: Moment) -> Work:
         "trimmed": {_sync: 3},
         "compaction": {_cleaning: 6},
         "directories": {_move: 10},
-        "snapshots": {_snapshot: 3},
-        "large-snapshots": {_snapshot: 20},
+        "snapshots": {_snapshot: 2},
+        "unclean": {_shrinking_isr: 30},
         "spare-broker": {_reassignment: 6},
-        "quorum": {_diverging_voter: 7, _lagging_voter: 5, _election: 7},
         "transactions": {_transaction: 9, _late_transaction: 5, _loading: 1},
         "copier": {_transaction: 12, _late_transaction: 6, _loading: 2},
         "group": {_rebalance: 9, _late_member: 6, _loading: 1},
         "share-group": {_rebalance: 9, _late_member: 9, _loading: 1},
     }
     always = {_sync: 1, _traffic: 2, _catching_up: 1, _reassignment: 1}
-    replication = {_diverging_leader: 3, _unanswered_writes: 1.5, _shrinking_isr: 3, _expanding_isr: 3}
+    replication = {_diverging_leader: 3, _unanswered_writes: 1.5, _shrinking_isr: 5, _expanding_isr: 3}
     enabled = [always, replication, *(by_feature.get(name, {}) for name in draft.features)]
     aims, weights = zip(*(item for group in enabled for item in group.items()), strict=True)
     (aim,) = draft.rng.choices(aims, weights)
     is_internal = aim in (_diverging_leader, _shrinking_isr, _expanding_isr) and draft.rng.random() < 0.5
     return aim(draft, start, draft.rng.choice((is_internal and draft.coordinated) or draft.partitions))
+
+
+def draw_quorum_work(draft: Draft, start: Moment) -> Work:
+    """Add an aim for several controllers."""
+    snapshots = [_snapshot for name in ("snapshots", "large-snapshots") if name in draft.features]
+    return draft.rng.choice((_diverging_voter, _lagging_voter, _election, *snapshots, *snapshots))(draft, start, "")
 
 
 # --- storage ---
@@ -166,14 +171,13 @@ def _delay_isr_changes(draft: Draft, start: Moment, lasts_ms: float) -> None:
 
 def _snapshot(draft: Draft, start: Moment, partition: str) -> Work:
     """Change the metadata while a node is away. It then needs a snapshot, which meets a slow disk."""
-    is_voter = "quorum" in draft.features and draft.rng.random() < 0.8
-    away = draft.add(start, {draft.rng.choice(("stop", "isolate")): _STANDBY if is_voter else "one(brokers)"}, 600)
+    away = draft.add(start, {draft.rng.choice(("stop", "isolate")): "one(brokers)" if partition else _STANDBY}, 600)
     node = draft.targets_of(away)
     draft.change_metadata(away, 4, 500)
     slow = draft.add(away + 600, {"disk-slow": node, "latency": "100ms"}, 500)
     if draft.rng.random() < 0.4:
         return Work(slow, 300, "active-controller")
-    return Work(slow, 300, node, "" if is_voter else partition)
+    return Work(slow, 300, node, partition)
 
 
 def _diverging_voter(draft: Draft, start: Moment, _partition: str) -> Work:

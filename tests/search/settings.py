@@ -5,6 +5,7 @@ Sizes and intervals are tiny, so that a few dozen records roll, clean and expire
 
 from __future__ import annotations
 
+from itertools import cycle
 from random import Random
 
 from fencepost.base.config.configs import SAFEGUARDS
@@ -27,16 +28,18 @@ FEATURES = {
     "growing": 0.15,
     "compacted-coordinators": 0.35,
     "small-fetches": 0.3,
-    "snapshots": 0.35,
+    "snapshots": 0.45,
     "large-snapshots": 0.04,
     "safeguards": 0.4,
     "directories": 0.15,
     "spare-broker": 0.15,
-    "quorum": 0.22,
-    "voters": 0.1,
+    "quorum": 0.17,
+    "voters": 0.08,
     "upgrade": 0.05,
     "slow-restarts": 0.05,
     "no-elr": 0.05,
+    "unclean": 0.05,
+    "leader-balancing": 0.15,
     "acks-1": 0.1,
     "reader": 0.3,
     "group": 0.28,
@@ -47,6 +50,7 @@ FEATURES = {
 """The probability of each feature."""
 
 _EXCLUDES = {
+    "unclean": ("transactions", "copier", "share-group", "group", "compaction"),  # their checks assume no loss
     "upgrade": ("share-group",),  # the old release has none
     "transactions": ("acks-1",),
     "copier": ("acks-1", "trimmed", "retention", "growing"),  # it must copy every record to the same partition
@@ -58,6 +62,9 @@ _SHORT_INTERVALS = {
     "log.flush.scheduler.interval.ms": 500,
     "log.segment.delete.delay.ms": 500,
     "replica.high.watermark.checkpoint.interval.ms": 1000,
+    "offsets.retention.check.interval.ms": 2000,
+    "producer.id.expiration.check.interval.ms": 2000,
+    "transaction.remove.expired.transaction.cleanup.interval.ms": 2000,
     "replica.lag.time.max.ms": LAG_MS,
 }
 _FROM_START = {"auto.offset.reset": "earliest"}
@@ -127,13 +134,17 @@ def _broker_config(rng: Random, features: list[str]) -> Document:
     config: Document = {"min.insync.replicas": 2, **_SHORT_INTERVALS}
     if "safeguards" in features:
         config[SAFEGUARDS] = True
+    if "unclean" in features:
+        config["unclean.leader.election.enable"] = True
+    if "leader-balancing" in features:
+        config["leader.imbalance.check.interval.seconds"] = 1
     if "trimmed" in features:
         config["log.flush.start.offset.checkpoint.interval.ms"] = 300
     if "compacted-coordinators" in features:
         config |= {"log.roll.ms": 1000, "log.cleaner.min.cleanable.ratio": "0.01"}
     if "snapshots" in features:
         config["metadata.log.max.record.bytes.between.snapshots"] = rng.choice((1, 300))
-        config["metadata.max.retention.bytes"] = 100  # a node that misses a few records needs a snapshot
+        config["metadata.max.retention.bytes"] = rng.choice((1, 100))  # a node that lags needs a snapshot
     if "directories" in features:
         config["log.dirs"] = ",".join(DIRECTORIES[: rng.randint(2, 3)])
     if "directories" in features or "small-fetches" in features:  # catching up or moving takes several steps
@@ -203,9 +214,9 @@ def _consumers(rng: Random, features: list[str]) -> Document:
     if "group" in features:
         protocols = rng.choice((["range"], ["cooperative-sticky"], ["consumer"], ["consumer"], ["range", "consumer"]))
         shared = reading()
-        for name in ("w1", "w2", "w3")[: rng.choice((1, 2, 2, 3))]:
-            config = shared | _group_protocol(rng, rng.choice(protocols))
-            if rng.random() < 0.2:
+        for name, protocol in zip(("w1", "w2", "w3")[: rng.choice((1, 2, 2, 2, 3))], cycle(protocols)):
+            config = shared | _group_protocol(rng, protocol)
+            if rng.random() < 0.3:
                 config["group.instance.id"] = name
             consumers[name] = {"consume": TOPIC, "group": "g1", "config": config, **_member_habits(rng)}
             if "commit" not in consumers[name]:
@@ -213,14 +224,17 @@ def _consumers(rng: Random, features: list[str]) -> Document:
     if "share-group" in features:
         member = {"consume": TOPIC, "share-group": "workers", "release": "30%", "reject": "5%"}
         consumers |= {name: member | _member_habits(rng) for name in ("s1", "s2")[: rng.randint(1, 2)]}
+    for consumer in consumers.values():
+        if "work" in consumer:  # a batch must take less than a member's lifetime, poll interval and locks
+            consumer.setdefault("config", {})["max.poll.records"] = 5
     return consumers
 
 
 def _group_protocol(rng: Random, protocol: str) -> Document:
     """Return a member's configs for the `consumer` protocol, or for the classic one with an assignor."""
-    config: Document = rng.choice(({}, {"max.poll.interval.ms": 2 * CLIENT_TIMEOUT_MS, "max.poll.records": 5}))
+    config: Document = rng.choice(({}, {"max.poll.interval.ms": 2 * CLIENT_TIMEOUT_MS}))
     if protocol == "consumer":
-        return config | {"group.protocol": protocol}
+        return config | {"group.protocol": protocol, "group.remote.assignor": rng.choice(("uniform", "range"))}
     return config | _CLASSIC_SESSION | {"partition.assignment.strategy": protocol}
 
 

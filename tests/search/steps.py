@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from tests.search.aims import draw_work
+from tests.search.aims import draw_quorum_work, draw_work
 from tests.search.consequences import expose, restart_everything
 from tests.search.draft import DURATION_MS_MAX, Draft, Moment, Work, at
 from tests.search.settings import TOPIC, some_of, topic_config
@@ -12,8 +12,10 @@ from tests.search.settings import TOPIC, some_of, topic_config
 from fencepost.scenario import Document
 from fencepost.scenario.explore.steps import log_uniform
 
-LAST_ROUND_MS = (0, 4_000, 5_000)
+LAST_ROUND_MS = (0, 5_000, 6_000, 6_500)
 """No further round begins after one of these times. A later step often repairs what an earlier one has broken."""
+
+OVERLAP_MS_MAX = 600
 
 WITH_LIKELIEST_ACTION, WITH_SECOND_ACTION = 0.8, 0.25
 
@@ -29,17 +31,20 @@ def add_rounds(draft: Draft) -> int:
             draft.add(at(500), {"delete-records": {"partition": partition}})
     last_round_ms = rng.choice(LAST_ROUND_MS)
     # Each round has a fixed time, so that it runs even if the previous one still waits for a condition.
-    end_ms = _add_round(draft, at(rng.uniform(700, 1500)))
+    end_ms = _add_round(draft, draw_work(draft, at(rng.uniform(700, 1500))))
     while end_ms < last_round_ms:
-        end_ms = _add_round(draft, at(end_ms))
+        end_ms = _add_round(draft, draw_work(draft, at(end_ms - rng.uniform(0, OVERLAP_MS_MAX))))
+    if "quorum" in draft.features:  # meanwhile, the controllers have rounds of their own
+        quorum_ms = rng.uniform(200, end_ms / 2)
+        while quorum_ms < end_ms - 1000:
+            quorum_ms = _add_round(draft, draw_quorum_work(draft, at(quorum_ms)))
     if rng.random() < WITH_FINAL_RESTART:
         end_ms = restart_everything(draft, at(end_ms)).expected_ms
     return min(round(end_ms) + 200, DURATION_MS_MAX)
 
 
-def _add_round(draft: Draft, start: Moment) -> float:
+def _add_round(draft: Draft, work: Work) -> float:
     rng = draft.rng
-    work = draw_work(draft, start)
     first = work.action if rng.random() < WITH_LIKELIEST_ACTION else rng.choice(list(ACTIONS))
     if rng.random() < WITH_SECOND_ACTION:
         ACTIONS[rng.choice([name for name in ACTIONS if name != first])](draft, work)

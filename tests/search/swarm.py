@@ -21,7 +21,7 @@ from fencepost.scenario.explore.trial import crash_of
 from fencepost.scenario.explore.upgrades import add_restarts_and_upgrades
 from fencepost.scenario.explore.voter_changes import add_voter_changes
 
-WITH_FAULTS = 0.25
+WITH_FAULTS = 0.2
 """The fraction of seeds that have the faults of `explore`. Those make many aimed steps miss."""
 
 LOG_START = "log-start-needs-deletion"
