@@ -68,7 +68,7 @@ steps:
 expect:
   - {id: once, finally: no-duplicates, verdict: violated}
   - {id: durable, finally: no-lost-acks}
-  - {id: goes-on, eventually: rate(acked(p1)) > 1, between: [retrying, lost-responses.end]}
+  - {id: goes-on, sometimes: rate(acked(p1)) > 1, between: [retrying, lost-responses.end]}
   - {id: more-stored-than-sent, sometimes: metric(MessagesInPerSec) > sent(p1), optional: true}
 variants:
   idempotent:

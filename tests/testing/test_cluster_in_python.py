@@ -203,3 +203,19 @@ def test_client_properties_connect_over_sasl_ssl_unless_certificate_is_expired(h
             late.produce("orders", b"milk")
             assert late.flush(2) == 1
         assert late.flush(SOON_S) == 0
+
+
+@pytest.mark.thorough
+def test_wait_and_check_do_not_take_a_dead_replica_for_one_in_sync(cluster: fencepost.Cluster) -> None:
+    cluster.wait("isr-full", timeout="60s")
+    cluster.mark()
+    with cluster.kill("one(followers(orders-0))") as crash:
+        with pytest.raises(TimeoutError):
+            cluster.wait("isr-full", timeout="100ms")
+        with pytest.raises(fencepost.CheckFailed):
+            cluster.check(eventually="isr-full", within="100ms", of=crash.id)
+    cluster.check(eventually="isr-full", within="60s", of=crash.id, timeout="60s")
+
+    cluster.kill("b2").heal()
+    cluster.wait("isr-full", timeout="60s")  # as the fixtures of pytest and JUnit do after a test
+    assert cluster.is_true("view(b2).role(orders-0) != offline")

@@ -99,6 +99,15 @@ def test_pass_from_before_the_fault_says_that_the_condition_did_not_last():
     assert_outcomes(10, ["kill: r1"], {"eventually: members(g) == 1": "caveat"}, GROUP)
 
 
+def test_election_of_a_broker_that_is_cut_off_is_no_failover():
+    assert_outcomes(18, ["kill: b1", "at: 6s, isolate: b2"], {within(15, "leader(orders-0) == b2"): "unknown"})
+
+
+def test_dead_last_replica_is_not_in_sync_although_the_isr_keeps_it():
+    steps = ["feature: {downgrade: eligible.leader.replicas.version, to: 0}", "id: crash, at: 3s, kill: b3"]
+    assert_outcomes(16, steps, {within(12, "isr-full", of="crash"): "violated"})
+
+
 def test_paused_controller_is_not_active():
     assert_outcomes(6, ["pause: c1"], {within(3, "active-controller != none"): "unknown"})
 

@@ -84,6 +84,10 @@ class Invariant:
         """
         return evidence.read_back or evidence.is_running or not self.needs_read_back
 
+    def may_have_happened(self, violation: Violation, start_us: int, end_us: int) -> bool:
+        """Whether a violation may belong to a period. One that the read-back reveals has no exact time."""
+        return self.needs_read_back or start_us <= violation.time_us <= end_us
+
     def at_end(self, evidence: Evidence) -> None:
         """Run the checks that need the final state."""
 

@@ -33,6 +33,8 @@ class RecoveryWatch(Watch):
     def __init__(self, check: PlannedCheck, added_us: int | None = None) -> None:
         super().__init__(check, added_us)
         self.recovered_us: int | None = None
+        self.doubtful_us: int | None = None
+        """When the condition was last true again, but counted an unnoticed failure."""
         self.relapsed_us: int | None = None
         """Since when the condition has been false again, after it recovered."""
         self.fault: StepExecution | None = None
@@ -111,9 +113,13 @@ class RecoveryWatch(Watch):
     def _on_true(self, scope: Scope) -> None:
         if self.first_true_us is None:
             self.first_true_us = scope.now_us
-        if self.first_false_us is not None:
-            self.recovered_us = scope.now_us
         self._note_unnoticed(scope)
+        if self.first_false_us is None:
+            return
+        if self.unnoticed:  # for example, the controller has elected a broker that is cut off too
+            self.doubtful_us = scope.now_us
+        else:
+            self.recovered_us = scope.now_us
 
     def _note_unnoticed(self, scope: Scope) -> None:
         self.unnoticed = self.expression.unnoticed_failures(scope)

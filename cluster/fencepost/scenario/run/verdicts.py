@@ -64,6 +64,9 @@ class CheckEvaluator:
             result = replace(result, pending=all(one.is_pending for one in violations))
         elif missing := self._missing(check):
             result = _result(check, "unknown", f"{missing} never happened. Correct the step, or raise `duration`")
+        elif undated := self._undated_violation(check, invariant):
+            detail = f"the run does not show whether this happened in the check's scope: {undated.message}"
+            result = _result(check, "unknown", f"{detail}. Use `finally`, which covers the whole run")
         else:
             result = _unproven(check, invariant, evidence, checked) or _result(check, "holds")
         subject = invariant.subject
@@ -115,10 +118,15 @@ class CheckEvaluator:
         """Evaluate a condition that was true in its scope, first at `true_us`."""
         if watch.recovered_us is not None:
             result = _result(check, "holds", self._how_soon(check, watch.recovered_us))
-            return replace(result, caveat=self._recovery_caveat(watch, watch.recovered_us))
+            return replace(result, caveat=self._relapse_caveat(watch, watch.recovered_us))
         if watch.first_false_us is None:
             return self._of_undisturbed(check, watch, true_us)
         _, end_us = scope_of(check, self.moments)
+        if watch.doubtful_us is not None:
+            when, failure = self._when(watch.doubtful_us), unnoticed.describe(watch.unnoticed)
+            detail = f"no evidence: it was true at {when}, but {failure}. To accept that, use `sometimes`"
+            has_time_left = end_us is None or end_us > self.faults_end_us
+            return self._too_early(check, detail) if has_time_left else _result(check, "unknown", detail)
         disturbed = self._when(watch.first_false_us)
         if end_us is None or watch.first_false_us < end_us:
             return self._of_unmet(check, watch, f"true at first, but false from {disturbed} to the end of its scope")
@@ -144,9 +152,7 @@ class CheckEvaluator:
         caveat = f"It was already true at {self._when(from_us)} and stayed true until {self._when(until_us)}"
         return replace(_result(check, "holds", "never disturbed"), caveat=f"{caveat}, so it shows no recovery.")
 
-    def _recovery_caveat(self, watch: RecoveryWatch, recovered_us: int) -> str:
-        if watch.unnoticed:
-            return f"When it became true, {unnoticed.describe(watch.unnoticed)}."
+    def _relapse_caveat(self, watch: RecoveryWatch, recovered_us: int) -> str:
         if watch.relapsed_us is None or watch.fault is None:
             return ""
         _, end_us = scope_of(watch.check, self.moments)
@@ -223,12 +229,24 @@ class CheckEvaluator:
 
     def _in_scope(self, check: PlannedCheck, violation: Violation) -> bool:
         start_us, end_us = scope_of(check, self.moments)
-        after = violation.time_us >= max(start_us or 0, self.evidence.since_us)
+        is_in_window = violation.time_us >= (start_us or 0) and (end_us is None or violation.time_us <= end_us)
+        return is_in_window and self._concerns(check, violation)
+
+    def _undated_violation(self, check: PlannedCheck, invariant: Invariant) -> Violation | None:
+        """Return a violation that may have happened in a check's time window, whatever time it was given."""
+        start_us, end_us = scope_of(check, self.moments)
+        if start_us is None or end_us is None:
+            return None
+        possible = (one for one in invariant.violations if invariant.may_have_happened(one, start_us, end_us))
+        return next((one for one in possible if self._concerns(check, one)), None)
+
+    def _concerns(self, check: PlannedCheck, violation: Violation) -> bool:
+        """Whether a violation belongs to the current test, and to the check's topic, client and group."""
         topic = "" if violation.partition is None else violation.partition.topic
         is_included = check.scope.includes(topic, violation.clients, violation.group)
         if check.scope.is_since_mark and violation.is_before_mark:
             return False
-        return is_included and after and (end_us is None or violation.time_us <= end_us)
+        return is_included and violation.time_us >= self.evidence.since_us
 
     def _missing(self, check: PlannedCheck) -> str:
         """Return the name of the first moment of a check's window that never occurred, or an empty string."""

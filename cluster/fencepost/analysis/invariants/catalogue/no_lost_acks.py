@@ -9,6 +9,7 @@ A record that retention, compaction or an operator removed is not lost, nor is o
 from __future__ import annotations
 
 from fencepost.analysis.invariants.client_invariant import ClientInvariant
+from fencepost.analysis.invariants.invariant import Violation
 from fencepost.analysis.invariants.subjects import ACKNOWLEDGED
 from fencepost.analysis.outcomes.findings import Finding
 
@@ -21,6 +22,10 @@ class NoLostAcks(ClientInvariant):
     scopes = ("topic", "client")
     anomalies = ("unseen", "vanished")
     needs_read_back = True
+
+    def may_have_happened(self, violation: Violation, start_us: int, end_us: int) -> bool:
+        """Whether a loss may belong to a period. It has the time of the acknowledgement, which came first."""
+        return violation.time_us <= end_us
 
     def concerns(self, finding: Finding) -> bool:
         """Count only acknowledged values. A vanished value may never have been acknowledged."""

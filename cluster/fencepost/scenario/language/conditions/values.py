@@ -29,7 +29,7 @@ from fencepost.analysis.cluster.changes import (
     WATERMARK_CHANGES,
 )
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import NO_NODE, TopicPartition
 from fencepost.base.trace.clients import (
     ProduceAppended,
     ProduceCompleted,
@@ -49,7 +49,7 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.groups import GroupStateChanged
 from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.base.trace.transactions import TransactionAcknowledged, TransactionEnded, TransactionStateChanged
-from fencepost.lab.selectors import PARTITION_ROLES, coordinator, rack_members
+from fencepost.lab.selectors import COORDINATOR_TOPICS, PARTITION_ROLES, check_coordinated, coordinator, rack_members
 from fencepost.scenario.language.conditions import sources
 from fencepost.scenario.language.conditions.comparisons import Value, size_of
 
@@ -96,6 +96,23 @@ STATES = (
 
 TOTALS = ("lost", "duplicates")
 """A scenario counts these when it reads everything back. While a cluster runs, the ledger knows `lost`."""
+
+
+def _role(read: Callable[..., Value]) -> Callable[..., Value]:
+    """Return a reader for which a vacant role is an empty set, so that its `.size` is 0 and not missing."""
+    return lambda view, *arguments: read(view, *arguments) or ()
+
+
+def _coordinator(view: ClusterState, key: str) -> Value:
+    """Like a `_role`, but missing until the coordinators' topic exists."""
+    kind, _ = check_coordinated(key)
+    return coordinator(view, key) or (() if view.partition_count(COORDINATOR_TOPICS[kind]) else None)
+
+
+def _isr_full(view: ClusterState) -> int:
+    """Without eligible leader replicas, the ISR of an offline partition keeps a replica that is not in sync."""
+    known = (partition.metadata for partition in view.partitions.values() if partition.metadata)
+    return int(view.isr_full() and all(metadata.leader != NO_NODE for metadata in known))
 
 
 def _leaders_replica(view: ClusterState, partition: TopicPartition, field: str) -> Value:
@@ -169,7 +186,7 @@ _raft_number = partial(_number, kinds=QUORUM_CHANGES, needs_insight=True)
 _NONE, _PARTITION, _KEY, _RACK, _CLIENT, _NODE, _REPLICA = Argument
 
 VALUES = (
-    _names("active-controller", _NONE, ClusterState.active_controller, STATE_CHANGES),
+    _names("active-controller", _NONE, _role(ClusterState.active_controller), STATE_CHANGES),
     _number("controller-epoch", _NONE, ClusterState.controller_epoch, STATE_CHANGES),
     _names("brokers", _NONE, lambda view: view.brokers, ()),
     _names("controllers", _NONE, lambda view: view.controllers, ()),
@@ -179,12 +196,12 @@ VALUES = (
       for name, role in _RAFT_ROLES.items()),
     _raft_number("overwritten-entries", _NONE, quorum_values.overwritten),
     _number("all-partitions-led", _NONE, lambda view: int(view.all_partitions_led()), STATE_CHANGES),
-    _number("isr-full", _NONE, lambda view: int(view.isr_full()), STATE_CHANGES),
+    _number("isr-full", _NONE, _isr_full, STATE_CHANGES),
     *(_number(name, _NONE, partial(client_values.total, counter=name), kinds) for name, kinds in COUNTERS.items()),
 
-    *(_names(name, _PARTITION, read, STATE_CHANGES) for name, read in PARTITION_ROLES.items()),
+    *(_names(name, _PARTITION, _role(read), STATE_CHANGES) for name, read in PARTITION_ROLES.items()),
     _number("leader-epoch", _PARTITION, ClusterState.leader_epoch, STATE_CHANGES),
-    _names("zombie-leader", _PARTITION, ClusterState.zombie_leader, STATE_CHANGES, needs_insight=True),
+    _names("zombie-leader", _PARTITION, _role(ClusterState.zombie_leader), STATE_CHANGES, needs_insight=True),
     _number("hw", _PARTITION, partial(_leaders_replica, field="high_watermark"), WATERMARK_CHANGES),
     _number("leo", _PARTITION, partial(_leaders_replica, field="log_end_offset"), LOG_CHANGES),
     _number("log-start", _PARTITION, partial(_leaders_replica, field="log_start_offset"), LOG_CHANGES,
@@ -201,7 +218,7 @@ VALUES = (
     _number("committed", _KEY, group_values.committed, (*MEMBER_CHANGES, *OFFSET_CHANGES)),
     _number("lag", _KEY, group_values.lag, GROUP_LAG_CHANGES, of_running_clients=True),
     _names("txn-state", _KEY, ClusterState.transaction_state, (TransactionStateChanged.kind,), needs_insight=True),
-    _names("coordinator", _KEY, coordinator, STATE_CHANGES),
+    _names("coordinator", _KEY, _coordinator, STATE_CHANGES),
 
     _names("rack", _RACK, _brokers_in_rack, ()),
 
@@ -214,7 +231,7 @@ VALUES = (
             of_running_clients=True),
     _number("lag", _CLIENT, client_values.lag, (*GROUP_LAG_CHANGES, *_POSITION_CHANGES), of_running_clients=True),
 
-    _names("leader", _REPLICA, ClusterState.believed_leader, STATE_CHANGES, needs_insight=True),
+    _names("leader", _REPLICA, _role(ClusterState.believed_leader), STATE_CHANGES, needs_insight=True),
     _number("leader-epoch", _REPLICA, partial(_believed, field="leader_epoch"), STATE_CHANGES, needs_insight=True),
     _names("isr", _REPLICA, partial(_believed_names, field="isr"), STATE_CHANGES, needs_insight=True),
     _names("elr", _REPLICA, partial(_believed_names, field="elr"), STATE_CHANGES, needs_insight=True),
@@ -223,8 +240,8 @@ VALUES = (
             needs_insight=True),
     _number("leo", _REPLICA, partial(_of_replica, field="log_end_offset"), LOG_CHANGES, needs_insight=True),
 
-    _names("active-controller", _NODE, lambda view, node: view.names.get(view.nodes[node].voter.leader), STATE_CHANGES,
-           needs_insight=True),
+    _names("active-controller", _NODE, _role(lambda view, node: view.names.get(view.nodes[node].voter.leader)),
+           STATE_CHANGES, needs_insight=True),
     _raft_number("term", _NODE, quorum_values.term),
     _raft_number("last-index", _NODE, quorum_values.last_index),
     _raft_number("last-term", _NODE, quorum_values.last_term),
