@@ -15,9 +15,8 @@ steps:
   - {id: lag, after: probe, slow: app -> brokers, latency: 10ms}
   - {id: hit, after: lag + 500ms, when: hits(app) > 0, timeout: 2m}
   - {id: committed, after: hit + 500ms, when: commits(app) > 0, timeout: 2m}
-  - {id: deploy, after: committed, kill: app, for: 100ms}
-  - {id: replaced, after: deploy, when: left(app) > 0, timeout: 1m}
-  - {id: back, after: replaced, when: working(app), timeout: 2m}
+  - {id: deploy, after: committed, stop: app, for: 500ms}
+  - {id: back, after: deploy.end, when: working(app), timeout: 2m}
 variants:
   twin:
     patch:

@@ -71,7 +71,8 @@ class LiveActivity(Activity):
         self._cursors.clear()
         if isinstance(event, StepFired | StepEnded | NodeFaulted | ClientFaulted):
             self.changed_us = time_us
-            self.recent.clear()
+            # A stopped program leaves its group before it exits, and that still counts for the step.
+            self.recent = Counter(left=self.recent["left"] if isinstance(event, ClientFaulted) else 0)
         elif isinstance(event, ProgramStarted | ProgramExited) and traced.node != self.name:
             return
         elif client is not None:
