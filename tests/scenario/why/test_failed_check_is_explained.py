@@ -41,6 +41,8 @@ steps:
         ("{finally: delay(shop) < 500ms}", "wait_s(shop)", "shop"),
         ("{never: leader(orders-0) == none}", "check(check-1)", "orders-0"),
         ("{finally: outage(audit) < 1s}", "unwritable_s(audit)", "audit-0"),
+        ("{sometimes: leader(orders-0) == b1, verdict: violated}", "lost(logs)", "The run lost"),
+        ("{always: isr(orders-0).size == 2, verdict: violated}", "lost(logs)", "The run lost"),
         ("{id: full, always: isr(orders-0).size == 2}", "check(full)", "The run lost"),
     ],
 )

@@ -243,7 +243,9 @@ class RunResult:
     def failed_checks(self) -> list[CheckResult]:
         """The violated checks that should have held, or else those that the scenario expects to be violated."""
         violated = [check for check in self.checks if check.outcome == "violated" and check.expected != "any"]
-        return [check for check in violated if not check.is_as_expected] or violated
+        unexpected = [check for check in violated if not check.is_as_expected]
+        # Expecting `sometimes` to fail says that a symptom is absent, as in a variant with a fix.
+        return unexpected or [check for check in violated if check.kind != "sometimes"]
 
     @property
     def step_times_text(self) -> str:

@@ -54,10 +54,13 @@ def studied(run: Figures, failed: Sequence[CheckResult] = ()) -> tuple[Figure, .
     return tuple(dict.fromkeys((*chosen, *found)))[:_STUDIED_MAX]
 
 
-def _figure_of(check: CheckResult, harms: Sequence[Figure]) -> Figure:
-    """Return the harm that a check limits, or else its own failure. A harm covers the whole run, and no window."""
-    own = Figure("check", check.id)
-    return own if check.window_s else next(filter(check.is_about, harms), own)
+def _figure_of(check: CheckResult, harms: Sequence[Figure]) -> Figure | None:
+    """Return the harm that a check limits, or else its own failure, unless the scenario asks for that failure."""
+    limited = next(filter(check.is_about, harms), None)
+    if check.is_as_expected:
+        return limited
+    is_measured = limited is not None and check.window_s is None  # a figure covers the whole run
+    return limited if is_measured else Figure("check", check.id)
 
 
 def _order_of_study(figure: Figure) -> tuple[bool, tuple[int, bool]]:
