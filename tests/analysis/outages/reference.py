@@ -27,16 +27,19 @@ def waits(rows, end, exit_s):
     ]
 
 
-def unsent(rows, rate, duration_s, shift=0):
-    """A record that was due between two calls waits until the later one, or after a failure until a success."""
+def unsent(rows, rate, duration_s):
+    """Return when each record was due that no call sent, and the earliest and latest end of its wait.
+
+    It waits until the next call returns, which the table does not show, or after a failure until the next success.
+    """
     calls = [row["sent_s"] for row in rows if row["sent_s"] < duration_s]
     outcomes = sorted((row["ended_s"], row["send"] == "acknowledged") for row in rows)
-    found, due = [], calls[0] + shift / rate
-    for call in [*calls, duration_s]:
+    found, due = [], calls[0]
+    for call, next_call in pairwise([*calls, duration_s, duration_s]):
         has_failed = [is_acked for ended, is_acked in outcomes if ended <= call][-1:] == [False]
-        next_success = min([duration_s, *(ended for ended, is_acked in outcomes if is_acked and ended > call)])
+        success = min([duration_s, *(ended for ended, is_acked in outcomes if is_acked and ended > call)])
         while due + 1.001 / rate < call:
-            found.append((due, next_success if has_failed else call))
+            found.append((due, success, success) if has_failed else (due, call, next_call))
             due += 1 / rate
         due += 1 / rate
     return found
@@ -49,7 +52,8 @@ def outages(rows, end, exit_s):
         own = [row for row in rows if row["partition"] == partition]
         successes = {row[end] for row in own if row[end] and (end == "read_s" or row["send"] == "acknowledged")}
         spans = [(row["sent_s"], row[end] or (exit_s if row["copies"] else row["ended_s"])) for row in own]
-        for previous, success in pairwise([-inf, *sorted(successes), exit_s]):
+        last = min(exit_s, max(ended for _, ended in spans))
+        for previous, success in pairwise([-inf, *sorted(successes), last]):
             oldest = min((sent for sent, ended in spans if ended > previous), default=inf)
             if success - max(previous, oldest) >= 1:
                 found.append((max(previous, oldest), success))

@@ -32,7 +32,8 @@ TRANSACTION_S = 0.3
 LIMIT_S = 2
 ROUNDING_S = 0.002
 WORDS = Vocabulary((), ("p", "r"), {})
-FIXED_SEEDS = range(16)
+FIXED_SEEDS = (*range(12), 33, 59, 77, 111, 257, 343)
+"""Seed 3 and those from 33 on each have an outage that is easy to cut short."""
 
 
 class Case(NamedTuple):
@@ -103,17 +104,22 @@ def expected_ranges(case, rows, exits_s, window):
             if case.is_transactional and client == "p":
                 # The table lacks when the transaction idled, and whether its commit took less than an outage.
                 certain = [(began + open_s, ended - 1) for began, ended in outages]
-            elif case.is_transactional and any(row["outcome"] == "aborted" for row in rows):
+            elif case.is_transactional:
                 certain = [(began + open_s, ended) for began, ended in outages]
+            elif client == "r":  # a read in another partition divides two waits that are both too short for an outage
+                reads_s = [row["read_s"] for row in rows if row["read_s"]]
+                certain = [one for one in outages if not any(one[1] - 1 < read_s < one[0] + 1 for read_s in reads_s)]
             certain = [(began, ended) for began, ended in certain if ended - began >= 1 + open_s]
             ranges[f"outage({client})"] = [max(reference.lengths(one, window), default=0) for one in (certain, outages)]
     if sent := reference.lengths(reference.waits(rows, "ended_s", exits_s["p"]), window, 1 + open_s):
-        # The table does not show to which tick a blocked call belongs, so the unsent records may be a tick or two off.
-        shifted = (reference.unsent(rows, case.rate, DURATION_S, ticks) for ticks in (-1, 0, 1, 2))
-        samples = [sent + reference.lengths(unsent, window, 1 + open_s) for unsent in shifted]
+        # The table does not show to which tick a blocked call belongs, so a wait or a rank may be off by one.
+        unsent, tick_s = reference.unsent(rows, case.rate, DURATION_S), 1 / case.rate
+        early = reference.lengths([(due + tick_s, ended) for due, ended, _ in unsent], window, 1 + open_s)
+        late = reference.lengths([(due - tick_s, ended) for due, _, ended in unsent], window, 1 + open_s)
+        samples = [*sent, 0, *sorted(early)[:-1]], [*sent, *sorted(late)[1:], *sorted(late)[-1:]]
         for name, share in ("p50", 0.5), ("p95", 0.95), ("max", 1):
-            values = [max(reference.percentile(sent, share), reference.percentile(due, share)) for due in samples]
-            ranges[f"latency(p, {name})"] = min(values), max(values) * 33 / 32
+            low, high = (max(reference.percentile(sent, share), reference.percentile(one, share)) for one in samples)
+            ranges[f"latency(p, {name})"] = min(low, high), max(low, high) * 33 / 32
     return ranges
 
 
@@ -163,8 +169,8 @@ def test_product_agrees_with_the_reference(seed):
         (PartitionWrites, "add_long_wait", lambda *_: None, "outage(p)"),
         (WaitTimes, "longest_in", lambda waits, *_: waits.longest_us, "delay(r) in window"),
         (Window, "includes", lambda *_: True, "outage(r) in window"),
-        (UnsentRecords, "called", lambda *_: None, "unsent"),
-        (UnsentRecords, "called", lambda *_: None, "latency(p, p95)"),
+        (UnsentRecords, "called", lambda *_, **__: None, "unsent"),
+        (UnsentRecords, "called", lambda *_, **__: None, "latency(p, p95)"),
     ],
 )
 def test_comparison_notices_a_planted_bug(owner, method, bug, noticed_by):

@@ -24,7 +24,7 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.base.trace.transactions import TransactionDecided, TransactionResolved
-from fencepost.base.trace.waits import COMMIT, WorkloadBlocked, WorkloadEnded, WorkloadStarted
+from fencepost.base.trace.waits import COMMIT, TransactionWritten, WorkloadBlocked, WorkloadEnded, WorkloadStarted
 
 _BLOCKED_CALL = ""
 """The key of a pending call that has no record yet. Its wait belongs to the workload's next record."""
@@ -52,8 +52,8 @@ class Workloads:
         """By value: the sends whose offset is not known. A consumer may receive a record before its producer knows."""
         self._awaiting_response: defaultdict[tuple[str, TopicPartition], deque[Send]] = defaultdict(deque)
         """By workload and partition: the sends of an open transaction that no broker has responded to."""
-        self._ending_transaction: set[str] = set()
-        """The workloads that have asked to end their transaction."""
+        self._awaiting_end: dict[str, SendStage] = {}
+        """The workloads that only wait for their transaction's end, and whether they have asked for it yet."""
         self.handlers: Handlers = {
             PhaseBegan.kind: self._on_phase,
             WorkloadStarted.kind: self._on_started,
@@ -64,7 +64,8 @@ class Workloads:
             RecordAcknowledged.kind: self._on_acknowledged,
             RecordFailed.kind: self._on_failed,
             RecordUnknown.kind: self._on_failed,
-            TransactionDecided.kind: self._on_transaction_decided,
+            TransactionWritten.kind: self._on_awaiting_end,
+            TransactionDecided.kind: self._on_awaiting_end,
             TransactionResolved.kind: self._on_transaction_resolved,
             ConsumerPlaced.kind: self._on_placed,
             RecordConsumed.kind: self._on_consumed,
@@ -86,7 +87,7 @@ class Workloads:
                 for notify in self._subscribers.responded:
                     notify(send, time_us)
                 # The send now waits only if its workload is waiting for the transaction to end.
-                send.waiting_us = time_us if response.client in self._ending_transaction else None
+                send.waiting_us = time_us if response.client in self._awaiting_end else None
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         self._is_run_ending |= event.phase == "heal"
@@ -197,9 +198,10 @@ class Workloads:
         for notify in self._subscribers.located:
             notify(send)
 
-    def _on_transaction_decided(self, traced: Traced, event: TransactionDecided) -> None:
-        """Restart the waits of a transaction's idle sends, because their workload now waits for its end."""
-        self._ending_transaction.add(traced.node)
+    def _on_awaiting_end(self, traced: Traced, event: TransactionWritten | TransactionDecided) -> None:
+        """Restart the waits of a transaction's idle sends. A response that a broker has sent may never have arrived."""
+        is_decided = isinstance(event, TransactionDecided)
+        self._awaiting_end[traced.node] = "ending-transaction" if is_decided else "open-transaction"
         for send in self.client(traced.node, traced.time_us).pending.values():
             if send.waiting_us is None:
                 send.waiting_us = traced.time_us
@@ -213,8 +215,7 @@ class Workloads:
         """
         pending = self.client(traced.node, traced.time_us).pending
         sends = [pending[value] for value in event.values if value in pending]
-        stage: SendStage = "ending-transaction" if traced.node in self._ending_transaction else "open-transaction"
-        self._ending_transaction.discard(traced.node)
+        stage = self._awaiting_end.pop(traced.node, "open-transaction")
         earliest_wait_start_us: dict[TopicPartition, int] = {}
         for send in sends:
             if send.waiting_us is not None:

@@ -130,8 +130,10 @@ class _Measurement:
         started_us = max(reader.began_us + self._tracker.startup_us(reader), joined_us - OUTAGE_US)
         caught_up_us = started_us
         for began_us, ended_us in waits.rows(started_us):
+            if ended_us > min(caught_up_us + waits.longest_us, max(self._first_fault_us, joined_us)):
+                break
             is_late_from_startup = began_us < caught_up_us and ended_us - began_us >= expected_us
-            if is_late_from_startup and ended_us <= max(self._first_fault_us, joined_us):
+            if is_late_from_startup:
                 caught_up_us = ended_us
         has_caught_up = caught_up_us < self._tracker.phases.get("heal", self._now_us)
         return caught_up_us if has_caught_up else started_us

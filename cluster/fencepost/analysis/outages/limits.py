@@ -65,9 +65,9 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int, win
     are overdue, or a producer that was not polled.
     """
     producers, readers = _subjects(tracker, kind, name)
-    waiting = [producer.waiting(now_us) for producer in producers]
-    waiting += [tracker.waiting_for(reader, now_us) for reader in readers]
-    waiting = [records for records in waiting if _is_in(window, records)]
+    pending = [(producer.waiting(now_us), producer.expected_delay_us) for producer in producers]
+    pending += [(tracker.waiting_for(reader, now_us), tracker.expected_delay_us(reader)) for reader in readers]
+    waiting = [records for records, expected_us in pending if _is_in(window, records, expected_us)]
     finished_us = _longest_finished_us(tracker, producers, readers, window)
     length_us = max([0, finished_us, *(records.longest_us for records in waiting)])
     uncertainty = _lack_of_evidence(shown(name), producers, readers) or _unrecorded_instance(tracker, kind, name)
@@ -91,8 +91,8 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int, win
     return _with_late_reports(longest, shown(name), producers, now_us)
 
 
-def _is_in(window: Window, records: Waiting) -> bool:
-    return window.includes(records.until_us - records.longest_us, records.until_us, OUTAGE_US)
+def _is_in(window: Window, records: Waiting, overdue_after_us: int = OUTAGE_US) -> bool:
+    return window.includes(records.until_us - records.longest_us, records.until_us, overdue_after_us)
 
 
 def _longest_finished_us(

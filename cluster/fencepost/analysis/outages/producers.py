@@ -61,13 +61,18 @@ class PartitionWrites(Struct):
 
     def longest_stall_us(self) -> int:
         """Return the longest part of a wait without an acknowledgement, even if it is too short for an outage."""
-        longest_us, waits = 0, [(wait.began_us, wait.ended_us) for wait in self.long_waits]
-        measured_us = 0  # a later wait adds nothing before the end of an earlier one
-        for began_us, ended_us in sorted([*waits, *self.waits.rows()]):
-            if ended_us - began_us > longest_us and ended_us > measured_us:
-                for part in Period(began_us, ended_us).split_at(self.acked_us, longest_us):
-                    longest_us = max(longest_us, part.length_us)
-                measured_us = ended_us
+        longest_us = measured_until_us = 0
+        for began_us, ended_us in sorted(
+            [*((one.began_us, one.ended_us) for one in self.long_waits), *self.waits.rows()]
+        ):
+            if ended_us - began_us > longest_us and ended_us > measured_until_us:
+                # An older wait has covered the time up to the last acknowledgement before its end.
+                served = bisect_right(self.acked_us, measured_until_us)
+                rest = Period(max(began_us, self.acked_us[served - 1]) if served else began_us, ended_us)
+                longest_us = max(
+                    (part.length_us for part in rest.split_at(self.acked_us, longest_us)), default=longest_us
+                )
+                measured_until_us = ended_us
         return longest_us
 
     def failures_in(self, period: Period) -> list[Failure]:
@@ -139,11 +144,8 @@ class ProducerWaits:
 
     def slowest(self, window: Window) -> Period | None:
         """Return the longest wait for brokers that ended in a window."""
-        waits = []
-        for key, writes in self.partitions.items():
-            rows = (row for row in writes.waits.rows(window.since_us) if row[1] <= window.until_us)
-            if longest := max(rows, key=lambda row: row[1] - row[0], default=None):
-                waits.append(Period(*longest, partition=key))
+        rows = {key: writes.waits.longest_ending_in(window) for key, writes in self.partitions.items()}
+        waits = (Period(*row, partition=key) for key, row in rows.items() if row)
         return max(waits, key=attrgetter("length_us"), default=None)
 
     @property
@@ -376,12 +378,12 @@ class ProducerWaits:
         starts_us = range(outage.began_us, outage.began_us + 3 * third_us, third_us)
         return all(Period(began_us, began_us + third_us).count_of(calls_us) for began_us in starts_us)
 
-    def unserved_calls_us(self, outage: Period) -> list[int]:
-        """Return when the sends were called that failed or waited in an outage, in order."""
+    def unserved_calls_us(self, outage: Period, *, committed_only: bool) -> list[int]:
+        """Return since when the sends had waited that an outage kept from a reader, in order."""
         assert outage.partition is not None
         writes = self.partitions[outage.partition]
         calls_us = [failure.called_us for failure in writes.failures_in(outage)]
-        if not self.transactional_id:  # a transaction also waits for its end, when readers may have its records
+        if committed_only or not self.transactional_id:  # other readers do not wait for a transaction's end
             first, end = (bisect_left(writes.acked_calls_us, edge_us) for edge_us in (outage.began_us, outage.ended_us))
             calls_us += writes.acked_calls_us[first:end]
         return sorted(calls_us + self._pending_calls_us(outage))
@@ -539,9 +541,7 @@ class ProducerOutages:
             return
         producer = self._by_client.get(send.producer) or self._waits_of(send.producer)
         if not self.is_run_ending:
-            producer.unsent.called(send.waiting_us or send.queued_us, send.queued_us, send.count)
-            if send.record is not None and not producer.has_failed_last:
-                producer.unsent.end_waits(send.queued_us)
+            producer.unsent.called(send, is_failing=producer.has_failed_last)
 
     def _on_ended(self, send: Send) -> None:
         """Measure a send's outcome, unless its client had closed or exited first, which ended its wait.

@@ -243,7 +243,7 @@ class Reader:
         position.examined_us = now_us
         idle_us, other_work = now_us - since_us, position.other_work
         if other_work is not None and since_us - other_work.work_us < idle_us:  # that work was only an interlude
-            idle_us += other_work.work_us - other_work.since_us
+            idle_us = max(idle_us, other_work.work_us - other_work.since_us)
         is_stalled = idle_us >= self.shortest_outage_us
         return self._stall_start_us(position, since_us) if is_stalled else since_us
 

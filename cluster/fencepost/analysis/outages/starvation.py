@@ -32,7 +32,7 @@ def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: 
             assert outage.partition is not None
             topic, number = outage.partition
             keys = [key for key in reader.positions if key.topic == topic and number in (ANY_PARTITION, key.partition)]
-            calls_us = producer.unserved_calls_us(outage) if keys else []
+            calls_us = producer.unserved_calls_us(outage, committed_only=reader.reads_committed) if keys else []
             moves_us = [reader.positions[key].times_us for key in keys]
             for began_us, ended_us in _gaps(calls_us, moves_us, reader.began_us, min(outage.ended_us, end_us)):
                 if ended_us - began_us >= reader.shortest_outage_us:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from math import inf
 
+from fencepost.analysis.clients.model import Send
 from fencepost.analysis.outages.thresholds import OUTAGE_US, UNSENT_SHARE
 from fencepost.analysis.outages.wait_times import WaitTimes
 from fencepost.base.units import US_PER_SECOND
@@ -21,8 +22,6 @@ class UnsentRecords:
         self.waits = WaitTimes()
         """For each missed record: from when it was due until the producer could send again."""
         self._interval_us = 0.0
-        self._remaining: float = 0
-        """How many more records can become due."""
         self._count: float = inf
         self._next_due_us: float | None = None
         self._waiting_us: list[int] = []
@@ -32,20 +31,19 @@ class UnsentRecords:
         """Apply a producer's settings, each of which is 0 if it has no limit. A blocked producer stays blocked."""
         is_blocked = self._miss_until(now_us)
         self._interval_us, self._count = US_PER_SECOND / rate if rate else 0, count or inf
-        self._remaining = self._count - self.sent - self.missed
         self._next_due_us = now_us if is_blocked and rate else None
 
-    def called(self, called_us: int, queued_us: int, records: int) -> None:
-        """Count a call of send. One that is still blocked has no records."""
+    def called(self, send: Send, *, is_failing: bool) -> None:
+        """Count a call of send. It ends the waits, unless it is still blocked or the producer's sends are failing."""
+        self.sent += send.count
         if not self._interval_us:
             return
-        if self._next_due_us is None:
-            self._next_due_us = called_us
-        self._next_due_us += records * self._interval_us
-        self._remaining -= records
-        self.sent += records
-        if queued_us > self._next_due_us:
-            self._miss_until(queued_us)
+        due_us = self._next_due_us or send.waiting_us or send.queued_us
+        self._next_due_us = due_us + send.count * self._interval_us
+        if send.queued_us > self._next_due_us:
+            self._miss_until(send.queued_us)
+        if self._waiting_us and send.count and not is_failing:
+            self.end_waits(send.queued_us)
 
     def end_waits(self, now_us: int) -> None:
         """Record that the producer can send again."""
@@ -77,7 +75,7 @@ class UnsentRecords:
         """A late record is missed only once the next one is due."""
         if self._next_due_us is None:
             return []
-        count = int(min((now_us - self._next_due_us) // self._interval_us, self._remaining))
+        count = int(min((now_us - self._next_due_us) // self._interval_us, self._count - self.sent - self.missed))
         return [round(self._next_due_us + index * self._interval_us) for index in range(count)]
 
     def _miss_until(self, now_us: int) -> bool:
@@ -85,6 +83,5 @@ class UnsentRecords:
         if overdue_us := self._overdue_us(now_us):
             self._waiting_us += overdue_us
             self.missed += len(overdue_us)
-            self._remaining -= len(overdue_us)
             self._next_due_us = overdue_us[-1] + self._interval_us
         return bool(overdue_us)

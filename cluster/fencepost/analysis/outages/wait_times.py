@@ -5,6 +5,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
+from copy import deepcopy
 from math import inf
 from operator import sub
 
@@ -75,8 +76,12 @@ class WaitTimes:
     def merged(cls, parts: Iterable[WaitTimes]) -> WaitTimes:
         """Return one table with the rows of several."""
         whole = cls()
-        for ended_us, began_us in sorted((ended_us, began_us) for part in parts for began_us, ended_us in part.rows()):
-            whole.add(began_us, ended_us)
+        for part in parts:
+            if whole.ends_us:
+                for row in part.rows():
+                    whole.add(*row)
+            else:
+                whole = deepcopy(part)
         return whole
 
     def add(self, began_us: int, ended_us: int) -> None:
@@ -96,6 +101,14 @@ class WaitTimes:
         first = bisect_right(self.ends_us, after_us)
         ends_us = self.ends_us[first:]
         return zip(map(sub, ends_us, self.lengths_us[first:]), ends_us, strict=True)
+
+    def longest_ending_in(self, window: Window) -> tuple[int, int] | None:
+        """Return the start and the end of the longest wait that ended in a window."""
+        first, end = bisect_right(self.ends_us, window.since_us), bisect_right(self.ends_us, window.until_us)
+        if first >= end:
+            return None
+        index = self.lengths_us.index(max(self.lengths_us[first:end]), first)
+        return self.ends_us[index] - self.lengths_us[index], self.ends_us[index]
 
     def lengths_in(self, window: Window, overdue_after_us: int) -> array[int]:
         """Return the lengths of the waits that a window includes."""

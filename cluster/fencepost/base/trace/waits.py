@@ -49,6 +49,10 @@ class WorkloadBlocked(TraceEvent, frozen=True):
     waited_us: int
 
 
+class TransactionWritten(TraceEvent, frozen=True):
+    """A workload has sent the last record of its transaction, and waits from now until the transaction ends."""
+
+
 class WorkloadFailed(TraceEvent, frozen=True):
     """A workload could not continue. `problem` is a predicate, such as `cannot read orders: TimeoutException`."""
 

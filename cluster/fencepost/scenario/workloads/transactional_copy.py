@@ -17,6 +17,7 @@ from typing import Any
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import PROBE
+from fencepost.base.trace.waits import TransactionWritten
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.consumer import Consumer
@@ -121,6 +122,7 @@ class TransactionalCopy(Workload):
             await self._log.begin(producer)
             for copy in self._copies(records):
                 await self._log.send(producer, copy)
+            self.emit(TransactionWritten())
             await asyncio.gather(*self._log.deliveries)
             ends = {partition: polled[partition][-1].offset + 1 for partition in polled}
             await producer.send_offsets_to_transaction(ends, self.name)

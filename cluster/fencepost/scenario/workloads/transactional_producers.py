@@ -12,7 +12,7 @@ import asyncio
 from typing import Any
 
 from fencepost.base.errors import ErrorCode
-from fencepost.base.trace.waits import METADATA, TRANSACTIONS
+from fencepost.base.trace.waits import METADATA, TRANSACTIONS, TransactionWritten
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
 from fencepost.scenario.language.keys.client_configs import DELIVERY_TIMEOUT
@@ -88,6 +88,7 @@ class TransactionalProducer(Workload):
         try:
             await self._log.begin(producer)
             await self._write(producer)
+            self.emit(TransactionWritten())
             await self._wait_for_deliveries(producer)
             await self._log.end(producer, commit=not every or self._log.attempt % every != 0)
         except self.library.error as error:
