@@ -63,7 +63,8 @@ class MemoryDisk:
         self.replace(path, content)
 
     def exists(self, path: str) -> bool:
-        return any(name == path or name.startswith(f"{path}/") for name in self.files)
+        inside = f"{path}/"
+        return path in self.files or any(name.startswith(inside) for name in self.files)
 
     def list(self, directory: str) -> list[str]:
         inside = f"{directory}/" if directory else ""

@@ -1,4 +1,4 @@
-"""Mutants of log compaction. Crashes between renames are covered by `test_compaction_crashes.py`."""
+"""Mutants of log compaction. Crashes between renames are covered by `tests/search/power_loss`."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from random import Random
 
 from tests.search.orders import replicas, voters
 from tests.search.orders.outages import KEPT, ORDERS, OUTAGES, Case, Outage
-from tests.search.state.comparison import with_state_compared
+from tests.search.state.node_comparison import with_state_compared
 
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.scenario import Trial, try_document

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
 from msgspec.structs import replace
-from tests.search.state.differences import Difference, differences
+from tests.search.state.field_differences import Difference, differences
 from tests.search.state.log_model import Batch
 
 from fencepost.base.ids import TopicPartition

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from copy import deepcopy
 
 from tests.doubles.memory_disk import MemoryDisk
-from tests.search.state.differences import Difference, differences
+from tests.search.state.field_differences import Difference, differences
 from tests.search.state.log_model import Batch, LogModel, hidden_offsets, producers_of
 
 from fencepost.server.replication import Partition

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from tests.doubles.memory_disk import MemoryDisk
-from tests.search.state.differences import Difference, differences
+from tests.search.state.field_differences import Difference, differences
 
 from fencepost.rpc.metadata_pb2 import MetadataBatch
 from fencepost.server.metadata import MetadataImage, apply_batch, read_snapshot, write_snapshot

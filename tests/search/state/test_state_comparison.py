@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 from msgspec.structs import replace
-from tests.search.state.comparison import with_state_compared
+from tests.search.state.node_comparison import with_state_compared
 
 from fencepost.runtime.sim.disk import SimDisk
 from fencepost.scenario import Trial, read_document, try_document

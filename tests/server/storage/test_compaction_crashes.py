@@ -1,4 +1,7 @@
-"""A crash at any step of compaction loses neither the last value of a key nor any offset."""
+"""Repeated crashes of a compaction with tombstones lose neither the last value of a key nor any offset.
+
+`tests/search/power_loss` enumerates single power losses, on logs with transactions.
+"""
 
 from __future__ import annotations
 
@@ -153,21 +156,6 @@ def _copy_disk(disk: CrashingDisk) -> CrashingDisk:
 
 
 @pytest.mark.thorough
-def test_power_loss_at_each_step_of_one_compaction_loses_nothing() -> None:
-    disk, content = dirty_disk(seed=1, batch_count=60)
-    total = _open_and_compact(_copy_disk(disk))
-    assert total > 25
-    for step in range(1, total + 1):
-        crashing = _copy_disk(disk)
-        crashing.crash_at = step
-        with pytest.raises(Crash):
-            _open_and_compact(crashing)
-        crashing.crash_at = -1
-        crashing.lose_power_with_torn_tail(Random(step))
-        assert_nothing_lost(crashing, content)
-
-
-@pytest.mark.thorough
 def test_torn_swap_file_is_rolled_back_without_losing_records() -> None:
     disk, content = dirty_disk(seed=2, batch_count=60)
     total = _open_and_compact(_copy_disk(disk))
@@ -184,18 +172,3 @@ def test_torn_swap_file_is_rolled_back_without_losing_records() -> None:
             crashing.crash_at = -1
             assert_nothing_lost(crashing, content)
     assert torn > 3
-
-
-def test_crash_test_detects_unsafe_swap(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A swap that deletes the old segments before renaming the new one must fail the test above."""
-
-    def unsafe_swap(disk: MemoryDisk, sources: Sequence[swap_files.Segment], cleaned: swap_files.Segment) -> None:
-        path = sources[0].path
-        for source in sources:
-            source.delete()
-        disk.rename(cleaned.path, path)
-        cleaned.path = path
-
-    monkeypatch.setattr("fencepost.server.storage.log_segments.swap_segments", unsafe_swap)
-    with pytest.raises(AssertionError):
-        test_power_loss_at_each_step_of_one_compaction_loses_nothing()

@@ -13,7 +13,7 @@ from typing import Any
 from unittest.mock import patch
 
 from tests.search.state.coordinators import compare_coordinators
-from tests.search.state.differences import Difference
+from tests.search.state.field_differences import Difference
 from tests.search.state.files import copy_directory, copy_log
 from tests.search.state.log_model import stored_batches
 from tests.search.state.logs import compare_log
