@@ -10,7 +10,7 @@ from fencepost.lab import LabError
 from fencepost.protocol.wire import ApiKey
 from fencepost.tools.admin.group_text import GroupListing
 from fencepost.tools.admin.groups import GroupCalls, LogBound
-from fencepost.tools.admin.topics import delete_topics
+from fencepost.tools.admin.topics import create_topic, delete_topics
 from fencepost.tools.client.protocol_client import ProtocolClient
 from scripted_broker import DISCONNECT, SILENCE, ScriptedBroker
 
@@ -84,6 +84,7 @@ def test_denied_coordinator_lookup_is_not_retried(broker, client):
 def test_denied_group_does_not_prevent_deleting_the_others(broker, client):
     broker.script[ApiKey.FIND_COORDINATOR] = [{"error_code": ErrorCode.GROUP_AUTHORIZATION_FAILED}, broker.node]
     broker.script[ApiKey.DELETE_GROUPS] = [{"results": [{"group_id": "b"}]}]
+    broker.script[ApiKey.LIST_GROUPS] = [{"groups": [{"group_id": "b"}]}]
     assert GroupCalls(client).delete(["a", "b"]) == {"a": "GROUP_AUTHORIZATION_FAILED", "b": ""}
 
 
@@ -199,3 +200,28 @@ def test_server_that_keeps_closing_connections_is_reported_after_the_timeout(bro
     broker.next_response = lambda _api: DISCONNECT
     assert run(broker, "topics --list --timeout 50") == 1
     assert f"No response from a broker at {broker.address}" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("lookup", "lost", "is_created"),
+    [
+        (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, [DISCONNECT], True),
+        (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, [], False),
+        (ErrorCode.NONE, [DISCONNECT], False),
+        (ErrorCode.TOPIC_AUTHORIZATION_FAILED, [DISCONNECT], False),
+    ],
+    ids=["own-effect", "another-client", "existed", "unknown"],
+)
+def test_existing_topic_counts_as_created_only_by_a_lost_attempt(broker, client, lookup, lost, is_created):
+    broker.script[ApiKey.METADATA] = [broker.metadata() | {"topics": [{"name": "t", "error_code": lookup}]}]
+    exists = {"topics": [{"name": "t", "error_code": ErrorCode.TOPIC_ALREADY_EXISTS}]}
+    broker.script[ApiKey.CREATE_TOPICS] = [*lost, exists]
+    assert create_topic(client, "t", 1, 1, None, configs={}, if_not_exists=True) == is_created
+
+
+@pytest.mark.parametrize("listed", ["g", "other"])
+def test_retried_deletion_of_a_group_succeeds_only_if_it_existed(broker, client, listed):
+    broker.script[ApiKey.LIST_GROUPS] = [{"groups": [{"group_id": listed}]}]
+    gone = {"results": [{"group_id": "g", "error_code": ErrorCode.GROUP_ID_NOT_FOUND}]}
+    broker.script[ApiKey.DELETE_GROUPS] = [DISCONNECT, gone]
+    assert (GroupCalls(client).delete(["g"]) == {"g": ""}) == (listed == "g")

@@ -162,3 +162,33 @@ def test_steps_work_on_a_running_secure_cluster(tmp_path, monkeypatch) -> None:
                 cluster.fault(verb, argument)
             assert raised.value.exit_code == USAGE
         assert not cluster.faults()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("verb", "argument", "error"),
+    [
+        ("create-topic", {"topic": "bills", "replication-factor": 1}, "TOPIC_ALREADY_EXISTS"),
+        ("add-partitions", {"topic": "orders", "total": 5}, "INVALID_PARTITIONS"),
+        ("delete-topic", {"topic": "orders"}, "UNKNOWN_TOPIC_OR_PARTITION"),
+    ],
+)
+@pytest.mark.parametrize("held", ["controllers -> brokers", "brokers -> controllers"])
+def test_retried_step_succeeds_only_if_it_made_the_change(verb: str, argument: Any, error: str, held: str) -> None:
+    async def story(lab: Lab) -> None:
+        await lab.do("hold", held, for_="6s")
+        await succeed(lab, verb, argument)
+        await lab.sleep("5s")
+        await lab.do("hold", held, for_="6s")
+        assert error in (await lab.do(verb, argument)).error.cause
+
+    run_fault_script(story, clients="{}", controllers="1\n  config: {broker.session.timeout.ms: 20000}")
+
+
+@pytest.mark.thorough
+def test_one_of_two_steps_that_create_a_topic_at_once_fails() -> None:
+    async def story(lab: Lab) -> None:
+        steps = await asyncio.gather(*(lab.do("create-topic", {"topic": "bills"}) for _ in range(2)))
+        assert sorted(step.error is None for step in steps) == [False, True]
+
+    run_fault_script(story, clients="{}")

@@ -1,13 +1,19 @@
-"""The lab's calls to a node that is starting."""
+"""The lab's calls to a node that is starting or slow."""
 
 import asyncio
+from contextlib import nullcontext
 from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import grpc.aio
+import pytest
 
+from fencepost.base.errors import ErrorCode
+from fencepost.lab.errors import LabError
+from fencepost.lab.spec import TopicSpec
 from fencepost.lab.targets.local import rpc
 from fencepost.lab.targets.node_layout import NodeAddress
+from fencepost.rpc.controller_pb2 import CreateTopicsReply, DeleteTopicsReply, TopicResult
 
 
 class ChannelInBackoff:
@@ -45,3 +51,22 @@ def test_election_timer_is_expired_once_a_controller_listens(monkeypatch):
     monkeypatch.setattr(rpc, "open_lab_channel", lambda *_address: ChannelInBackoff(AsyncMock()))
     calls = rpc.NodeCalls({"c1": NodeAddress("127.0.0.1", 0)}, {"c1": 101})
     assert asyncio.run(calls.expire_election_timer("c1"))
+
+
+@pytest.mark.parametrize("existed", [False, True])
+def test_retry_of_a_topic_change_succeeds_only_if_the_change_was_needed(existed):
+    def response(kind, error):
+        return kind(topics=[TopicResult(name="orders", error_code=error)])
+
+    timeout = grpc.aio.AioRpcError(grpc.StatusCode.DEADLINE_EXCEEDED, grpc.aio.Metadata(), grpc.aio.Metadata())
+    exists = response(CreateTopicsReply, ErrorCode.TOPIC_ALREADY_EXISTS)
+    lookup = exists if existed else response(CreateTopicsReply, ErrorCode.NONE)
+    controller = AsyncMock()
+    controller.CreateTopics.side_effect = [lookup, timeout, exists, lookup]
+    controller.DeleteTopics.side_effect = [timeout, response(DeleteTopicsReply, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)]
+    calls = rpc.NodeCalls({}, {})
+    calls._controller_candidates = AsyncMock(return_value=[controller])
+    with pytest.raises(LabError, match="TOPIC_ALREADY_EXISTS") if existed else nullcontext():
+        asyncio.run(calls.create_topics([], [TopicSpec("orders")], 60))
+    with nullcontext() if existed else pytest.raises(LabError, match="UNKNOWN_TOPIC"):
+        asyncio.run(calls.delete_topics([], ["orders"], 60))

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterator
-from dataclasses import fields, is_dataclass
+from dataclasses import fields, is_dataclass, replace
 from typing import Any, TypeVar
 
 from fencepost.base.addresses import (
@@ -18,6 +18,7 @@ from fencepost.base.addresses import (
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.client.connection import NEWEST
+from fencepost.lab.client.attempts import Attempts
 from fencepost.lab.client.kafka_client import KafkaClient, NoResponse
 from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.protocol.wire import ApiKey, Fields, Message
@@ -29,11 +30,11 @@ GROUP_KEY, TRANSACTION_KEY = 0, 1
 
 _BACKOFF_S = 0.25
 
-_AMBIGUOUS = (ErrorCode.NOT_CONTROLLER, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NETWORK_EXCEPTION)
-"""Errors after which a request may still have taken effect."""
+_UNRESPONSIVE = (ErrorCode.NOT_CONTROLLER, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NETWORK_EXCEPTION)
+"""The errors of a broker that does not respond, or cannot reach the controller."""
 
 _RETRIABLE = (
-    *_AMBIGUOUS,
+    *_UNRESPONSIVE,
     ErrorCode.BROKER_NOT_AVAILABLE,
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -80,6 +81,10 @@ class Router(ABC):
     def _on_unresponsive(self, address: str) -> None:
         """Record that a broker did not respond, or could not reach the controller."""
 
+    def _is_faulted(self) -> bool:
+        """Whether a known fault may make a broker retry the requests that it forwards."""
+        return False
+
     async def request(
         self,
         api: ApiKey,
@@ -87,25 +92,27 @@ class Router(ABC):
         route: Route | None = None,
         *,
         version: int | None = None,
-        if_repeated: ErrorCode | None = None,
+        is_needed: bool = False,
+        is_done: Callable[[], Awaitable[bool]] | None = None,
         tolerated: tuple[ErrorCode, ...] = (),
     ) -> Message:
         """Return a successful response. Raises Rejected.
 
-        `if_repeated` is the error that a retry gets when an earlier attempt took effect without a response. The
-        caller handles `tolerated` errors itself.
+        `is_needed` is that of `Attempts`. `is_done` looks again, for a request whose error also has other causes.
+        The caller handles `tolerated` errors itself.
         """
-        accepted: ErrorCode | None = None
+        attempts = Attempts(api, is_needed=is_needed, has_hidden_retries=is_done is not None or self._is_faulted())
 
         async def attempt() -> Message:
-            nonlocal accepted
+            address = await (route or self.any_broker)()
             try:
-                address = await (route or self.any_broker)()
                 response = await self._send(address, api, request, version=version)
-                self._check(address, api, response, (accepted, *tolerated))
+                may_be_own_effect = any(error.code == attempts.own_effect for error in errors_in(api, response))
+                if may_be_own_effect and (is_done is None or await is_done()):
+                    response = without_own_effects(response, attempts)
+                self._check(address, api, response, tolerated)
             except Rejected as rejected:
-                if rejected.code in _AMBIGUOUS:
-                    accepted = if_repeated
+                attempts.on_failure(rejected.code)
                 raise
             return response
 
@@ -179,10 +186,10 @@ class Router(ABC):
             self._on_unresponsive(address)
             raise Rejected(ErrorCode.REQUEST_TIMED_OUT, error.cause) from error
 
-    def _check(self, address: str, api: ApiKey, response: Message, accepted: tuple[ErrorCode | None, ...]) -> None:
+    def _check(self, address: str, api: ApiKey, response: Message, accepted: tuple[ErrorCode, ...]) -> None:
         for rejected in errors_in(api, response):
             if rejected.code not in (*accepted, ErrorCode.ELECTION_NOT_NEEDED):
-                if rejected.code in _AMBIGUOUS:
+                if rejected.code in _UNRESPONSIVE:
                     self._on_unresponsive(address)
                 raise rejected
 
@@ -199,3 +206,17 @@ def errors_in(api: ApiKey, part: Any) -> Iterator[Rejected]:
             yield Rejected(ErrorCode(code), getattr(part, "error_message", None) or "")
         for field in fields(part):
             yield from errors_in(api, getattr(part, field.name))
+
+
+def without_own_effects(part: Any, attempts: Attempts) -> Any:
+    """Return a response without the errors that an earlier attempt at its request has caused."""
+    if attempts.own_effect is None:
+        return part
+    if isinstance(part, tuple):
+        return tuple(without_own_effects(each, attempts) for each in part)
+    if not is_dataclass(part) or isinstance(part, type):
+        return part
+    values = {field.name: without_own_effects(getattr(part, field.name), attempts) for field in fields(part)}
+    if values.get("error_code") == attempts.own_effect:
+        values["error_code"] = ErrorCode.NONE
+    return replace(part, **values)

@@ -39,6 +39,8 @@ _THROTTLE_RATES = ("leader.replication.throttled.rate", "follower.replication.th
 _REASSIGNMENT_POLL_S = 1.0
 _SEGMENT_BYTES_MIN = 1 << 20
 
+_TopicChange = models.CreateTopic | models.DeleteTopic | models.AddPartitions
+
 
 class Operator:
     """The administrator of one cluster. `security` replaces the login that the cluster's description implies."""
@@ -47,9 +49,10 @@ class Operator:
         self._target = target
         self._faults = faults
         self._security = security
-        self._turns: dict[str, asyncio.Lock] = {}
+        self._turns: dict[object, asyncio.Lock] = {}
         self._producers: dict[str, StepProducer] = {}
         self._throttles: list[asyncio.Task[None]] = []
+        self._requested_partitions: dict[str, int] = {}  # by topic; 0 for its deletion
         self._throttled_moves = 0
         self._is_finishing = False
         self._lockouts: set[tuple[str | None, ...]] = set()
@@ -59,15 +62,15 @@ class Operator:
         """The users whose password was changed, or that lack a permission which was revoked."""
         return {str(lockout[0]) for lockout in self._lockouts}
 
-    async def perform(self, step: str, operation: models.Operation) -> None:
+    async def perform(self, step: str, operation: models.Operation, partition_count: Callable[[str], int]) -> None:
         """Carry out an operation. Raises Rejected, after recording that in the trace.
 
-        A repeated step waits for its previous firing.
+        A repeated step waits for its previous firing. `partition_count` returns 0 for a topic that does not exist.
         """
         async with self._turns.setdefault(step, asyncio.Lock()):
             try:
                 with self._router() as router:
-                    await self._dispatch(router, operation)
+                    await self._dispatch(router, operation, partition_count)
             except Rejected as rejected:
                 self._target.emit(LAB, StepEnded(step, f"{REFUSED}{rejected.reason}"))
                 raise
@@ -100,7 +103,9 @@ class Operator:
         with admin_client(self._target, OPERATOR) if security is None else KafkaClient(OPERATOR, security) as client:
             yield FaultAwareRouter(self._target, self._faults, client)
 
-    async def _dispatch(self, router: FaultAwareRouter, operation: models.Operation) -> None:
+    async def _dispatch(
+        self, router: FaultAwareRouter, operation: models.Operation, partition_count: Callable[[str], int]
+    ) -> None:
         match operation:
             case models.Elect():
                 await router.request(ApiKey.ELECT_LEADERS, _election_request(operation))
@@ -112,7 +117,9 @@ class Operator:
             case models.ConfigChange():
                 await self._change_config(router, operation)
             case models.CreateTopic() | models.DeleteTopic() | models.AddPartitions():
-                await self._change_topic(router, operation)
+                # Steps that make the same change take turns, or one could mistake the other's effect for its own.
+                async with self._turns.setdefault((type(operation), operation.topic), asyncio.Lock()):
+                    await self._change_topic(router, operation, partition_count(operation.topic))
             case models.DeleteRecords():
                 await self._delete_records(router, TopicPartition.parse(operation.partition), operation.before)
             case models.ResetOffsets():
@@ -157,24 +164,39 @@ class Operator:
             case _:
                 await self._change_permission(router, operation)
 
-    async def _change_topic(
-        self, router: Router, operation: models.CreateTopic | models.DeleteTopic | models.AddPartitions
-    ) -> None:
+    async def _change_topic(self, router: Router, operation: _TopicChange, observed_partitions: int) -> None:
+        topic = operation.topic
+        # The observation may not show an earlier step's change yet.
+        before = observed_partitions, self._requested_partitions.get(topic, observed_partitions)
+        match operation:
+            case models.CreateTopic():
+                wanted, is_needed = operation.spec().partitions, max(before) == 0
+            case models.DeleteTopic():
+                wanted, is_needed = 0, min(before) > 0
+            case models.AddPartitions():
+                wanted, is_needed = operation.total, max(before) < operation.total
+        self._requested_partitions[topic] = wanted
+        try:
+            await self._request_topic_change(router, operation, is_needed)
+        except Rejected:
+            self._requested_partitions[topic] = before[-1]
+            raise
+
+    async def _request_topic_change(self, router: Router, operation: _TopicChange, is_needed: bool) -> None:
         match operation:
             case models.CreateTopic():
                 entry = operation.spec().request_fields(self._target.node_ids)
                 entry["configs"] = [_config_entry(name, value) for name, value in operation.config.items()]
                 request: Fields = {"topics": [entry], **_TIMEOUT}
-                await router.request(ApiKey.CREATE_TOPICS, request, if_repeated=ErrorCode.TOPIC_ALREADY_EXISTS)
+                await router.request(ApiKey.CREATE_TOPICS, request, is_needed=is_needed)
                 await router.partitions(operation.topic)  # so that the next step finds it
             case models.DeleteTopic():
                 request = {"topic_names": [operation.topic], **_TIMEOUT}
-                gone = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-                await router.request(ApiKey.DELETE_TOPICS, request, version=4, if_repeated=gone)
+                await router.request(ApiKey.DELETE_TOPICS, request, version=4, is_needed=is_needed)
             case models.AddPartitions():
                 entry = {"name": operation.topic, "count": operation.total, "assignments": None}
                 request = {"topics": [entry], "validate_only": False, **_TIMEOUT}
-                await router.request(ApiKey.CREATE_PARTITIONS, request, if_repeated=ErrorCode.INVALID_PARTITIONS)
+                await router.request(ApiKey.CREATE_PARTITIONS, request, is_needed=is_needed)
 
     async def _change_permission(self, router: Router, operation: models.Revoke | models.Grant) -> None:
         configs = {**ACL_CONFIGS, **self._target.spec.properties}

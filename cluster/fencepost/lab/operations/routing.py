@@ -69,6 +69,9 @@ class FaultAwareRouter(Router):
         """Route to one broker."""
         return lambda: self._address_of(self._target.node_ids[name])
 
+    def _is_faulted(self) -> bool:
+        return bool(self._faults.active)
+
     def _on_unresponsive(self, address: str) -> None:
         self._timeouts[address] += 1
 

@@ -34,12 +34,11 @@ async def add_controller(router: Router, target: Target, name: str) -> None:
         "timeout": timedelta(seconds=RESPONSE_S),
         "listeners": [{"name": CONTROLLER_LISTENER, "host": host, "port": port}],
     }
-    try:
-        await router.request(ApiKey.ADD_RAFT_VOTER, request, version=0)
-    except Rejected as rejected:
-        may_be_repeated = rejected.code is ErrorCode.DUPLICATE_VOTER and before is None
-        if not may_be_repeated or _voters(await _describe(router)).get(node_id) != directory_id:
-            raise
+
+    async def is_added() -> bool:  # another disk with this node ID causes the same error
+        return _voters(await _describe(router)).get(node_id) == directory_id
+
+    await router.request(ApiKey.ADD_RAFT_VOTER, request, version=0, is_needed=before is None, is_done=is_added)
 
 
 async def remove_controller(router: Router, target: Target, name: str) -> None:
@@ -49,12 +48,11 @@ async def remove_controller(router: Router, target: Target, name: str) -> None:
     directory_id = _voters(described).get(node_id)
     if directory_id is None:
         raise Rejected(ErrorCode.VOTER_NOT_FOUND, f"{name} is not a voter")
-    try:
-        await router.request(ApiKey.REMOVE_RAFT_VOTER, _key(node_id, directory_id))
-    except Rejected as rejected:
-        # An earlier attempt may have taken effect although it timed out.
-        if rejected.code is not ErrorCode.VOTER_NOT_FOUND or node_id in _voters(await _describe(router)):
-            raise
+
+    async def is_removed() -> bool:  # the last voter causes the same error
+        return node_id not in _voters(await _describe(router))
+
+    await router.request(ApiKey.REMOVE_RAFT_VOTER, _key(node_id, directory_id), is_needed=True, is_done=is_removed)
 
 
 async def _current_directory(router: Router, name: str, node_id: int, first: Message) -> UUID:

@@ -290,7 +290,7 @@ class ManualFaults:
                 )
                 return manual
             try:
-                await self._operator.perform(manual.fault_id, operation)
+                await self._operator.perform(manual.fault_id, operation, cluster.partition_count)
             except Rejected as rejected:
                 raise rejected.as_error(verb) from None
             await propagation.wait_until_in_effect(verb, spec, self._table, self._describe_nodes)

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
 from fencepost.base.errors import ErrorCode
+from fencepost.lab.client.attempts import Attempts
 from fencepost.lab.errors import LabError
 
 _CALL_S = 2.0
@@ -28,9 +29,11 @@ async def call_active_controller(
     *,
     rpc_error: type[BaseException],
     timeout_s: float = math.inf,
+    attempts: Attempts | None = None,
 ) -> Any:
     """Try the controller stubs that `candidates` returns, in rounds, and return the first successful response.
 
+    With `attempts`, the request is about topics, and the response omits errors that an earlier attempt has caused.
     Raises ClusterStateError after the timeout, and LabError if the active controller rejects the whole request.
     """
     loop = asyncio.get_running_loop()
@@ -40,13 +43,23 @@ async def call_active_controller(
             try:
                 response = await getattr(stub, method)(request, timeout=_CALL_S)
             except rpc_error:
-                continue
-            error = ErrorCode(response.status.error_code)
+                error = ErrorCode.REQUEST_TIMED_OUT
+            else:
+                error = ErrorCode(response.status.error_code)
             if error is ErrorCode.NONE:
-                return response
+                return response if attempts is None else _without_own_effects(response, attempts)
+            if attempts is not None:
+                attempts.on_failure(error)
             if error not in _RETRIABLE:
                 cause = f"The controller rejected the request: {error.name} {response.status.error_message}".rstrip()
                 raise LabError(f"{cause}.", "See its log; `fencepost ps` shows the active controller.")
         await asyncio.sleep(_BACKOFF_S)
     cause = f"No controller was active within {timeout_s:g} s."
     raise ClusterStateError(cause, "Heal the faults that break the controller quorum: `fencepost faults`.")
+
+
+def _without_own_effects(response: Any, attempts: Attempts) -> Any:
+    for topic in response.topics:
+        if topic.error_code == attempts.own_effect:
+            topic.error_code = ErrorCode.NONE
+    return response

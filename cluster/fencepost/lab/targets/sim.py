@@ -25,6 +25,7 @@ from fencepost.base.trace.events import (
 )
 from fencepost.base.trace.restarts import GracePeriodExpired
 from fencepost.base.units import US_PER_SECOND
+from fencepost.lab.client.attempts import Attempts
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.security.credentials import ACL_CONFIGS, SASL_CONFIGS
 from fencepost.lab.spec import ClusterSpec, TopicSpec
@@ -47,6 +48,7 @@ from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.lab.targets.topic_calls import create_topics_request
 from fencepost.lab.targets.topology import apply_topology
 from fencepost.lab.targets.user_calls import set_users_requests
+from fencepost.protocol.wire import ApiKey
 from fencepost.rpc import controller_pb2, inspect_pb2
 from fencepost.rpc.controller_pb2_grpc import ControllerStub
 from fencepost.rpc.inspect_pb2_grpc import InspectStub
@@ -416,7 +418,8 @@ class SimTarget:
     async def _create_topics(self, topics: Sequence[TopicSpec]) -> None:
         """Create topics. Raises LabError if the controller rejects them."""
         request = create_topics_request(topics, self.node_ids)
-        _raise_topic_errors((await self._call_controller("CreateTopics", request)).topics)
+        attempts = Attempts(ApiKey.CREATE_TOPICS, is_needed=True)  # the cluster is new
+        _raise_topic_errors((await self._call_controller("CreateTopics", request, attempts)).topics)
 
     async def describe_nodes(self) -> Mapping[str, inspect_pb2.DescribeReply]:
         """Return the state of each node that responds, by name."""
@@ -450,7 +453,7 @@ class SimTarget:
         assert lab is not None
         return self._simulation.runtime(lab)
 
-    async def _call_controller(self, method: str, request: Any) -> Any:
+    async def _call_controller(self, method: str, request: Any, attempts: Attempts | None = None) -> Any:
         """Try each controller until the active one responds. Raises LabError if it rejects the request."""
         runtime = self._lab_runtime()
         stubs = [ControllerStub(runtime.channel(self.node_ids[name], name, RPC_PORT)) for name in self.spec.controllers]
@@ -458,13 +461,12 @@ class SimTarget:
         async def voters() -> Sequence[Any]:
             return stubs
 
-        return await call_active_controller(voters, method, request, rpc_error=runtime.rpc_error)
+        return await call_active_controller(voters, method, request, rpc_error=runtime.rpc_error, attempts=attempts)
 
 
 def _raise_topic_errors(results: Sequence[controller_pb2.TopicResult]) -> None:
     for result in results:
-        # An earlier request whose response was lost may have created it.
-        if result.error_code not in (ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS):
+        if result.error_code != ErrorCode.NONE:
             why = result.error_message or ErrorCode(result.error_code).name
             raise LabError(f"{result.name}: {why}.", "Change the topic.")
 

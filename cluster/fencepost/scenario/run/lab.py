@@ -414,13 +414,16 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
                 return None if order is None else await self._break(step, fault_id, action, order)
         raise AssertionError(step.action)
 
+    def _partition_count(self, topic: str) -> int:
+        self._observer.catch_up()
+        return self._observer.view.partition_count(topic)
+
     async def _operate(self, step: str, fault_id: str, operation: Operation) -> None:
         if isinstance(operation, Produce):
-            self._observer.catch_up()
-            await self._operator.produce(step, operation, self._observer.view.partition_count(operation.topic) or 1)
+            await self._operator.produce(step, operation, self._partition_count(operation.topic) or 1)
             return
         try:
-            await self._operator.perform(step, operation)
+            await self._operator.perform(step, operation, self._partition_count)
         except Rejected as rejected:  # the trace has it, and the verdict accounts for it
             self._rejections[step] = rejected
         except asyncio.CancelledError:

@@ -128,11 +128,16 @@ class GroupCalls:
     def delete(self, names: Sequence[str]) -> dict[str, str]:
         """Delete groups and return an error message for each, empty on success."""
         outcomes = {}
+        existing: set[str] = set()
         for name in names:
             try:
-                error = ErrorCode(
-                    self._send(name, ApiKey.DELETE_GROUPS, {"groups_names": (name,)}).results[0].error_code
+                if name not in existing:
+                    listed = self._send(name, ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": ()})
+                    existing.update(each.group_id for each in listed.groups)
+                response = self._client.send_to_coordinator(
+                    name, ApiKey.DELETE_GROUPS, {"groups_names": (name,)}, ERROR_PREFIX, is_needed=name in existing
                 )
+                error = ErrorCode(response.results[0].error_code)
             except RoutingFailed as failed:  # the other groups may have a coordinator, and be authorized
                 error = failed.code
             outcomes[name] = _DELETION_ERRORS.get(error, error.name)

@@ -143,9 +143,10 @@ class ReassignmentCalls:
         for key, replicas in sorted(wanted.items()):
             topics.setdefault(key.topic, []).append({"partition_index": key.partition, "replicas": replicas})
         rows = [{"name": topic, "partitions": parts} for topic, parts in topics.items()]
-        response = self._client.send(
-            ApiKey.ALTER_PARTITION_REASSIGNMENTS, {"timeout": timedelta(seconds=30), "topics": rows}
-        )
+        cancelled = {key for key, replicas in wanted.items() if replicas is None}
+        cancels_active = bool(cancelled) and cancelled.issubset(self.moves())
+        request = {"timeout": timedelta(seconds=30), "topics": rows}
+        response = self._client.send(ApiKey.ALTER_PARTITION_REASSIGNMENTS, request, is_needed=cancels_active)
         check(response.error_code, response.error_message, "The reassignment was rejected")
         return {
             TopicPartition(topic.name, part.partition_index): part.error_message or ErrorCode(part.error_code).name

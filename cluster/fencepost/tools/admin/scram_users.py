@@ -26,9 +26,15 @@ def alter_passwords(client: ProtocolClient, user: str, added: Mapping[str, str],
         {"deletions": [{"name": user, "mechanism": int(_mechanism(name))}], "upsertions": []} for name in deleted
     ]
     for change in changes:  # one request each: brokers reject a request that changes a user twice
-        (result,) = client.send(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, change).results
+        deletes_existing = any(each["mechanism"] in _mechanisms_of(client, user) for each in change["deletions"])
+        (result,) = client.send(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, change, is_needed=deletes_existing).results
         if result.error_code != ErrorCode.NONE:
             raise failure(f"{ERROR_PREFIX}: {result.error_message}", "--describe lists a user's credentials.")
+
+
+def _mechanisms_of(client: ProtocolClient, user: str) -> list[int]:
+    response = client.send(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, {"users": [{"name": user}]})
+    return [credential.mechanism for result in response.results for credential in result.credential_infos]
 
 
 def password_lines(client: ProtocolClient, user: str | None) -> list[str]:

@@ -116,14 +116,15 @@ class ShareGroupCalls:
             if name not in shared:
                 outcomes[name] = f"Group '{name}' is not a share group."
                 continue
-            result = self._send_to_coordinator(name, ApiKey.DELETE_GROUPS, {"groups_names": (name,)}).results[0]
+            request = {"groups_names": (name,)}
+            (result,) = self._send_to_coordinator(name, ApiKey.DELETE_GROUPS, request, is_needed=True).results
             outcomes[name] = _reason(result.error_code, None)
         return outcomes
 
     # --- helpers ----------------------------------------------------------------------------------
 
-    def _send_to_coordinator(self, name: str, api_key: int, fields: Fields) -> Any:
-        return self._client.send_to_coordinator(name, api_key, fields, ERROR_PREFIX)
+    def _send_to_coordinator(self, name: str, api_key: int, fields: Fields, *, is_needed: bool = False) -> Any:
+        return self._client.send_to_coordinator(name, api_key, fields, ERROR_PREFIX, is_needed=is_needed)
 
     def _check(self, name: str, error_code: Any, message: str | None) -> None:
         error = ErrorCode(error_code)

@@ -45,7 +45,8 @@ def create_topic(
         "assignments": [{"partition_index": index, "broker_ids": ids} for index, ids in enumerate(assignment or ())],
         "configs": [{"name": key, "value": value} for key, value in configs.items()],
     }
-    (result,) = _mutate(client, ApiKey.CREATE_TOPICS, {"topics": [topic], "validate_only": False}).topics
+    is_new = _lookup_errors(client, [name]) == {ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
+    (result,) = _mutate(client, ApiKey.CREATE_TOPICS, {"topics": [topic], "validate_only": False}, is_new).topics
     if if_not_exists and result.error_code == ErrorCode.TOPIC_ALREADY_EXISTS:
         return False
     check_result(result, ERROR_PREFIX)
@@ -54,7 +55,8 @@ def create_topic(
 
 def delete_topics(client: ProtocolClient, names: Sequence[str]) -> None:
     """Delete topics. Raises LabError."""
-    for result in _mutate(client, ApiKey.DELETE_TOPICS, {"topic_names": names}).responses:
+    all_exist = _lookup_errors(client, names) == {ErrorCode.NONE}
+    for result in _mutate(client, ApiKey.DELETE_TOPICS, {"topic_names": names}, all_exist).responses:
         check_result(result, ERROR_PREFIX)
 
 
@@ -67,13 +69,21 @@ def add_partitions(
     for name in names:
         added = None if assignment is None else [{"broker_ids": ids} for ids in assignment[existing[name] :]]
         topics.append({"name": name, "count": count, "assignments": added})
-    for result in _mutate(client, ApiKey.CREATE_PARTITIONS, {"topics": topics, "validate_only": False}).results:
+    all_grow = all(0 < existing[name] < count for name in names)
+    for result in _mutate(
+        client, ApiKey.CREATE_PARTITIONS, {"topics": topics, "validate_only": False}, all_grow
+    ).results:
         check_result(result, ERROR_PREFIX)
 
 
-def _mutate(client: ProtocolClient, api: ApiKey, request: Fields) -> Any:
+def _lookup_errors(client: ProtocolClient, names: Sequence[str]) -> set[int]:
+    request = {"topics": [{"name": name} for name in names], "allow_auto_topic_creation": False}
+    return {topic.error_code for topic in client.send(ApiKey.METADATA, request).topics}
+
+
+def _mutate(client: ProtocolClient, api: ApiKey, request: Fields, is_needed: bool) -> Any:
     timeout = timedelta(seconds=client.timeout_s * _BROKER_TIMEOUT_SHARE)
-    return client.send(api, {**request, "timeout": timeout}, max_version=_VERSIONS[api])
+    return client.send(api, {**request, "timeout": timeout}, max_version=_VERSIONS[api], is_needed=is_needed)
 
 
 def describe_topics(client: ProtocolClient, names: Sequence[str]) -> list[TopicFacts]:

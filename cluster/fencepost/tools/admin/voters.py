@@ -36,7 +36,9 @@ def add_controller(client: ProtocolClient, node_id: int, directory_id: UUID, *, 
             "timeout": timedelta(seconds=client.timeout_s),
             "listeners": [{"name": endpoint.name, "host": endpoint.host, "port": endpoint.port}],
         }
-        check_result(client.send(ApiKey.ADD_RAFT_VOTER, request, max_version=0), "add-controller failed", _DESCRIBE)
+        is_new = all(voter.node_id != node_id for voter in quorum.voters)
+        response = client.send(ApiKey.ADD_RAFT_VOTER, request, max_version=0, is_needed=is_new)
+        check_result(response, "add-controller failed", _DESCRIBE)
     action = "DRY RUN of adding" if is_dry_run else "Added"
     return f"{action} controller {node_id} with directory id {id_text(directory_id)} and endpoints: {endpoint}"
 
@@ -44,7 +46,9 @@ def add_controller(client: ProtocolClient, node_id: int, directory_id: UUID, *, 
 def remove_controller(client: ProtocolClient, node_id: int, directory_id: UUID, *, is_dry_run: bool) -> str:
     """Make a voter an observer. Return the line to print."""
     if not is_dry_run:
-        response = client.send(ApiKey.REMOVE_RAFT_VOTER, _key(node_id, directory_id))
+        voters = [(voter.node_id, voter.directory_id) for voter in describe_quorum(client).voters]
+        is_removable = (node_id, directory_id) in voters and len(voters) > 1
+        response = client.send(ApiKey.REMOVE_RAFT_VOTER, _key(node_id, directory_id), is_needed=is_removable)
         check_result(response, "remove-controller failed", _DESCRIBE)
     action = "DRY RUN of removing" if is_dry_run else "Removed"
     return f"{action} KRaft controller {node_id} with directory id {id_text(directory_id)}"

@@ -6,8 +6,9 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 
 from fencepost.base.errors import ErrorCode
+from fencepost.lab.client.attempts import Attempts
 from fencepost.lab.client.kafka_client import ConnectionClosed, KafkaClient, NoResponse
-from fencepost.lab.client.router import Rejected, Router, errors_in
+from fencepost.lab.client.router import Rejected, Router, errors_in, without_own_effects
 from fencepost.protocol.wire import ApiKey, Fields, Message
 
 Requests = Callable[[], Awaitable[Mapping[str, Fields]]]
@@ -57,22 +58,28 @@ class BootstrapRouter(Router):
             return await self._address_of(controller)
         return await self.any_broker()
 
-    async def exchange(self, api: ApiKey, requests: Requests, max_version: int) -> list[Message]:
+    async def exchange(
+        self, api: ApiKey, requests: Requests, max_version: int, *, is_needed: bool = False
+    ) -> list[Message]:
         """Send requests and return their responses, whose errors the caller must check. Raises Rejected.
 
         After a failover error or a lost connection, all of them are routed and sent again, until the timeout.
+        `is_needed` is that of `Attempts`.
         """
+        attempts = Attempts(api, is_needed=is_needed)
         responses: list[Message] | None = None
 
         async def attempt() -> list[Message]:
             nonlocal responses
             responses = None
             routed = (await requests()).items()
-            responses = [await self._send(address, api, each, max_version=max_version) for address, each in routed]
-            for error in errors_in(api, tuple(responses)):
-                if error.code in _FAILOVER_ERRORS:
-                    self._needs_controller |= error.code is ErrorCode.NOT_CONTROLLER
-                    raise error
+            try:
+                received = [await self._send(address, api, each, max_version=max_version) for address, each in routed]
+                responses = [without_own_effects(each, attempts) for each in received]
+                self._check_for_failover(api, responses)
+            except Rejected as rejected:
+                attempts.on_failure(rejected.code)
+                raise
             return responses
 
         try:
@@ -81,6 +88,12 @@ class BootstrapRouter(Router):
             if responses is None:
                 raise
             return responses
+
+    def _check_for_failover(self, api: ApiKey, responses: Sequence[Message]) -> None:
+        for error in errors_in(api, tuple(responses)):
+            if error.code in _FAILOVER_ERRORS:
+                self._needs_controller |= error.code is ErrorCode.NOT_CONTROLLER
+                raise error
 
     def _on_unresponsive(self, address: str) -> None:
         if address == self._address:

@@ -98,9 +98,11 @@ class ProtocolClient:
         with self._runner:
             self._client.close()
 
-    def send(self, api_key: int, fields: Fields, *, max_version: int = NEWEST) -> Any:
-        """Send a request that any broker can serve."""
-        return self._send_routed(self._router.any_broker_or_controller, api_key, fields, max_version, "Request failed")
+    def send(self, api_key: int, fields: Fields, *, max_version: int = NEWEST, is_needed: bool = False) -> Any:
+        """Send a request that any broker can serve. `is_needed` is that of `Attempts`."""
+        return self._send_routed(
+            self._router.any_broker_or_controller, api_key, fields, max_version, "Request failed", is_needed=is_needed
+        )
 
     def send_to(self, node: BrokerNode, api_key: int, fields: Fields, *, max_version: int = NEWEST) -> Any:
         """Send a request to the given broker, once."""
@@ -111,11 +113,23 @@ class ProtocolClient:
         )
 
     def send_to_coordinator(
-        self, group: str, api_key: int, fields: Fields, error_prefix: str, *, max_version: int = NEWEST
+        self,
+        group: str,
+        api_key: int,
+        fields: Fields,
+        error_prefix: str,
+        *,
+        max_version: int = NEWEST,
+        is_needed: bool = False,
     ) -> Any:
         """Send a request to a group's coordinator."""
         return self._send_routed(
-            self._router.to_coordinator(group), api_key, fields, max_version, f"{error_prefix}: {group}"
+            self._router.to_coordinator(group),
+            api_key,
+            fields,
+            max_version,
+            f"{error_prefix}: {group}",
+            is_needed=is_needed,
         )
 
     def send_to_transaction_coordinator(self, name: str, api_key: int, fields: Fields, error_prefix: str) -> Any:
@@ -182,11 +196,21 @@ class ProtocolClient:
         found = self._run(self._router.find_coordinator(key_type, name), f"{error_prefix}: {name}")
         return BrokerNode(found.node_id, found.host, found.port, None)
 
-    def _send_routed(self, route: Route, api_key: int, fields: Fields, max_version: int, error_prefix: str) -> Any:
+    def _send_routed(
+        self,
+        route: Route,
+        api_key: int,
+        fields: Fields,
+        max_version: int,
+        error_prefix: str,
+        *,
+        is_needed: bool = False,
+    ) -> Any:
         async def requests() -> Mapping[str, Fields]:
             return {await route(): fields}
 
-        return self._run(self._router.exchange(ApiKey(api_key), requests, max_version), error_prefix)[0]
+        exchange = self._router.exchange(ApiKey(api_key), requests, max_version, is_needed=is_needed)
+        return self._run(exchange, error_prefix)[0]
 
     def _run(self, call: Coroutine[Any, Any, T], error_prefix: str = "Request failed") -> T:
         self._runner.run(asyncio.sleep(0))  # notice connections that were closed since the last call

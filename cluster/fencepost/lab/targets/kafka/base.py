@@ -11,7 +11,9 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.base.own_clients import POLLER
 from fencepost.base.trace.events import Traced, TraceEvent
+from fencepost.lab.client.attempts import Attempts
 from fencepost.lab.client.kafka_client import KafkaClient, NoResponse
+from fencepost.lab.client.router import without_own_effects
 from fencepost.lab.client.security import NO_SECURITY, ClientSecurity
 from fencepost.lab.errors import LabError
 from fencepost.lab.spec import ClusterSpec, TopicSpec
@@ -108,17 +110,19 @@ class KafkaBackend:
         request = {"topics": wanted, "timeout": timedelta(seconds=10), "validate_only": False}
         if topics:
             for topic in await self._send_create_topics(self._addresses[broker], request):
-                if topic.error_code not in (ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS):
+                if topic.error_code != ErrorCode.NONE:
                     why = topic.error_message or ErrorCode(topic.error_code).name
                     raise LabError(
                         f"{topic.name}: the cluster rejected the topic: {why}", "Change the topic in the scenario."
                     )
 
     async def _send_create_topics(self, address: str, request: Fields) -> Sequence[Any]:
-        """Retry until the broker responds. On the run's own cluster, only a retry can find a topic already there."""
+        """Retry until the broker responds."""
+        attempts = Attempts(ApiKey.CREATE_TOPICS, is_needed=True, has_hidden_retries=True)  # the cluster is new
         while True:
             try:
-                return tuple((await self._admin.request(address, ApiKey.CREATE_TOPICS, request, timeout_s=15.0)).topics)
+                response = await self._admin.request(address, ApiKey.CREATE_TOPICS, request, timeout_s=15.0)
+                return tuple(without_own_effects(response, attempts).topics)
             except NoResponse:
                 await asyncio.sleep(_POLL_S)
 

@@ -70,7 +70,7 @@ class Provisioner:
         return missing
 
     async def _create_with_retries(self, topics: Sequence[TopicSpec], retry_for_s: float) -> None:
-        """Retry, because a busy machine fences brokers, deposes controllers and times out requests that succeeded."""
+        """Request the missing topics until there are none. A busy machine fences brokers and deposes controllers."""
         deadline_s = asyncio.get_running_loop().time() + retry_for_s
         while topics:
             try:

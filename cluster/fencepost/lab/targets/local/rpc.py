@@ -17,12 +17,14 @@ from fencepost.base.addresses import (
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.base.limits import RPC_MESSAGE_SIZE_BYTES_MAX
+from fencepost.lab.client.attempts import Attempts
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.spec import TopicSpec
 from fencepost.lab.targets.active_controller import ClusterStateError, call_active_controller
 from fencepost.lab.targets.node_layout import NodeAddress
 from fencepost.lab.targets.topic_calls import create_topics_request
 from fencepost.lab.targets.user_calls import set_users_requests
+from fencepost.protocol.wire import ApiKey
 from fencepost.rpc import controller_pb2, controller_pb2_grpc, inspect_pb2, lab_pb2, watch_pb2
 from fencepost.rpc.inspect_pb2_grpc import InspectStub
 from fencepost.rpc.lab_pb2_grpc import LabStub
@@ -164,17 +166,28 @@ class NodeCalls:
         """Make a process record its synced sizes and exit. There is no response; the launcher reports the exit."""
         await self._call(name, LabStub, "LosePower", lab_pb2.LosePowerRequest(), _RULES_S, wait_for_ready=True)
 
+    async def existing_topics(self, names: Sequence[str], topics: Sequence[str], timeout_s: float) -> set[str]:
+        """Return those of some topics that the active controller has. Raises LabError if there is none."""
+        request = create_topics_request([TopicSpec(topic) for topic in topics], self._node_ids)
+        request.validate_only = True
+        results = (await self._call_controller(names, "CreateTopics", request, timeout_s)).topics
+        return {result.name for result in results if result.error_code == ErrorCode.TOPIC_ALREADY_EXISTS}
+
     async def create_topics(self, names: Sequence[str], topics: Sequence[TopicSpec], timeout_s: float) -> None:
         """Create topics through the active controller. Raises LabError if there is none or it rejects the request."""
         request = create_topics_request(topics, self._node_ids)
-        _raise_topic_errors((await self._call_controller(names, "CreateTopics", request, timeout_s)).topics)
+        existing = await self.existing_topics(names, [topic.name for topic in topics], timeout_s)
+        attempts = Attempts(ApiKey.CREATE_TOPICS, is_needed=not existing)
+        _raise_topic_errors((await self._call_controller(names, "CreateTopics", request, timeout_s, attempts)).topics)
 
     async def delete_topics(self, names: Sequence[str], topics: Sequence[str], timeout_s: float) -> None:
         """Delete topics through the active controller. Raises LabError if there is none or it rejects the request."""
         request = controller_pb2.DeleteTopicsRequest(
             topics=[controller_pb2.DeleteTopic(name=topic) for topic in topics]
         )
-        _raise_topic_errors((await self._call_controller(names, "DeleteTopics", request, timeout_s)).topics)
+        existing = await self.existing_topics(names, topics, timeout_s)
+        attempts = Attempts(ApiKey.DELETE_TOPICS, is_needed=existing.issuperset(topics))
+        _raise_topic_errors((await self._call_controller(names, "DeleteTopics", request, timeout_s, attempts)).topics)
 
     async def set_users(
         self, names: Sequence[str], users: Mapping[str, str], keep_existing: bool, timeout_s: float
@@ -190,10 +203,12 @@ class NodeCalls:
         """Close all channels."""
         await asyncio.gather(*(link.close() for link in self._links.values()))
 
-    async def _call_controller(self, names: Sequence[str], method: str, request: Any, timeout_s: float) -> Any:
+    async def _call_controller(
+        self, names: Sequence[str], method: str, request: Any, timeout_s: float, attempts: Attempts | None = None
+    ) -> Any:
         candidates = partial(self._controller_candidates, names)
         return await call_active_controller(
-            candidates, method, request, rpc_error=grpc.aio.AioRpcError, timeout_s=timeout_s
+            candidates, method, request, rpc_error=grpc.aio.AioRpcError, timeout_s=timeout_s, attempts=attempts
         )
 
     async def _controller_candidates(self, names: Sequence[str]) -> Sequence[Any]:
