@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from fencepost.scenario.api.results import ScenarioRun, Sweep
     from fencepost.scenario.errors import ScenarioError
     from fencepost.testing.cluster import AioCluster, Cluster, Fault
-    from fencepost.testing.expectations import CheckFailed, FaultMissed, Inconclusive, PartialPass
+    from fencepost.testing.expectations import CheckFailed, FaultMissed, Inconclusive, PartialPass, UnplannedFailover
     from fencepost.testing.simulated import Sim, simulated
 
 __all__ = [
@@ -32,6 +32,7 @@ __all__ = [
     "ScenarioRun",
     "Sim",
     "Sweep",
+    "UnplannedFailover",
     "__version__",
     "run",
     "simulated",
@@ -43,6 +44,7 @@ _PLACES = {
     "CheckFailed": "fencepost.testing.expectations",
     "Cluster": "fencepost.testing.cluster",
     "Fault": "fencepost.testing.cluster",
+    "UnplannedFailover": "fencepost.testing.expectations",
     "FaultMissed": "fencepost.testing.expectations",
     "Inconclusive": "fencepost.testing.expectations",
     "LabError": "fencepost.lab.errors",

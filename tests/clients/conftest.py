@@ -10,7 +10,8 @@ from three_brokers import ThreeBrokers
 
 @pytest.fixture(scope="module")
 def shared_cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ThreeBrokers]:
-    cluster = ThreeBrokers(tmp_path_factory.mktemp("clients") / "data", getattr(request.module, "BROKER_CONFIGS", {}))
+    configs, profile = getattr(request.module, "BROKER_CONFIGS", {}), getattr(request.module, "PROFILE", "fast")
+    cluster = ThreeBrokers(tmp_path_factory.mktemp("clients") / "data", configs, profile=profile)
     yield cluster
     cluster.close()
 

@@ -10,12 +10,11 @@ from confluent_kafka.admin import AdminClient
 from three_brokers import ThreeBrokers, replica_states
 
 from fencepost.base.ids import TopicPartition
-from stall_tolerance import WITH_ELECTIONS
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
+PROFILE = "steady"
 BROKER_CONFIGS = {
-    **WITH_ELECTIONS,
     "fencepost.safeguards.enable": "true",
 }  # a request sees earlier admin changes
 

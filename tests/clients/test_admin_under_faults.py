@@ -22,12 +22,11 @@ from kafka.admin import KafkaAdminClient, UpdateFeatureType
 from three_brokers import ThreeBrokers, leader_high_watermark, replica_states
 
 from fencepost.base.ids import TopicPartition
-from stall_tolerance import WITH_ELECTIONS
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
+PROFILE = "steady"
 BROKER_CONFIGS = {
-    **WITH_ELECTIONS,
     "fencepost.safeguards.enable": "true",
 }  # a request sees earlier admin changes
 

@@ -24,11 +24,10 @@ from three_brokers import ThreeBrokers
 
 from fencepost.base.ids import TopicPartition
 from fencepost.protocol.records import iterate_headers
-from stall_tolerance import WITH_ELECTIONS
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
-BROKER_CONFIGS = WITH_ELECTIONS
+PROFILE = "steady"
 
 HEADERS = (("trace", b"abc"), ("trace", b"again"), ("n", b"1"))
 RECORDS = [Given(b"value %d " % number * 20, b"key %d" % number, HEADERS) for number in range(200)]

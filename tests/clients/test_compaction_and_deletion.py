@@ -17,7 +17,6 @@ from three_brokers import ThreeBrokers, replica_states
 from fencepost.base.ids import TopicPartition
 from fencepost.lab.targets.local.node_status import Observation
 from fencepost.lab.targets.replica_files import read_stored_batches
-from stall_tolerance import WITH_ELECTIONS
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -29,7 +28,7 @@ COMPACTED = {"cleanup_policy": "compact", "internal_segment_bytes": "4096", "min
 
 @pytest.fixture(scope="module")
 def shared_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ThreeBrokers]:
-    cluster = ThreeBrokers(tmp_path_factory.mktemp("old") / "data", WITH_ELECTIONS | PROPERTIES, RACKS)
+    cluster = ThreeBrokers(tmp_path_factory.mktemp("old") / "data", PROPERTIES, RACKS, profile="steady")
     yield cluster
     cluster.close()
 

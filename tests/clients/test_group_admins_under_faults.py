@@ -19,11 +19,10 @@ from three_brokers import ThreeBrokers
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.server.broker.coordinator import key_hash
-from stall_tolerance import WITH_ELECTIONS
 
 pytestmark = pytest.mark.live
 
-BROKER_CONFIGS = WITH_ELECTIONS
+PROFILE = "steady"
 
 MAX_WAIT_S = 20.0
 TIMEOUT_MS = 15_000

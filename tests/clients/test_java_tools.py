@@ -12,11 +12,10 @@ from java_tools import JavaTools
 from three_brokers import ThreeBrokers
 
 from fencepost.base.ids import TopicPartition
-from stall_tolerance import WITH_ELECTIONS
 
 pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.thorough]
 
-BROKER_CONFIGS = WITH_ELECTIONS
+PROFILE = "steady"
 
 
 class Guide:

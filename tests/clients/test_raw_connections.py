@@ -13,11 +13,10 @@ from three_brokers import ThreeBrokers
 
 from fencepost.base.ids import TopicPartition
 from fencepost.protocol.records import build_batch
-from stall_tolerance import WITH_ELECTIONS
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
-BROKER_CONFIGS = WITH_ELECTIONS
+PROFILE = "steady"
 
 PRODUCE, FETCH, METADATA, API_VERSIONS = 0, 1, 3, 18
 CORRUPT_MESSAGE, UNSUPPORTED_VERSION = 2, 35

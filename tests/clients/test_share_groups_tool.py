@@ -9,11 +9,9 @@ import pytest
 from confluent_kafka import Producer, ShareConsumer
 from three_brokers import SOON_S, ThreeBrokers
 
-from stall_tolerance import WITH_ELECTIONS
-
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
-BROKER_CONFIGS = WITH_ELECTIONS
+PROFILE = "steady"
 
 
 def run(cluster: ThreeBrokers, tool: str, *arguments: str) -> tuple[int, str, str]:

@@ -10,11 +10,10 @@ from confluent_kafka import KafkaException, Producer
 from three_brokers import ThreeBrokers
 
 from fencepost import Cluster
-from stall_tolerance import WITH_ELECTIONS
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
-BROKER_CONFIGS = WITH_ELECTIONS
+PROFILE = "steady"
 
 
 def tool(cluster: ThreeBrokers, *arguments: str) -> tuple[int, list[list[str]], str]:

@@ -44,8 +44,13 @@ class ThreeBrokers:
     """Brokers b1, b2 and b3, which are the controllers as well."""
 
     def __init__(
-        self, directory: Path, properties: Mapping[str, str] = MappingProxyType({}), racks: Sequence[str] = ()
+        self,
+        directory: Path,
+        properties: Mapping[str, str] = MappingProxyType({}),
+        racks: Sequence[str] = (),
+        profile: str = "fast",
     ) -> None:
+        self._profile = profile
         self._properties = {**PROPERTIES, **properties}
         self._racks = racks or ("", "", "")
         self._invariants = [INVARIANTS[name]() for name in _WATCHED]
@@ -203,7 +208,7 @@ class ThreeBrokers:
     async def _make_target(self, directory: Path) -> LocalTarget:
         numbered = numbered_cluster(3, 3, combined=True)
         brokers = tuple(replace(each, rack=rack) for each, rack in zip(numbered.brokers, self._racks, strict=True))
-        spec = replace(numbered, brokers=brokers, profile="fast", properties=self._properties)
+        spec = replace(numbered, brokers=brokers, profile=self._profile, properties=self._properties)
         target = LocalTarget(spec, directory=directory)
         target.subscribe(self._show)
         return target

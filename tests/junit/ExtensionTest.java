@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs with the examples, and covers what they do not show. */
-@FencepostTest(topics = "lossy:1:3")
+@FencepostTest(topics = "lossy:1:3", profile = "steady")
 class ExtensionTest {
     private final Cluster cluster;
 

@@ -31,6 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Watched clients with the mistakes of three reports in spring-projects/spring-kafka, and without them. */
 @FencepostTest(
         brokers = 1,
+        profile = "steady",
         topics = "invoices:1:1",
         config = {"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"},
         arguments = {"--controllers", "1"})

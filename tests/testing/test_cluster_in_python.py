@@ -16,7 +16,6 @@ import pytest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
 import fencepost
-from stall_tolerance import WITH_FAILOVER
 
 pytestmark = pytest.mark.live
 
@@ -34,7 +33,7 @@ def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 @pytest.fixture(scope="module")
 def cluster(home: Path) -> Iterator[fencepost.Cluster]:
-    with fencepost.Cluster(topics={"orders": 1}, config=WITH_FAILOVER | {"min.insync.replicas": 2}) as cluster:
+    with fencepost.Cluster(topics={"orders": 1}, profile="steady", config={"min.insync.replicas": 2}) as cluster:
         yield cluster
     assert not list(home.iterdir()), "closing the cluster should delete its data"
 

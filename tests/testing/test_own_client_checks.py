@@ -11,17 +11,16 @@ from aiokafka import AIOKafkaProducer
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from fencepost import CheckFailed, Cluster, FaultMissed, Inconclusive, LabError, Sim, simulated
-from stall_tolerance import WITH_FAILOVER
 
 ACKS = pytest.mark.parametrize("acks", [1, "all"])
 
 
 @pytest.fixture(scope="module")
 def shared_cluster(tmp_path_factory: pytest.TempPathFactory):
-    config = WITH_FAILOVER | {"offsets.topic.num.partitions": 1}
+    config = {"offsets.topic.num.partitions": 1}
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("FENCEPOST_HOME", str(tmp_path_factory.mktemp("home")))
-        with Cluster(controllers=1, config=config) as cluster:
+        with Cluster(controllers=1, profile="steady", config=config) as cluster:
             yield cluster
 
 

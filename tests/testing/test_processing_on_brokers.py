@@ -6,7 +6,6 @@ import pytest
 from confluent_kafka import Consumer, Producer
 
 import fencepost
-from stall_tolerance import WITHOUT_FAILOVER
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -15,10 +14,10 @@ TIMEOUT_S = 30
 
 @pytest.fixture(scope="module")
 def brokers(tmp_path_factory):
-    config = WITHOUT_FAILOVER | {"offsets.topic.num.partitions": 1}
+    config = {"offsets.topic.num.partitions": 1}
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("FENCEPOST_HOME", str(tmp_path_factory.mktemp("home")))
-        with fencepost.Cluster(brokers=1, controllers=1, config=config) as cluster:
+        with fencepost.Cluster(brokers=1, controllers=1, profile="steady", config=config) as cluster:
             yield cluster
 
 

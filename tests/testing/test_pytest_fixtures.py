@@ -10,18 +10,16 @@ from pathlib import Path
 
 import pytest
 
-from stall_tolerance import WITH_FAILOVER
-
 pytestmark = pytest.mark.thorough
 
 ROOT = Path(__file__).resolve().parents[2]
 
-CONFTEST = f"""
+CONFTEST = """
 import pytest
 
 @pytest.fixture(scope="session")
 def fencepost_settings():
-    return dict(controllers=1, config={WITH_FAILOVER})
+    return dict(controllers=1, profile="steady")
 """
 SUITE = """
 import pytest

@@ -6,10 +6,9 @@ import re
 from pathlib import Path
 
 import pytest
-from tests.testing.test_pytest_fixtures import CONFTEST, run_pytest
+from tests.testing.test_pytest_fixtures import run_pytest
 
 from fencepost import CheckFailed
-from stall_tolerance import WITH_FAILOVER
 
 PAGE = (Path(__file__).resolve().parents[2] / "docs" / "python.md").read_text()
 PYTEST, WORKER, GOAL, REAL = re.findall(r"```python\n(.*?)```", PAGE, flags=re.DOTALL)
@@ -18,7 +17,7 @@ PYTEST, WORKER, GOAL, REAL = re.findall(r"```python\n(.*?)```", PAGE, flags=re.D
 @pytest.mark.thorough
 @pytest.mark.live
 def test_example_with_real_brokers_runs() -> None:
-    exec(REAL.replace("brokers=3", f"brokers=3, config={WITH_FAILOVER}"), {})
+    exec(REAL, {})
 
 
 @pytest.mark.thorough
@@ -39,7 +38,6 @@ def test_goal_example_passes_until_it_requires_exactly_once(tmp_path: Path, monk
 @pytest.mark.live
 @pytest.mark.thorough
 def test_the_pytest_example_fails_until_acks_is_all(tmp_path: Path) -> None:
-    (tmp_path / "conftest.py").write_text(CONFTEST)
     (tmp_path / "test_1.py").write_text(PYTEST)
     (tmp_path / "test_all.py").write_text(PYTEST.replace('"acks": "1"', '"acks": "all"'))
     output = run_pytest(tmp_path).stdout

@@ -6,7 +6,6 @@ import pytest
 from confluent_kafka import Consumer, Producer
 
 import fencepost
-from stall_tolerance import WITHOUT_FAILOVER
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -14,10 +13,10 @@ pytestmark = [pytest.mark.live, pytest.mark.thorough]
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     topics = dict.fromkeys(["first", "second", "orders", "invoices"], 1)
-    config = WITHOUT_FAILOVER | {"offsets.topic.num.partitions": 1}
+    config = {"offsets.topic.num.partitions": 1}
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("FENCEPOST_HOME", str(tmp_path_factory.mktemp("home")))
-        with fencepost.Cluster(1, topics, controllers=1, config=config) as started:
+        with fencepost.Cluster(1, topics, controllers=1, profile="steady", config=config) as started:
             yield started
 
 

@@ -20,11 +20,10 @@ import fencepost
 from fencepost.base.trace.recorder import checksum_of
 from fencepost.lab.supervisor.client import send_command
 from fencepost.testing.watching import outbox
-from stall_tolerance import WITHOUT_FAILOVER
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
-CONFIG = WITHOUT_FAILOVER | {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
+CONFIG = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 ORDERS = [b"tea", b"milk", b"rice"]
 
 
@@ -36,7 +35,7 @@ def confluent_aio():
 def cluster(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("FENCEPOST_HOME", str(tmp_path_factory.mktemp("home")))
-        with fencepost.Cluster(1, {"invoices": 1}, controllers=1, config=CONFIG) as started:
+        with fencepost.Cluster(1, {"invoices": 1}, controllers=1, profile="steady", config=CONFIG) as started:
             yield started
 
 

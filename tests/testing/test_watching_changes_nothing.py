@@ -17,13 +17,12 @@ import kafka
 import pytest
 
 import fencepost
-from stall_tolerance import WITHOUT_FAILOVER
 
 confluent_aio = pytest.importorskip("confluent_kafka.aio")
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
-CONFIG = WITHOUT_FAILOVER | {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
+CONFIG = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 TOO_LARGE = bytes(2_000_000)
 _numbers = count(100)
 
@@ -32,7 +31,7 @@ _numbers = count(100)
 def cluster(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("FENCEPOST_HOME", str(tmp_path_factory.mktemp("home")))
-        with fencepost.Cluster(1, controllers=1, config=CONFIG) as started:
+        with fencepost.Cluster(1, controllers=1, profile="steady", config=CONFIG) as started:
             yield started
 
 

@@ -16,8 +16,6 @@ import pytest
 from confluent_kafka import Consumer, Producer
 from tests.clients.java_tools import java_command
 
-from stall_tolerance import WITH_FAILOVER
-
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 PAGE = (Path(__file__).resolve().parents[2] / "docs" / "http.md").read_text()
@@ -35,9 +33,7 @@ def environment(tmp_path_factory: pytest.TempPathFactory):
     """The variables of a shell that has run the page's first command."""
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     before = {**os.environ, "PATH": path, "FENCEPOST_HOME": str(tmp_path_factory.mktemp("home"))}
-    configs = WITH_FAILOVER | {"offsets.topic.num.partitions": 1}
-    options = " ".join(f"--config={name}={value}" for name, value in configs.items())
-    start = EXAMPLES["sh"].replace(" -d ", f" -d --rm -c 1 {options} --until-exit-of {os.getpid()} ")
+    start = EXAMPLES["sh"].replace(" -d ", f" -d --rm --until-exit-of {os.getpid()} ")
     yield json.loads(
         run(before, "bash", "-ec", f"{start}python -c 'import json, os; print(json.dumps({{**os.environ}}))'")
     )

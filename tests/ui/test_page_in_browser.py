@@ -41,7 +41,6 @@ from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.keys.lesson import View
 from fencepost.scenario.library import known_scenarios
-from stall_tolerance import WITHOUT_FAILOVER
 
 pytestmark = [
     pytest.mark.live,
@@ -676,7 +675,7 @@ def test_live_view_shows_external_clients_records_and_lag(
     page: Page, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
-    with fencepost.Cluster(brokers=1, config=WITHOUT_FAILOVER | {"offsets.topic.num.partitions": 1}) as cluster:
+    with fencepost.Cluster(brokers=1, profile="steady", config={"offsets.topic.num.partitions": 1}) as cluster:
         (name,) = [entry.name for entry in tmp_path.iterdir()]
         with served(tmp_path, "--cluster", name) as printed:
             page.goto(printed)

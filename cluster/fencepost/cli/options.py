@@ -27,8 +27,10 @@ def name_flag(name: str) -> str:
 
 def check_profile(text: str) -> None:
     """Raise LabError (usage) for an unknown timeout profile."""
-    if text not in ("kafka", "fast"):
-        raise LabError(f"{text!r} is not a profile.", "Choose --profile kafka or --profile fast.", USAGE)
+    if text not in ("kafka", "steady", "fast"):
+        raise LabError(
+            f"{text!r} is not a profile.", "Choose --profile kafka, --profile steady or --profile fast.", USAGE
+        )
 
 
 def read_listeners(listeners: str, advertised: str, protocol: str = PLAINTEXT) -> tuple[Listener, ...]:

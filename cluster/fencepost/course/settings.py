@@ -61,6 +61,8 @@ def _of_cluster(cluster: ClusterSection) -> Iterator[str]:
     yield from (f"legacy behavior ({name}: {value})" for name, value in cluster.legacy.items())
     if cluster.profile == "fast":
         yield "timeouts shortened to about a tenth"
+    elif cluster.profile == "steady":
+        yield "shortened timeouts"
     if cluster.capacity.rule is not None:
         yield "limited capacity"
     if cluster.security != "none":

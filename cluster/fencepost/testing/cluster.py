@@ -31,7 +31,14 @@ from fencepost.lab.faults.verbs import FaultVerbs, TopicKeys, scenario_keys, top
 from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.supervisor.lifetime import await_process_end
 from fencepost.runtime.python_process import python_command, python_environment
-from fencepost.testing.expectations import CheckKeys, FaultMissed, GoalKeys, expectations, require_pass
+from fencepost.testing.expectations import (
+    CheckKeys,
+    FaultMissed,
+    GoalKeys,
+    UnplannedFailover,
+    expectations,
+    require_pass,
+)
 from fencepost.testing.pending_fault import PendingFault
 from fencepost.testing.processing import processed_event
 from fencepost.testing.unawaited import Unawaited, must_await
@@ -78,7 +85,9 @@ class Cluster(FaultVerbs[Fault]):
     """A cluster on this machine: real brokers, on free ports of the loopback interface.
 
     `topics` maps names to partition counts, and `config` has broker configs. `profile` is `fast` (a tenth of Kafka's
-    timeouts) or `kafka`. A `with` statement or `open()` starts it. With `security` (`sasl`, `tls` or `both`), clients
+    timeouts), `steady` (which tolerates a busy machine) or `kafka`.
+
+    A `with` statement or `open()` starts it. With `security` (`sasl`, `tls` or `both`), clients
     also need `client_properties`, which has entries for `java`, `librdkafka` and `python`. A check is inconclusive
     if the trace since the last `mark()` exceeds `trace_limit`. With `schema_registry`, a registry runs at
     `schema_registry_url`.
@@ -108,6 +117,7 @@ class Cluster(FaultVerbs[Fault]):
         self.was_faulted = False  # since the last mark
         self.unawaited = Unawaited()
         self._unchecked: list[str] = []  # faults that no check has covered
+        self._reported_failovers: set[str] = set()
         self._replicas = min(_REPLICATION_FACTOR, brokers)
         words = ["--name", self.name, "-n", str(brokers), "--profile", profile, "--port", str(port)]
         words += [] if controllers is None else ["--controllers", str(controllers)]
@@ -148,6 +158,9 @@ class Cluster(FaultVerbs[Fault]):
         try:
             if failure is None:
                 self.warn_of_misses()
+                self.warn_of_failovers()
+            elif isinstance(failure, type) and issubclass(failure, AssertionError | TimeoutError):
+                self.warn_of_failovers()  # one may explain the failure
         finally:
             self.close()
         if failure is None and (error := self.unawaited.take_error()):
@@ -259,6 +272,7 @@ class Cluster(FaultVerbs[Fault]):
         checks, timeout_s = expectations(statements, keywords), duration_us(timeout, "timeout") / US_PER_SECOND
         result: Mapping[str, Any] = self._send("check", checks=checks, timeout_s=timeout_s)
         self._unchecked = []
+        self.warn_of_failovers()
         return require_pass(result, result["text"])
 
     def verify(self, *, timeout: str = "30s", **goal: Unpack[GoalKeys]) -> Mapping[str, Any]:
@@ -271,6 +285,7 @@ class Cluster(FaultVerbs[Fault]):
         timeout_s = duration_us(timeout, "timeout") / US_PER_SECOND
         result: Mapping[str, Any] = self._send("verify", goal=goal, timeout_s=timeout_s)
         self._unchecked = []
+        self.warn_of_failovers()
         return require_pass(result, result["text"])
 
     def processed(
@@ -305,9 +320,19 @@ class Cluster(FaultVerbs[Fault]):
             for text in send_command(self.name, "misses", ids=ids):
                 warnings.warn(f"{text}. Pass optional=True if that is intended.", FaultMissed, stacklevel=3)
 
+    def warn_of_failovers(self) -> None:
+        """Warn once about each failover that no fault caused. Called by checks, and at the end of a test or block."""
+        if not self.bootstrap:
+            return
+        new = [text for text in send_command(self.name, "failovers") if text not in self._reported_failovers]
+        self._reported_failovers.update(new)
+        for text in new:
+            warnings.warn(text, UnplannedFailover, stacklevel=3)
+
     def mark(self) -> None:
         """Begin a new test: later checks ignore earlier records and faults. The pytest fixtures call this."""
         self.was_faulted, self._unchecked = False, []
+        self._reported_failovers.clear()
         self._send("mark")
 
     def report(self, path: str | Path) -> Path:

@@ -28,6 +28,7 @@ from fencepost.lab.supervisor.manual_faults import require_bound
 from fencepost.lab.supervisor.server import Command, Supervisor
 from fencepost.lab.supervisor.trace_log import MARK, TraceCheckpoint
 from fencepost.runtime.live.processes.launch_spec import LOG_FILE
+from fencepost.testing.failovers import UnplannedFailovers
 from fencepost.testing.processing import processed_event, require_partition
 from fencepost.testing.timeline import NotableEvents, TimelineEntry, section
 from fencepost.testing.watching.intake import Intake
@@ -57,6 +58,7 @@ class ConditionService:
             "check": self._check,
             "verify": self._verify,
             "misses": self._misses,
+            "failovers": self._unplanned_failovers,
             "report": self._report,
             "metrics": self._metrics,
         }
@@ -66,6 +68,7 @@ class ConditionService:
         self._log = supervisor.tracing.log
         self.state = self._log.state
         self._timeline = NotableEvents(self.state.name)
+        self._failovers = UnplannedFailovers(self._target.spec, self.state.name)
         self._since_us = 0
         self._intake = Intake()
         supervisor.streams["histories"] = partial(read_histories, self._intake, self._target.tracing.merge)
@@ -85,6 +88,7 @@ class ConditionService:
 
     def _on_event(self, traced: Traced) -> None:
         self._timeline.on_event(traced)
+        self._failovers.on_event(traced)
         self._changed.set()
 
     async def _vocabulary(self) -> Vocabulary:
@@ -189,6 +193,11 @@ class ConditionService:
         faults = [one.fault for one in self._supervisor.faults.history if one.fault_id in request["ids"]]
         return [f"{fault.verb} {describe_miss(fault.report())}" for fault in faults if fault.has_missed]
 
+    async def _unplanned_failovers(self, _request: dict[str, Any]) -> list[str]:
+        """Describe the failovers since the mark that no fault caused."""
+        await self._target.settle()
+        return self._failovers.since(self._since_us)
+
     async def _report(self, _request: dict[str, Any]) -> str:
         vocabulary = await self._vocabulary()
         return await self._checks.report(vocabulary, self._start())
@@ -205,7 +214,9 @@ class ConditionService:
         lines = self._timeline.lines(since_us)
         state = [f"  {line}" for line in self._partition_lines(" ".join(lines))]
         logs = section("Node logs", await asyncio.to_thread(self._log_entries), since_us)
-        return "\n".join([*lines, *logs, *(["Partitions now:", *state] if state else [])])
+        return "\n".join(
+            [*self._failovers.since(self._since_us), *lines, *logs, *(["Partitions now:", *state] if state else [])]
+        )
 
     def _partition_lines(self, about: str) -> list[str]:
         """Describe the partitions that a text mentions, and those that are offline or under-replicated."""

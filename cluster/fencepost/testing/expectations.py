@@ -68,6 +68,12 @@ class Inconclusive(AssertionError):
     result: Mapping[str, Any] = {}
 
 
+class UnplannedFailover(UserWarning):
+    """A broker was fenced, or a controller was elected, although no fault caused that."""
+
+    __module__ = "fencepost"
+
+
 class FaultMissed(UserWarning):
     """A fault on real brokers had no effect, and no check has reported that."""
 

@@ -13,7 +13,6 @@ import pytest
 from fault_scripts import run_fault_script
 from fencepost.base.trace.events import StepEnded, StepFired
 from fencepost.scenario import Lab, Run, ScenarioError, make_plan, read_document, run_story
-from stall_tolerance import WITH_FAILOVER
 
 ROOT = Path(__file__).resolve().parents[3]
 
@@ -26,8 +25,6 @@ def readme_example() -> str:
 def play_readme(world: str) -> Run:
     names: dict[str, Any] = {}
     example = readme_example().replace('on="sim"', f'on="{world}"')
-    if world == "local":
-        example = example.replace("profile: fast", f"profile: fast, config: {WITH_FAILOVER}")
     exec(example, names)
     run = names["run"]
     assert isinstance(run, Run)

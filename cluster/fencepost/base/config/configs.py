@@ -91,8 +91,20 @@ _FAST = {
     "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
 }
 
-PROFILES: Mapping[str, Mapping[str, str]] = {"kafka": {}, "fast": _FAST}
-"""`kafka` has the real default timeouts; `fast` has about a tenth, for laptops and fast tests."""
+_STEADY = _FAST | {
+    "controller.quorum.fetch.timeout.ms": "3000",
+    "controller.quorum.election.timeout.ms": "1000",
+    "controller.quorum.request.timeout.ms": "2000",
+    "fencepost.controlled.shutdown.timeout.ms": "8000",
+    "broker.session.timeout.ms": "4000",
+    "replica.lag.time.max.ms": "15000",
+}
+
+PROFILES: Mapping[str, Mapping[str, str]] = {"kafka": {}, "steady": _STEADY, "fast": _FAST}
+"""`kafka` has the real default timeouts, and `fast` has about a tenth.
+
+A busy machine can stall a process for longer than that. `steady` is like `fast`, but is slower to give up on a node.
+"""
 
 
 class Configs(Struct, frozen=True, eq=False):

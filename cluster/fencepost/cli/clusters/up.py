@@ -96,7 +96,7 @@ def up(
     image: Annotated[str, typer.Option(help="With --on docker: the image of every node.")] = IMAGE,
     data_dir: Annotated[Path | None, typer.Option("--data-dir", help="Where the nodes keep their data.")] = None,
     profile: Annotated[
-        str, typer.Option("--profile", help="kafka for Kafka's timeouts, or fast for a tenth.")
+        str, typer.Option("--profile", help="kafka for Kafka's timeouts, fast for a tenth, or steady for tests.")
     ] = "kafka",
     topic: Annotated[
         list[str] | None, typer.Option("--topic", help="name:partitions:replication-factor; repeatable.")

@@ -90,7 +90,11 @@ def node(
     rack: Annotated[str, typer.Option("--rack", envvar="FENCEPOST_RACK", help="The rack of this node.")] = "",
     profile: Annotated[
         str,
-        typer.Option("--profile", envvar="FENCEPOST_PROFILE", help="kafka for Kafka's timeouts, or fast for a tenth."),
+        typer.Option(
+            "--profile",
+            envvar="FENCEPOST_PROFILE",
+            help="kafka for Kafka's timeouts, fast for a tenth, or steady for tests.",
+        ),
     ] = "kafka",
     data_dir: Annotated[
         Path, typer.Option("--data-dir", envvar="FENCEPOST_DATA_DIR", help="Where the node keeps its data.")

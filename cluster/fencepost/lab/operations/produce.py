@@ -13,7 +13,7 @@ from fencepost.lab.operations.models import Produce
 from fencepost.lab.targets.interface import Target
 from fencepost.lab.targets.producers import REJECTIONS, new_producer
 
-REQUEST_TIMEOUT_MS = {"kafka": 10_000, "fast": 2_000}
+REQUEST_TIMEOUT_MS = {"kafka": 10_000, "steady": 10_000, "fast": 2_000}
 """By profile: how long the step, and an aiokafka workload, waits for a response and retries a record."""
 
 

@@ -45,7 +45,7 @@ from fencepost.scenario.language.planning.keyed_records import consumed
 from fencepost.scenario.run.observer import Observer
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
 
-RECOVERY_US_MAX = {"kafka": 180 * US_PER_SECOND, "fast": 60 * US_PER_SECOND}
+RECOVERY_US_MAX = {"kafka": 180 * US_PER_SECOND, "steady": 120 * US_PER_SECOND, "fast": 60 * US_PER_SECOND}
 """The recovery timeout by profile. It covers several session timeouts, elections and replica lag times in a row."""
 
 PROGRESS_US_MAX = 60 * US_PER_SECOND

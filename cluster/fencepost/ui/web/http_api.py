@@ -90,6 +90,10 @@ class ClusterApi:
         """Begin a new test: later checks ignore earlier records and faults."""
         return await self._execute("mark")
 
+    async def list_unplanned_failovers(self) -> Any:
+        """Describe the failovers since the last mark that no fault caused."""
+        return await self._execute("failovers")
+
     async def get_report(self) -> Any:
         """Get the HTML report."""
         return await self._execute("report")
@@ -131,6 +135,7 @@ _OPERATIONS = (
     _ApiOperation("POST", "/processed", ClusterApi.report_processed, dict[str, Any], schema.ProcessedRequest),
     _ApiOperation("POST", "/histories", ClusterApi.report_histories, dict[str, Any], schema.HistoriesRequest),
     _ApiOperation("POST", "/mark", ClusterApi.mark, dict[str, Any]),
+    _ApiOperation("GET", "/unplanned-failovers", ClusterApi.list_unplanned_failovers, list[str]),
     _ApiOperation("GET", "/report", ClusterApi.get_report, str),
 )
 

@@ -28,7 +28,7 @@ class StartLogs:
         else:
             remedy = "\n".join(f"The log of {path.parent.name} ends with:\n{_tail(path, 3)}" for path in self._starts)
         if profile == "fast":
-            remedy += "\nOn a busy machine, use the kafka profile: its timeouts are longer."
+            remedy += "\nOn a busy machine, use the steady or the kafka profile: its timeouts are longer."
         return LabError("\n".join([f"After {timeout_s:g} s {what}.", *self._errors()]), remedy)
 
     def _errors(self) -> list[str]:

@@ -169,7 +169,7 @@ class ClusterSection(Strict):
         default=None, description="Make the quorum dynamic, with these first voters. The other controllers observe."
     )
     combined: Flag = False
-    profile: Literal["kafka", "fast"] = "kafka"
+    profile: Literal["kafka", "steady", "fast"] = "kafka"
     config: Annotated[dict[str, ConfigText], ANY_CASE_BOOLEANS] = Field(default_factory=dict)
     version: _Version | None = Field(
         default=None, description="the Kafka release of all brokers: its APIs, not its bugs"

@@ -11,7 +11,7 @@ import org.springframework.context.event.EventListener;
 import org.springframework.kafka.core.KafkaTemplate;
 
 @SpringBootTest
-@FencepostTest(topics = {"purchases:1:3", "invoices:1:3"})
+@FencepostTest(topics = {"purchases:1:3", "invoices:1:3"}, profile = "steady")
 class BillingTest {
     @Autowired KafkaTemplate<String, String> kafka;
 

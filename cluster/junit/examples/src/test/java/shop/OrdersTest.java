@@ -8,7 +8,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.Test;
 
-@FencepostTest(topics = "orders:1:3")
+@FencepostTest(topics = "orders:1:3", profile = "steady")
 class OrdersTest {
     @Test
     void orderSurvivesItsLeader(Cluster cluster) {

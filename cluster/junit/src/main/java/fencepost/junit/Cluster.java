@@ -183,6 +183,11 @@ public final class Cluster extends FaultMethods {
         mark();
     }
 
+    /** Prints the failovers of this test that no fault caused. */
+    void warnOfFailovers() {
+        api.getList("unplanned-failovers").forEach(text -> System.err.println("[WARNING] Fencepost: " + text));
+    }
+
     /** Heals all faults, and waits until every replica is in sync again. */
     void recover() {
         Thread.interrupted(); // a test may leave its thread interrupted, and every request would then fail

@@ -19,7 +19,9 @@ final class FencepostExtension implements BeforeEachCallback, AfterEachCallback,
 
     @Override
     public void afterEach(ExtensionContext context) {
-        cluster(context).recover();
+        Cluster cluster = cluster(context);
+        cluster.recover();
+        cluster.warnOfFailovers();
     }
 
     @Override

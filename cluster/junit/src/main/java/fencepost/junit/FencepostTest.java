@@ -28,7 +28,7 @@ public @interface FencepostTest {
     /** Broker configs, each as {@code name=value}. */
     String[] config() default {};
 
-    /** {@code fast} has a tenth of Kafka's timeouts, and {@code kafka} has the real ones. */
+    /** {@code fast} has a tenth of Kafka's timeouts, and {@code kafka} the real ones. {@code steady} tolerates a busy machine. */
     String profile() default "fast";
 
     /** Whether to start a schema registry. Spring's {@code schemaRegistryProperties} are then set to its URL. */
