@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.lab.errors import LabError
-from fencepost.lab.home import SOCKET_FILE, cluster_home, cluster_names, last_end
+from fencepost.lab.home import SOCKET_FILE, cluster_home, cluster_names, last_end, last_start
 from fencepost.lab.platform_support import is_posix, require_posix
+from fencepost.lab.supervisor.installation import restart_needed
 
 RENEW_EVERY_S = 2.0
 """How often a watcher renews its subscription to the trace."""
@@ -25,8 +26,11 @@ def send_command(name: str, command: str, **arguments: Any) -> Any:
     if not line:
         raise LabError(f"The supervisor of {name} exited before it responded.", "See `fencepost ps`.")
     response = json.loads(line)
-    if "error" in response:
-        raise LabError(response["error"]["cause"], response["error"]["remedy"], response["error"]["exit_code"])
+    if error := response.get("error"):
+        # Until 0.7.0, a supervisor did not notice an upgrade, and sent an unmarked traceback.
+        if "is_bug" not in error and error["cause"].startswith("Traceback"):
+            raise restart_needed(name, last_start(name)[0] or "fencepost up")
+        raise LabError(error["cause"], error["remedy"], error["exit_code"])
     return response["result"]
 
 

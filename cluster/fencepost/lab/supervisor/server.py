@@ -42,6 +42,7 @@ from fencepost.lab.supervisor.capture_buffer import CaptureBuffer
 from fencepost.lab.supervisor.client import is_running, reachable_socket
 from fencepost.lab.supervisor.experiment_recorder import ExperimentRecorder
 from fencepost.lab.supervisor.fault_commands import FaultCommands
+from fencepost.lab.supervisor.installation import installed_at_ns, restart_needed
 from fencepost.lab.supervisor.lifetime import Lifetime
 from fencepost.lab.supervisor.manual_faults import ManualFaults
 from fencepost.lab.supervisor.topic_commands import TopicCommands
@@ -79,6 +80,7 @@ class Supervisor:
         command: str = "fencepost up",
     ) -> None:
         self._command = command  # the command line that restarts the cluster
+        self._installed_at_ns = installed_at_ns()
         self.name = name
         self._lifetime = lifetime or Lifetime()
         self._lifetime.check()
@@ -260,7 +262,7 @@ class Supervisor:
             return {"error": {"cause": error.cause, "remedy": error.remedy, "exit_code": error.exit_code}}
         except Exception:  # noqa: BLE001  # sent to the client: the log of a temporary cluster is deleted
             cause, remedy = traceback.format_exc().rstrip(), "This is a bug in Fencepost."
-            return {"error": {"cause": cause, "remedy": remedy, "exit_code": COULD_NOT_START}}
+            return {"error": {"cause": cause, "remedy": remedy, "exit_code": COULD_NOT_START, "is_bug": True}}
 
     async def execute(self, name: str, /, **arguments: Any) -> Any:
         """Run one of `commands`, for the control socket or the HTTP API. Raises LabError."""
@@ -269,7 +271,14 @@ class Supervisor:
             raise LabError(f"This cluster does not know the command {name}.", remedy, USAGE)
         try:
             return await self.commands[name](arguments)
-        except OSError as error:  # a node's files may be missing or read-only
+        except LabError:
+            raise
+        except Exception as error:
+            if installed_at_ns() != self._installed_at_ns:
+                raise restart_needed(self.name, self._command) from error
+            if not isinstance(error, OSError):
+                raise
+            # A node's files may be missing or read-only.
             cause = ": ".join(str(part) for part in (name, error.strerror or repr(error), error.filename) if part)
             raise LabError(f"{cause}.", "`fencepost faults` lists the active faults.", COULD_NOT_START) from error
 
