@@ -19,6 +19,7 @@ from fencepost.base.limits import RECORDS_UNPACKED_BYTES_MAX
 from fencepost.base.ports import Buffer
 from fencepost.protocol.records.compression import XERIAL_HEADER, XERIAL_MAGIC, Compression, decompress
 from fencepost.protocol.records.header import HEADER, BatchHeader
+from fencepost.protocol.records.lz4_blocks import unpack_lz4_blocks
 
 SINGLE_CALL_BYTES_MAX = 1024 * 1024
 """A batch that decompresses to at most this size is decompressed in one call."""
@@ -172,15 +173,8 @@ def _unpack_zstd(packed: Buffer) -> Iterator[bytes]:
 
 
 def _unpack_lz4(packed: Buffer) -> Iterator[bytes]:
-    import lz4.frame  # noqa: PLC0415 - loaded on first use
-
-    stream = lz4.frame.LZ4FrameDecompressor()
-    for data in _split(packed):
-        if stream.eof:
-            return
-        yield stream.decompress(data, CHUNK_BYTES)
-        while not stream.eof and not stream.needs_input:
-            yield stream.decompress(b"", CHUNK_BYTES)
+    for block in unpack_lz4_blocks(packed):
+        yield from _split(block)
 
 
 def _unpack_snappy(packed: Buffer) -> Iterator[bytes]:

@@ -31,8 +31,8 @@ _XERIAL_BLOCK_BYTES = 32 * 1024
 # here: magic, flags (version 1, independent blocks), a block size of 64 KiB, and the checksum of those two bytes.
 _LZ4_HEADER = b"\x04\x22\x4d\x18\x60\x40\x82"
 _LZ4_BLOCK_BYTES = 64 * 1024
-_LZ4_IS_PLAIN = 1 << 31
-_LZ4_END = bytes(4)
+LZ4_IS_PLAIN = 1 << 31
+LZ4_END = bytes(4)
 
 
 def compress(codec: int, plain: Buffer, level: int | None = None) -> bytes:
@@ -114,7 +114,7 @@ class StreamCompressor:
             return bytes(self._stream.finish())
         self._pack_blocks(len(self._rest))
         if self._codec == Compression.LZ4:
-            self._packed += _LZ4_END
+            self._packed += LZ4_END
         return bytes(self._packed)
 
     def _pack_blocks(self, end: int) -> None:
@@ -133,7 +133,7 @@ def _pack_lz4_block(block: bytes, level: int | None) -> bytes:
     smaller = bytes(cramjam.lz4.compress_block(block, store_size=False, mode=mode, compression=level))
     if len(smaller) < len(block):
         return len(smaller).to_bytes(4, "little") + smaller
-    return (len(block) | _LZ4_IS_PLAIN).to_bytes(4, "little") + block
+    return (len(block) | LZ4_IS_PLAIN).to_bytes(4, "little") + block
 
 
 def _pack_blocks(codec: int) -> Callable[[Buffer, int | None], bytes]:

@@ -1,0 +1,40 @@
+"""Large lz4 frames of the reference implementation decompress in bounded chunks."""
+
+from random import Random
+
+import lz4.frame
+import pytest
+
+from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.protocol.records.chunks import CHUNK_BYTES, unpack
+from fencepost.protocol.records.compression import Compression
+
+PLAIN = Random(1).randbytes(40_000) * 110 + Random(2).randbytes(200_000)
+"""Its repetitions span blocks, and its end is incompressible."""
+
+
+@pytest.mark.parametrize("block_size", [lz4.frame.BLOCKSIZE_MAX64KB, lz4.frame.BLOCKSIZE_MAX4MB])
+@pytest.mark.parametrize("is_linked", [False, True])
+@pytest.mark.parametrize("has_options", [False, True])
+def test_frame_decompresses_in_chunks(block_size, is_linked, has_options):
+    options = dict.fromkeys(("block_checksum", "content_checksum", "store_size"), has_options)
+    packed = lz4.frame.compress(PLAIN, block_size=block_size, block_linked=is_linked, **options)
+    chunks = list(unpack(Compression.LZ4, memoryview(packed)))
+    assert b"".join(chunks) == PLAIN
+    assert max(map(len, chunks)) <= CHUNK_BYTES
+
+
+@pytest.mark.parametrize("damage", ["truncated", "no end mark", "checksum", "oversized block"])
+def test_damaged_frame_is_corrupt(damage):
+    options = {"block_linked": False, "block_checksum": True, "store_size": False}
+    packed = lz4.frame.compress(PLAIN, **options)
+    large_block = lz4.frame.compress(bytes(1 << 20), block_size=lz4.frame.BLOCKSIZE_MAX4MB, **options)[7:]
+    damaged = {
+        "truncated": packed[:-100],
+        "no end mark": packed[:-4],
+        "checksum": packed[:-8] + bytes(8),
+        "oversized block": packed[:-4] + large_block,
+    }
+    with pytest.raises(KafkaError) as raised:
+        list(unpack(Compression.LZ4, damaged[damage]))
+    assert raised.value.code is ErrorCode.CORRUPT_MESSAGE
