@@ -119,6 +119,12 @@ NODE_LOG_LINES_KEPT = 2_000
 IDLE_CLIENT_IDS_MAX = 10_000
 """Client IDs that a supervisor remembers once they have been idle for an hour. Each takes about 4 KB."""
 
+DELETED_NAMES_KEPT = 50
+"""The newest deleted topics that a supervisor or a live view remembers, and likewise groups and transactional IDs."""
+
+DELETED_NAME_AGE_US_MAX = 600_000_000
+"""How long it remembers them."""
+
 WATCHERS_MAX = 8
 """Trace streams that one node serves at a time."""
 

@@ -16,6 +16,7 @@ from fencepost.analysis.clients.cursor import (
 )
 from fencepost.analysis.clients.members import Members
 from fencepost.analysis.clients.position_changes import explain_offset
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.logs.connections import Connections
 from fencepost.analysis.logs.timeline import PartitionLog, Timeline
 from fencepost.base.ids import TopicPartition, partition_key
@@ -135,6 +136,16 @@ class GroupCursors:
     def commits_with(self, producer_id: int, cursor: ReadCursor) -> bool:
         """Whether a producer has sent a cursor's offsets with its transactions."""
         return (cursor.group, *cursor.key) in self._offsets_sent_by_producer[producer_id]
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release the cursors of deleted groups and topics."""
+        drop_keys(lambda key: key.topic in gone.topics, self.cursors)
+        drop_keys(lambda group: group in gone.groups, self._cursors_with_commits, *self.cursors.values())
+        drop_keys(lambda cursor: cursor.key.topic in gone.topics, *self._cursors_with_commits.values())
+        sent = self._offsets_sent_by_producer
+        drop_keys(lambda key: gone.has_either(*key[:2]), *sent.values())
+        drop_keys(lambda producer_id: not sent[producer_id], sent)
+        self.members.forget(gone)
 
     def _on_removed(self, traced: Traced, event: OffsetRemoved) -> None:
         cursor = self.cursor(event.group, event.topic, event.partition)

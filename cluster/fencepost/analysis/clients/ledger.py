@@ -27,6 +27,7 @@ from fencepost.analysis.clients.counts import Counts
 from fencepost.analysis.clients.inference.reads import LedgerReads
 from fencepost.analysis.clients.inference.repetitions import Repetitions
 from fencepost.analysis.clients.shares import LedgerShares
+from fencepost.analysis.cluster.deleted_names import DeletedNames
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.logs.acknowledgements import Acknowledgements
 from fencepost.analysis.logs.batch import LedgerBatch
@@ -65,3 +66,9 @@ class Ledger:
         self.read_handlers: list[Handlers] = [self.shares.handlers, self.reads.handlers]
         if keeps_details:
             self.read_handlers.append(self.repetitions.handlers)
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release what is known about deleted names, and the connections that have closed."""
+        for part in (self.timeline, self.writes, self.acknowledgements, self.shares, self.reads):
+            part.forget(gone)
+        self.connections.compact()

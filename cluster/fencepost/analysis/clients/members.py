@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from fencepost.analysis.clients.cursor import Owner, ReadCursor
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.entities import parse_partitions
 from fencepost.analysis.logs.connections import Connections
 from fencepost.analysis.logs.timeline import Timeline
@@ -110,6 +111,13 @@ class Members:
         if group is None or owner is None:
             return False
         return bool(group.members) if owner.is_static else owner.member in group.members
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release the assignments of deleted groups and topics."""
+        drop_keys(lambda key: gone.has_either(*key), self.assigned_us, self.joined_us, self.first_member_us)
+        drop_keys(lambda key: key[0] in gone.groups, self._first_assignment_us)
+        drop_keys(lambda group: group in gone.groups, self.idle, self._assigned)
+        drop_keys(lambda cursor: gone.has_either(cursor.group, cursor.key.topic), *self._assigned.values())
 
     def _on_assigned(self, traced: Traced, event: GroupAssigned | ConsumerAssigned) -> None:
         """Make a member the owner of its partitions, and record when its group first got each topic."""

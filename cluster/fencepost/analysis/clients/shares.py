@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 from msgspec import Struct, field
 
 from fencepost.analysis.clients.cursor import Report, TimedOffset
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
 from fencepost.base.ids import partition_key
@@ -195,6 +196,14 @@ class LedgerShares:
         elif self._keeps_details:
             cursor.first_reports.append(Report(appender, event.offset, time_us))
         records.processed.add(event.offset, event.offset + 1)
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release the cursors of deleted groups and topics."""
+        drop_keys(lambda key: gone.has_either(key[0], key[1].key.topic), self.cursors)
+        drop_keys(lambda key: gone.has_either(*key[:2]), self.subscribed_us, self._cursor_of_last_acquisition)
+        drop_keys(lambda group: group in gone.groups, self.clients)
+        self.active -= gone.groups
+        self.reporting -= gone.groups
 
     def _active_cursor(self, traced: Traced, event: ShareEvent | ShareRecordsFetched) -> ShareCursor | None:
         """Return the cursor that a leader's event is about, and note that its group is active."""

@@ -17,12 +17,14 @@ from collections.abc import Callable
 from typing import Any
 
 from fencepost.analysis.clients.ledger import Ledger
+from fencepost.analysis.cluster.deleted_names import DEAD, DeletedNames, DeletionAges
 from fencepost.analysis.cluster.handlers import Handler, Handlers, LeaderOnly
 from fencepost.analysis.cluster.incarnations import IDENTIFYING_KINDS
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.logs.timeline import Timeline
 from fencepost.base.trace.event import Traced, event_class
 from fencepost.base.trace.events import BatchAppended, HighWatermarkAdvanced
+from fencepost.base.units import US_PER_SECOND
 
 _REPLICATED_KINDS = frozenset((BatchAppended.kind, HighWatermarkAdvanced.kind))
 """Every replica reports these for every batch, and most handlers need only the leader's."""
@@ -44,6 +46,9 @@ class TraceModel:
         self._deleted_replica_handlers: defaultdict[str, tuple[Handler, ...]] = defaultdict(tuple)
         self._listeners_before_apply: list[Callable[[Traced], None]] = []
         """The listeners that get every event before it is applied to the state."""
+        self.on_forget: list[Callable[[DeletedNames], None]] = [self.ledger.forget, state.forget]
+        self._deletion_ages: defaultdict[str, DeletionAges] = defaultdict(DeletionAges)
+        self._forgetting_due_us = 0
         read_handlers = self.ledger.read_handlers if follows_reads else []
         self.subscribe(state.handlers)
         for handlers in (*self.ledger.write_handlers, *read_handlers):
@@ -96,6 +101,24 @@ class TraceModel:
                     handlers = self._deleted_replica_handlers
             for handler in handlers[kind]:
                 handler(traced, event)
+
+    def forget_deleted(self, now_us: int) -> None:
+        """Bound the memory of a running cluster's model. Call it often; it looks once a second."""
+        if now_us < self._forgetting_due_us:
+            return
+        self._forgetting_due_us = now_us + US_PER_SECOND
+        state, ages = self.state, self._deletion_ages
+        topics = ages["topics"].expired(filter(state.incarnations.is_deleted, state.incarnations.deleted), now_us)
+        groups = ages["groups"].expired((name for name, group in state.groups.items() if group.is_deleted), now_us)
+        expired_ids = (name for name, transaction in state.transactions.items() if transaction.state == DEAD)
+        transactional_ids = ages["transactions"].expired(expired_ids, now_us)
+        if topics:
+            topics -= {key.topic for node in state.nodes.values() for key in node.beliefs}  # a late node still has it
+            topics -= self.ledger.acknowledgements.topics_with_losses(topics)  # or `lost == 0` would become true
+        if topics or groups or transactional_ids:
+            gone = DeletedNames(topics, groups, transactional_ids)
+            for forget in self.on_forget:
+                forget(gone)
 
 
 def _unwrapped(kind: str, handler: Handler) -> Handler:

@@ -10,6 +10,7 @@ from itertools import count, takewhile
 from operator import attrgetter
 from typing import Any
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.entities import (
     ObservedGroup,
     ObservedNode,
@@ -33,6 +34,18 @@ from fencepost.base.trace.events import (
     Traced,
 )
 from fencepost.base.trace.transactions import TransactionStateChanged
+
+TOPIC_METERS = (
+    "BytesInPerSec",
+    "BytesOutPerSec",
+    "FailedProduceRequestsPerSec",
+    "MessagesInPerSec",
+    "TotalProduceRequestsPerSec",
+)
+"""The meters whose labels are a node and a topic."""
+
+FORGOTTEN_TOPICS = "(deleted)"
+"""The label under which they count all forgotten topics. No topic can have this name."""
 
 
 class ClusterView:
@@ -148,6 +161,22 @@ class ClusterView:
             del self.observed[client.name]
             if client.is_current and not (client.is_verifier or self.reports_itself(client.name)):
                 self.evicted_counts.update({name: getattr(client, name) for name in RECORD_COUNTS})
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Remove deleted names. Each node's totals keep the counts of its topics."""
+        self.incarnations.forget(gone)
+        drop_keys(lambda group: group in gone.groups, self.groups)
+        drop_keys(lambda name: name in gone.transactional_ids, self.transactions)
+        drop_keys(lambda topic: topic in gone.topics, *(node.min_isr for node in self.nodes.values()))
+        for group in self.groups.values():
+            drop_keys(lambda key: key.topic in gone.topics, group.committed, group.ever_assigned, group.ends_at_mark)
+        for client in self.observed.values():
+            drop_keys(lambda key: key.topic in gone.topics, client.positions, client.first_offsets)
+            drop_keys(lambda group: group in gone.groups, client.groups)
+            client.outcomes.forget(gone)
+        for meters in (self.meters[name] for name in TOPIC_METERS):
+            for node, topic in [labels for labels in meters if labels[1] in gone.topics]:
+                meters[node, FORGOTTEN_TOPICS].add(meters.pop((node, topic)))
 
     def group(self, name: str) -> ObservedGroup:
         known = self.groups.get(name)

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 
 from msgspec import Struct, field
 
+from fencepost.analysis.cluster.deleted_names import DEAD
 from fencepost.analysis.cluster.epoch_runs import EpochRuns
 from fencepost.analysis.cluster.meters import Timer
 from fencepost.analysis.cluster.open_transactions import OpenTransactions
@@ -217,6 +218,11 @@ class ObservedGroup(Struct):
     """These partitions have lag even without a committed offset, and while no member owns them."""
     ends_at_mark: dict[TopicPartition, int] = field(default_factory=dict)
     """Where its partitions ended when the current test began. One is removed when the group uses it again."""
+
+    @property
+    def is_deleted(self) -> bool:
+        """Whether it was deleted, and no client has committed an offset under its name since."""
+        return self.state == DEAD and not self.committed
 
 
 def request_label(metric: str, api: str) -> str:

@@ -21,6 +21,7 @@ from math import inf
 from typing import Any
 from uuid import UUID
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.base.ids import id_text
 from fencepost.base.trace import events
 from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched
@@ -106,6 +107,8 @@ class Incarnations:
         self._of_replica: dict[tuple[str, str, int], Incarnation] = {}
         self._responses: dict[tuple[str, str, str, int], list[_Responses]] = {}
         """By the kind of response, client, topic and partition. Only those since the name's first deletion."""
+        self._forgotten_offset = -1
+        """The metadata offset of the latest deletion that was forgotten."""
 
     # --- queries ------------------------------------------------------------------------------------
 
@@ -114,6 +117,10 @@ class Incarnations:
         if topic not in self._by_name:
             self._by_name[topic] = [Incarnation(topic)]
         return self._by_name[topic][-1]
+
+    def is_deleted(self, topic: str) -> bool:
+        """Whether a topic has had this name, and none has it now."""
+        return topic in self.deleted and self.latest(topic).deletion is not None
 
     def name_of(self, topic: str) -> str:
         """Return the name of a rejected request's topic. A broker that did not know the topic traced its ID."""
@@ -219,6 +226,17 @@ class Incarnations:
             for position, incarnation in enumerate(incarnations):
                 incarnation.number = 0 if incarnation.deletion is None else position - len(incarnations)
 
+    def forget(self, gone: DeletedNames) -> None:
+        """Remove every incarnation of some deleted names."""
+        for topic in gone.topics:
+            del self.deleted[topic]
+            for incarnation in self._by_name.pop(topic):
+                assert incarnation.deletion is not None
+                self._by_id.pop(incarnation.topic_id, None)
+                self._forgotten_offset = max(self._forgotten_offset, incarnation.deletion.event.metadata_offset)
+        drop_keys(lambda key: key[1] in gone.topics, self._of_node, self._of_replica)
+        drop_keys(lambda key: key[2] in gone.topics, self._responses)
+
     def _next_number(self, topic: str) -> int:
         return max(incarnation.number for incarnation in self._by_name[topic]) + 1
 
@@ -244,6 +262,9 @@ class Incarnations:
         if event.topic_id:
             found.topic_id, found.known_at_offset = event.topic_id, event.metadata_offset
             self._by_id[event.topic_id] = found
+            if event.metadata_offset < self._forgotten_offset:  # a restarted node replays a forgotten topic
+                deletion = TopicDeleted(event.topic, event.metadata_offset, event.topic_id)
+                self._on_deleted(Traced(traced.time_us, traced.node, deletion))
         return found
 
     def _add_earlier(self, traced: Traced[Any]) -> Incarnation:

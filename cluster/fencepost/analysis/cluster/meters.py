@@ -43,6 +43,12 @@ class Meter:
         _, before = recent[bisect_right(recent, since_us, key=_time_us)]
         return (self.count - before) * _SECOND_US / RATE_WINDOW_US
 
+    def add(self, other: Meter) -> None:
+        """Add the counts of a meter that is no longer marked."""
+        self.count += other.count
+        self.before_restart += other.before_restart
+        self.before_test += other.before_test
+
 
 class Timer:
     """Durations in microseconds: one histogram for each recent second, and one for everything older."""

@@ -6,6 +6,7 @@ from collections import Counter, deque
 
 from msgspec import Struct, field
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.meters import Meter, Timer
 from fencepost.analysis.cluster.retries import RETRYABLE_BATCHES_MAX, RETRYABLE_US_MAX, compare
 from fencepost.base.ids import TopicPartition
@@ -102,6 +103,10 @@ class ProduceOutcomes:
     def compact(self) -> None:
         """Release the batches that only serve to recognize a former leader's late requests."""
         self._first_of_epoch.clear()
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release the batches of deleted topics. The counts stay."""
+        drop_keys(lambda key: key[0] in gone.topics, self._unacknowledged, self._first_of_epoch)
 
     def _remember(self, batch: ProduceAppended | ProduceCompleted) -> None:
         queue = self._unacknowledged.setdefault((batch.topic, batch.partition), deque(maxlen=RETRYABLE_BATCHES_MAX))

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct, field
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.epoch_runs import EpochRuns
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.logs.attempts import counted_elsewhere
@@ -185,6 +186,17 @@ class Acknowledgements:
                     acked.acknowledged[leader] -= old_and_still_stored - needed
         self._writes.compact([batch for acked in self._by_log.values() for batch in acked.transactional])
         self._timeline.compact()
+
+    def topics_with_losses(self, topics: frozenset[str]) -> set[str]:
+        """Return those of some topics that have lost a record in the current test."""
+        return {log.key.topic for log in self._by_log if log.key.topic in topics and self._lost(log)}
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release the acknowledgements of deleted topics, and the transactions that no others need."""
+        drop_keys(lambda log: log.key.topic in gone.topics, self._by_log)
+        drop_keys(lambda key: key.topic in gone.topics, self.changed)
+        needed = {batch.event.producer_id for acked in self._by_log.values() for batch in acked.transactional}
+        self._transactions.forget(gone, needed)
 
     def _settle(self, acked: _AcknowledgedOffsets, producer_id: int) -> None:
         """Count a producer's unsettled batches that are now aborted, and stop tracking those and the committed ones.

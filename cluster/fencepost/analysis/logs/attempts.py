@@ -14,10 +14,11 @@ from __future__ import annotations
 
 from collections import OrderedDict, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from typing import Generic, Literal, TypeVar
+from typing import Any, Generic, Literal, TypeVar
 
 from msgspec import Struct
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.retries import RETRYABLE_BATCHES_MAX, RETRYABLE_US_MAX, Match, compare, includes_all
 from fencepost.analysis.logs.batch import Attempt, LedgerBatch, Rejection
 from fencepost.base.trace.clients import ProduceCompleted
@@ -71,6 +72,10 @@ class _Recent(Generic[A]):
             if len(self._by_key) > self._limit:
                 del self._by_key[next(iter(self._by_key))]
         return found
+
+    def drop(self, is_dropped: Callable[[Any], bool]) -> None:
+        """Remove the attempts of the matching keys."""
+        drop_keys(is_dropped, self._by_key)
 
 
 class Attempts:
@@ -143,6 +148,11 @@ class Attempts:
             if not recent.has_attempt_since(now_us - RETRYABLE_US_MAX):
                 del self._by_stream[stream]
         self._by_content = _Recent(_CONTENTS_KEPT)
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release the attempts to write to deleted topics."""
+        drop_keys(lambda key: key[1] in gone.topics, self._by_stream)
+        self._by_content.drop(lambda key: key[0] in gone.topics)
 
 
 def may_be_retry(earlier: Attempt, later: Attempt) -> bool:

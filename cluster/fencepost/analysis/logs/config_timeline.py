@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames
 from fencepost.analysis.cluster.entities import configs_by_name
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.cluster.setting import Setting, TopicSetting, topic_setting
@@ -79,6 +80,18 @@ class ConfigTimeline:
             for version in self._versions_during(node, since_us, until_us)
         )
 
+    def forget(self, gone: DeletedNames) -> None:
+        """Remove the configs of deleted topics, and the versions that changed nothing else."""
+        versions = [{key: values for key, values in each.items() if key not in gone.topics} for each in self._versions]
+        kept = _ends_and_changes(versions)
+        self._versions = [versions[number] for number in kept]
+        self._times_us = [self._times_us[number] for number in kept]
+        self._offsets = [self._offsets[number] for number in kept]
+        for applied in self._applied_by_node.values():
+            known_versions = [bisect_right(self._offsets, change.metadata_offset) for change in applied]
+            applied[:] = [applied[number] for number in _ends_and_changes(known_versions)]
+        self._resolved.clear()
+
     def _versions_during(self, node: str, since_us: int, until_us: int) -> range:
         """Return the numbers of the versions of the configs that a node may have used in a period.
 
@@ -109,3 +122,8 @@ class ConfigTimeline:
             )
             self._resolved[topic, node, version_number] = topic_setting(configs)
         return self._resolved[topic, node, version_number]
+
+
+def _ends_and_changes(values: Sequence[object]) -> list[int]:
+    """Return the positions of the first value, the last, and each that differs from the one before it."""
+    return [index for index, value in enumerate(values) if index in (0, len(values) - 1) or value != values[index - 1]]

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct, field
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.epoch_runs import EpochRuns, holdings
 from fencepost.analysis.cluster.handlers import LeaderOnly
 from fencepost.analysis.cluster.ranges import END_OF_LOG, Ranges
@@ -373,6 +374,13 @@ class Timeline:
             and (request.topic, request.partition) in (partition, all_partitions)
             for requested_us, request in self.unclean_requests
         )
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Remove the logs of deleted topics."""
+        drop_keys(lambda key: key.topic in gone.topics, self.logs)
+        drop_keys(lambda key: key[0].key.topic in gone.topics, self._deleted_by_follower)
+        drop_keys(lambda key: key[1] in gone.topics, self._leading)
+        self.configs.forget(gone)
 
     def has_elr(self, since_us: int, until_us: int) -> bool:
         """Whether eligible leader replicas (KIP-966) were enabled throughout a period."""

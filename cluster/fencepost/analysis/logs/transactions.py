@@ -13,6 +13,7 @@ from typing import Any, Literal
 
 from msgspec import Struct
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.logs.batch import LedgerBatch
 from fencepost.analysis.logs.timeline import Leadership, PartitionLog, Timeline
@@ -55,6 +56,8 @@ class LedgerTransactions:
         """The producer IDs with an open transaction that no coordinator has begun to end."""
         self._initialized_us: defaultdict[str, list[int]] = defaultdict(list)
         """By transactional ID: each time that a producer initialized it."""
+        self._expired: dict[int, str] = {}
+        """By producer ID: the forgotten transactional IDs whose batches are still in a log."""
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             TransactionEnded.kind: self._on_marker,
             TransactionStateChanged.kind: self._on_transaction,
@@ -199,6 +202,20 @@ class LedgerTransactions:
             markers = filter(None, (self.marker(batch), self._surviving_marker(batch)))
             needed[batch.log, batch.event.producer_id].update(markers)
         self._markers = defaultdict(list, {key: sorted(own, key=_time_us) for key, own in needed.items()})
+
+    def forget(self, gone: DeletedNames, needed: set[int]) -> None:
+        """Release the markers of deleted topics, and the expired producers whose IDs are not `needed`."""
+        drop_keys(lambda key: key[0].key.topic in gone.topics, self._markers)
+        current = self._timeline.model.transactions
+        self._expired |= {current[name].producer_id: name for name in gone.transactional_ids}
+        released = self._expired.keys() - needed - {producer_id for _, producer_id in self._markers}
+        for producer_id in released:
+            self._current_number.pop(producer_id, None)
+            name = self._expired.pop(producer_id)
+            if name in gone.transactional_ids or name not in current:
+                self._initialized_us.pop(name, None)
+        drop_keys(lambda key: key[0] in released, self._prepared, self._commit_epochs)
+        self._confirmed = {key for key in self._confirmed if key[0] not in released}
 
     def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
         """Record a marker. It is a replay if no coordinator has begun to end its producer's ongoing transaction."""

@@ -13,6 +13,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from fencepost.analysis.cluster.built_in import is_users_write
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.cluster.retries import RETRYABLE_BATCHES_MAX
 from fencepost.analysis.logs.attempts import Attempts, attempts_without_response, is_superseded
@@ -174,6 +175,15 @@ class Writes:
         self._non_transactional.clear()
         self._connections.compact()
         self._attempts.compact(self._timeline.model.now_us)
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release the batches of deleted topics, after the timeline has removed their logs."""
+        leaders = {leader for logs in self._timeline.logs.values() for log in logs for leader in log.leaders}
+        drop_keys(
+            lambda leader: leader not in leaders, self._batches_by_leader, self._transactional, self._non_transactional
+        )
+        drop_keys(lambda log: log.key.topic in gone.topics, self.retried)
+        self._attempts.forget(gone)
 
     def end(self) -> None:
         """Release the indexes that link new batches to earlier ones, because no more will arrive."""

@@ -13,12 +13,14 @@ from operator import attrgetter
 from typing import Any
 
 from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.deleted_names import DeletedNames
 from fencepost.analysis.cluster.event_text import Phrase, concerns, phrase, sentence
 from fencepost.analysis.cluster.handlers import Handler
 from fencepost.analysis.cluster.setting import ClientSetting, Setting
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.views.folds.clients import ClientFold
 from fencepost.analysis.views.folds.connections import ConnectionFold
+from fencepost.analysis.views.folds.forgotten_keys import remove_forgotten_keys
 from fencepost.analysis.views.folds.frame import Frame, FrameBuilder, Mark
 from fencepost.analysis.views.folds.groups import GroupFold
 from fencepost.analysis.views.folds.headlines import HeadlineFold
@@ -125,6 +127,7 @@ class Frames:
         self._handlers = {event_class.kind: self._on_event for event_class in event_classes()}
         model.subscribe(self.monitor.handlers)
         model.subscribe(self._handlers)
+        model.on_forget.append(self._forget)
 
     def take(self, events: Iterable[Traced]) -> list[Frame]:
         """Apply events and return their frames."""
@@ -198,6 +201,17 @@ class Frames:
         self._model.unsubscribe(self.monitor.handlers)
         self.monitor.waits.stop()
         self.metrics.on_sample = None
+
+    def forget_deleted(self, now_us: int) -> Frame | None:
+        """Bound the memory of a live view. Return the frame that removes old deleted names, if there are any."""
+        self.begin(now_us, "")
+        self._model.forget_deleted(now_us)
+        return self.end()
+
+    def _forget(self, gone: DeletedNames) -> None:
+        remove_forgotten_keys(self._out, gone)
+        if self._implied is not None:
+            self._implied.forget(gone)
 
     def _is_hidden(self, traced: Traced) -> bool:
         """Whether an event would be drawn in a partition, although it is about a deleted topic with that name."""

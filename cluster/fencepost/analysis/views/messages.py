@@ -10,6 +10,7 @@ from bisect import bisect_left, bisect_right
 from collections import OrderedDict
 from typing import Any, NamedTuple, TypeVar
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
@@ -117,6 +118,11 @@ class ImpliedMessages:
             elif active is not None and event.index in self._entries_us:
                 return [ObservedMessage(self._entries_us[event.index], now_us, active, node, "entry", event.term)]
         return []
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release the batches and fetches of deleted topics."""
+        drop_keys(lambda key: key[0] in gone.topics, self._stored)
+        drop_keys(lambda key: key[1].topic in gone.topics, self._fetched_us)
 
     def _acknowledged(self, event: RecordAcknowledged, now_us: int, client: str) -> list[ObservedMessage]:
         leader = self._cluster.leader(TopicPartition(event.topic, event.partition))

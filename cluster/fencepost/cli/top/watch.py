@@ -94,6 +94,9 @@ class ClusterWatch(Recording):
         for frame in message.get("steps", ()):
             self.now_us = max(self.now_us, frame["t"])
             self._add_batches(frame)
+            if (existing := frame.get("changes", {}).get("partitions")) is not None:
+                for deleted in self._batches.keys() - set(existing):
+                    del self._batches[deleted]
             for text, tone in _sentences(frame):
                 self._add_event(self._opened_s + frame["t"] / US_PER_SECOND, text, tone)
 

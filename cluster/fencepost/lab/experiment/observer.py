@@ -7,6 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 
 from fencepost.analysis.clients.trace_model import TraceModel
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.entities import configs_by_name
 from fencepost.analysis.cluster.handlers import LeaderOnly
 from fencepost.analysis.outages.thresholds import OUTAGE_US
@@ -64,6 +65,8 @@ class ExperimentObserver:
         """The leader whose last events may be missing, and its ISR at the time, until the next election."""
         applied = [traced.event for traced in snapshot if isinstance(traced.event, events.TopicConfigApplied)]
         self._configs = {event.topic: event for event in sorted(applied, key=attrgetter("metadata_offset"))}
+        self._forgotten_offset = -1
+        """A restarted node replays the configs of forgotten topics, up to this metadata offset."""
         model.subscribe(self.monitor.handlers)
         model.ledger.clients.on.attempted.append(lambda _: self._count_late_losses())
         model.subscribe_first({events.NodeFaulted.kind: self._on_node_faulted})
@@ -76,6 +79,7 @@ class ExperimentObserver:
                 events.TopicDeleted.kind: self._on_topic_deleted,
             }
         )
+        model.on_forget.append(self._forget)
 
     def add_connected(self, activities: Mapping[str, Activity]) -> None:
         """Add the clients that each broker has at the beginning."""
@@ -122,6 +126,11 @@ class ExperimentObserver:
         for node in sorted(cluster.nodes.values(), key=lambda node: "broker" in node.roles):
             configs |= {**(node.static_configs or {}), **node.dynamic_configs.get(NO_NODE, {})}
         return ClusterLayout(now_s, topics, configs, cluster.active_controller())
+
+    def _forget(self, gone: DeletedNames) -> None:
+        offsets = (event.metadata_offset for topic, event in self._configs.items() if topic in gone.topics)
+        self._forgotten_offset = max([self._forgotten_offset, *offsets])
+        drop_keys(lambda topic: topic in gone.topics, self._configs)
 
     def _update_blocked(self, writer: ObservedWriter, now_us: int) -> None:
         """A steady producer stays blocked if it has given up, or is still backing off, when the trouble ends."""
@@ -210,7 +219,7 @@ class ExperimentObserver:
 
     def _on_config(self, traced: Traced, event: events.TopicConfigApplied) -> None:
         known = self._configs.get(event.topic)
-        if known is not None and event.metadata_offset <= known.metadata_offset:
+        if event.metadata_offset <= (self._forgotten_offset if known is None else known.metadata_offset):
             return
         self._configs[event.topic] = event
         before, after = configs_by_name(known.configs if known else ()), configs_by_name(event.configs)

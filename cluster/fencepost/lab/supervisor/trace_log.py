@@ -42,7 +42,7 @@ class TraceCheckpoint:
 
 
 class TraceLog:
-    """Subscribe `on_event` to a target. Memory and disk use grow with neither records nor client IDs."""
+    """Subscribe `on_event` to a target. Memory and disk use do not grow with records, clients or deleted topics."""
 
     def __init__(self, spec: ClusterSpec, directory: Path, limit_bytes: int) -> None:
         brokers = [broker.name for broker in spec.brokers]
@@ -54,6 +54,7 @@ class TraceLog:
         """The point just after the latest `MARK`."""
         self._directory = directory
         self._compactor = TraceCompactor(self.state)
+        self.model.on_forget.append(self._compactor.forget)
         self._segments = TraceSegments(directory, limit_bytes)
         self._batch: list[Traced] = []
 
@@ -111,6 +112,7 @@ class TraceLog:
         batch, self._batch = self._batch, []
         if batch:
             self._segments.append(encode_lines(batch))
+            self.model.forget_deleted(self.state.now_us)
             if self._segments.is_segment_full:
                 with suppress(OSError):  # checks do not read the snapshot files
                     self._roll()

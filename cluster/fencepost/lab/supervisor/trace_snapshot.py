@@ -15,6 +15,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames
 from fencepost.analysis.cluster.entities import ObservedPartition, ObservedReplica
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.base.fault_catalogue import kind_of
@@ -124,8 +125,7 @@ class TraceCompactor:
 
     def snapshot(self) -> list[Traced]:
         """Return the events that describe the current state, in order of time."""
-        obsolete_steps = self._obsolete_steps()
-        self._latest = {key: one for key, one in self._latest.items() if self._is_current(one, obsolete_steps)}
+        self._remove_obsolete()
         described = [
             Traced(self._state.now_us, replica.node, event)
             for partition in self._state.partitions.values()
@@ -133,6 +133,20 @@ class TraceCompactor:
             for event in self._describe(partition, replica)
         ]
         return [*self._latest.values(), *described]
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Remove the events about deleted names."""
+
+        def is_forgotten(event: TraceEvent) -> bool:
+            has_expired_id = getattr(event, "transactional_id", None) in gone.transactional_ids
+            return has_expired_id or gone.has_either(getattr(event, "group", None), getattr(event, "topic", ""))
+
+        self._latest = {key: one for key, one in self._latest.items() if not is_forgotten(one.event)}
+        self._remove_obsolete()
+
+    def _remove_obsolete(self) -> None:
+        obsolete_steps = self._obsolete_steps()
+        self._latest = {key: one for key, one in self._latest.items() if self._is_current(one, obsolete_steps)}
 
     def _on_appended(self, node: str, event: clients.ProduceAppended) -> None:
         self._in_flight[node, event.topic, event.partition][event.base_offset] = event

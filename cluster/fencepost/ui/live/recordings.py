@@ -8,6 +8,7 @@ from collections import defaultdict, deque
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from typing import Any
 
+from fencepost.analysis.cluster.deleted_names import drop_keys
 from fencepost.analysis.views.encoding import encode_message
 from fencepost.base.ids import TopicPartition
 
@@ -85,6 +86,12 @@ class Recording:
                 partition, _, _, _, _, action, *_ = row
                 if action in ("batch", "share"):
                     self._rows[partition, action].append(row)
+        state = self._summary["state"]
+        drop_keys(lambda key: state[key] is None, state)
+        if "partitions" in state:
+            existing = set(state["partitions"])
+            drop_keys(lambda key: key[0] not in existing, self._rows)
+        self._summary.pop("records", None)
         if self._rows:
             self._summary["records"] = [row for rows in self._rows.values() for row in rows]
         del self._messages[:count]

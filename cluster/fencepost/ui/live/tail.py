@@ -152,6 +152,7 @@ async def _tail(
             frames.take(events)
         else:
             frames.idle()
+        frames.forget_deleted()
         while reports:
             frames.list_clients(reports.popleft())
         followed_s = now_s if recording.is_followed else followed_s
@@ -194,6 +195,11 @@ class _LiveFrames:
         self._frames.begin(self._now_us, "")
         self._frames.connections.update(reports, is_running)
         if (frame := self._frames.end()) is not None:
+            self._recording.add({"steps": [frame.to_json()]})
+
+    def forget_deleted(self) -> None:
+        """Add a frame if deleted topics, groups or transactional IDs have been forgotten."""
+        if (frame := self._frames.forget_deleted(self._now_us)) is not None:
             self._recording.add({"steps": [frame.to_json()]})
 
     def idle(self) -> None:

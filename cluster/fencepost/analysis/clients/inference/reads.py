@@ -39,6 +39,7 @@ from fencepost.analysis.clients.inference.lookups import (
 from fencepost.analysis.clients.position_changes import diverges_at
 from fencepost.analysis.clients.shares import LedgerShares
 from fencepost.analysis.cluster.built_in import is_built_in
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.logs.connections import Connections, ObservedConnection
 from fencepost.analysis.logs.timeline import PartitionLog, Timeline
 from fencepost.base.ids import TopicPartition, partition_key
@@ -220,6 +221,15 @@ class LedgerReads(GroupCursors):
             if assigns_itself and is_from_successor and response.resets:
                 return TimedOffset(response.lowest_reset.offset, response.lowest_reset.time_us)
         return None
+
+    def forget(self, gone: DeletedNames) -> None:
+        """Release the fetches of deleted groups and topics too."""
+        super().forget(gone)
+        drop_keys(lambda key: key.topic in gone.topics, self.ungrouped)
+        by_reader = self.listed, self._streams, self._offset_responses, self._list_offsets_responses
+        drop_keys(lambda key: key[1].topic in gone.topics, *by_reader)
+        drop_keys(lambda group: group in gone.groups, *self._offset_responses.values())
+        drop_keys(lambda key: gone.has_either(key[1].group, key[1].key.topic), self._followed_responses)
 
     # --- fetches -----------------------------------------------------------------------------------
 

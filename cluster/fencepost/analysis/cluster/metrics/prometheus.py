@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from fencepost.analysis.cluster.cluster_view import FORGOTTEN_TOPICS
 from fencepost.analysis.cluster.metrics.catalogue import METRICS
 from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, Metric
 from fencepost.analysis.cluster.metrics.gauges import reporting
@@ -32,10 +33,17 @@ def prometheus_text(state: ClusterState, now_us: int, node: str | None = None) -
         lines.append(f"# HELP {name} {metric.description}")
         lines.append(f"# TYPE {name} {'counter' if isinstance(metric, Counter) else 'gauge'}")
         for labels, value in samples(metric, state, now_us):
-            if node in (None, labels.get("node")) and labels.get("node") not in unreachable:
+            is_scraped = node in (None, labels.get("node")) and labels.get("node") not in unreachable
+            if is_scraped and not _is_about_deleted(state, labels):
                 pairs = ",".join(f'{label}="{text.translate(_ESCAPES)}"' for label, text in labels.items())
                 lines.append(f"{name}{{{pairs}}} {value}")
     return "\n".join(lines) + "\n"
+
+
+def _is_about_deleted(state: ClusterState, labels: dict[str, str]) -> bool:
+    topic, group = labels.get("topic", ""), state.groups.get(labels.get("consumergroup", ""))
+    is_topic_deleted = topic == FORGOTTEN_TOPICS or state.incarnations.is_deleted(topic)
+    return is_topic_deleted or (group is not None and group.is_deleted)
 
 
 def samples(metric: Metric, state: ClusterState, now_us: int) -> _Samples:

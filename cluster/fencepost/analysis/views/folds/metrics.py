@@ -12,6 +12,7 @@ from collections.abc import Callable
 from itertools import islice
 from typing import Any
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames
 from fencepost.analysis.cluster.meters import quantile_ms
 from fencepost.analysis.cluster.metrics.catalogue import RAFT
 from fencepost.analysis.cluster.metrics.definition import Counter, Gauge
@@ -35,6 +36,7 @@ _IDLE_SAMPLES_MAX = 600
 """A live cluster can be idle for days. The rest of such a gap is not sampled."""
 
 _CLIENTS_MAX = 20
+_LAG_NAME = "Consumer lag of {}"
 _BROKER_SPAN = "a request's arrival to its response. The client also waits for its batch, the network and retries"
 
 
@@ -56,6 +58,7 @@ class MetricFold:
         self.rows: list[tuple[float, Sample]] = []
         out.model.subscribe(self._sampler.handlers)
         out.model.subscribe({PhaseBegan.kind: self._on_phase})
+        out.model.on_forget.append(self._forget)
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         if event.phase == "faults":
@@ -66,6 +69,12 @@ class MetricFold:
         due = range(self.due_us, now_us, _INTERVAL_US) if self.due_us >= 0 else range(0)
         self.due_us = (self.due_us + len(due) * _INTERVAL_US) if self.due_us >= 0 else now_us + _INTERVAL_US
         return [frame for frame in map(self._sample, due[:_IDLE_SAMPLES_MAX]) if frame.changes]
+
+    def _forget(self, gone: DeletedNames) -> None:
+        for name in map(_LAG_NAME.format, gone.groups):
+            self._described.pop(name, None)
+            self._out.put(f"metric/{name}", None)
+        self._put_descriptions()
 
     def _sample(self, now_us: int) -> Frame:
         out = self._out
@@ -101,7 +110,7 @@ class MetricFold:
             out.put(f"internal/{name}", value or None)
 
     def _sample_lag(self, group: str) -> None:
-        name, lag = f"Consumer lag of {group}", self._out.cluster.group_lag(group)
+        name, lag = _LAG_NAME.format(group), self._out.cluster.group_lag(group)
         if lag is not None and name not in self._described:
             self._describe(name, "records", "Records beyond the group's committed offsets. It drops at each commit.")
         self._out.put(f"metric/{name}", lag)
@@ -120,5 +129,8 @@ class MetricFold:
         self._described[name] = {"name": name, "unit": unit, "text": text, "normal": HEALTHY.get(name)}
         if name in CHARTED and CHARTED[name].group == RAFT:
             self._described[name]["scope"] = "metadata quorum"
+        self._put_descriptions()
+
+    def _put_descriptions(self) -> None:
         order = dict.fromkeys([*HEALTHY, *(name for name in self._described if name not in CHARTED), *CHARTED])
         self._out.put("metrics", [self._described[name] for name in order if name in self._described])

@@ -22,6 +22,7 @@ from typing import Any
 
 from msgspec.structs import asdict
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.event_text import entry_text, shown_state, step_text
 from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.handlers import Handlers
@@ -35,6 +36,7 @@ from fencepost.base.trace import capacity, events, gaps, log_dirs, raft_progress
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.restarts import BrokerPhaseBegan
 
+_ENTRIES_KEPT = 200
 _CHANGES_PER_ENTRY_MAX = 4
 
 
@@ -48,6 +50,7 @@ class NodeFold:
         self._marked: set[str] = set()
         self._in_phase: set[str] = set()
         self._entries: dict[int, list[str]] = {}
+        out.model.on_forget.append(self._forget)
 
     @property
     def handlers(self) -> Handlers:
@@ -74,6 +77,15 @@ class NodeFold:
             events.StepFired.kind: self._on_step_fired,
             events.StepEnded.kind: self._on_step_ended,
         }
+
+    def _forget(self, gone: DeletedNames) -> None:
+        """Old entries of the metadata log go too, because each deleted topic has left some."""
+        offsets = {key: int(key.split("/")[1]) for key in self._out.state if key.startswith("entry/")}
+        first_kept = max(offsets.values(), default=0) - _ENTRIES_KEPT
+        drop_keys(lambda offset: offset < first_kept, self._entries)
+        for key, offset in offsets.items():
+            if offset < first_kept:
+                self._out.put(key, None)
 
     def _on_node(self, traced: Traced, event: Any) -> None:
         out, name = self._out, event.target if isinstance(event, events.NodeFaulted) else traced.node

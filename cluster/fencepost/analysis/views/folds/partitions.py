@@ -47,8 +47,8 @@ _ALONE_US = 100_000
 _RISK_SHOWN_US = 1_000_000
 """How long that headline stays, because every fetch ends the risk for an instant."""
 
-_GROUP_KEYS = ("committed", "cursor", "owner", "redone", "repeated", "skipped", "share")
-_KEYS_BY_PARTITION = ("partition", "replica", "position", "span", *_GROUP_KEYS)
+GROUP_KEYS = ("committed", "cursor", "owner", "redone", "repeated", "skipped", "share")
+KEYS_BY_PARTITION = ("partition", "replica", "position", "span", *GROUP_KEYS)
 
 
 def log_keys(log: EpochRuns) -> dict[str, Any]:
@@ -365,7 +365,7 @@ class PartitionFold:
         if deleted:
             for key in list(self._out.state):
                 kind, _, rest = key.partition("/")
-                if kind in _KEYS_BY_PARTITION and rest.partition("/")[0] in names:
+                if kind in KEYS_BY_PARTITION and rest.partition("/")[0] in names:
                     self._put(key, None)
         self._put("partitions", [name for name in self._out.state.get("partitions", ()) if name not in names])
 

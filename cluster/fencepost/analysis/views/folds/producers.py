@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import NamedTuple
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.views.folds.frame import FrameBuilder
 from fencepost.base.trace.clients import ClientDisconnected, ProduceAppended
@@ -35,6 +36,7 @@ class ProducerFold:
         self._out = out
         self._writers: dict[tuple[str, int], WritingConnection] = {}
         self._partitions: defaultdict[tuple[str, int], set[str]] = defaultdict(set)
+        out.model.on_forget.append(self._forget)
 
     @property
     def handlers(self) -> Handlers:
@@ -52,6 +54,11 @@ class ProducerFold:
             self._writers[key] = writer
             self._partitions[key].add(partition)
             self._put()
+
+    def _forget(self, gone: DeletedNames) -> None:
+        for partitions in self._partitions.values():
+            partitions.difference_update([name for name in partitions if name.rpartition("-")[0] in gone.topics])
+        self._put()
 
     def _on_appended(self, traced: Traced, event: ProduceAppended) -> None:
         if event.client not in self._out.cluster.clients:

@@ -19,6 +19,7 @@ from typing import Any
 from msgspec import Struct, field
 
 from fencepost.analysis.clients.cursor import ReadCursor, offsets_of
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.cluster.ranges import END_OF_LOG, Ranges
 from fencepost.analysis.logs.timeline import Leadership
@@ -62,6 +63,7 @@ class ProgressFold:
         """The first offset that each group read after the snapshot, which omits all but its last fetch."""
         self._before_abort: defaultdict[ReadCursor, dict[int, Ranges]] = defaultdict(dict)
         """The offsets that were processed and uncommitted when a producer aborted, by its ID."""
+        out.model.on_forget.append(self._forget)
 
     @property
     def handlers(self) -> Handlers:
@@ -74,6 +76,14 @@ class ProgressFold:
             TransactionStateChanged.kind: self._on_transaction,
             PhaseBegan.kind: self._on_phase,
         }
+
+    def _forget(self, gone: DeletedNames) -> None:
+        drop_keys(
+            lambda cursor: gone.has_either(cursor.group, cursor.key.topic),
+            self._shown,
+            self._followed_from,
+            self._before_abort,
+        )
 
     def _cursors(self, event: Any) -> Iterable[ReadCursor]:
         return self._reads.cursors.get(partition_key(event.topic, event.partition), {}).values()

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct, field
 
+from fencepost.analysis.cluster.deleted_names import DeletedNames, drop_keys
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.views.folds.frame import FrameBuilder
@@ -46,6 +47,7 @@ class ShareFold:
         self._out = out
         self._partitions: dict[shares.ShareEvent, _ShareWindow] = {}
         self._restored: dict[tuple[str, TopicPartition], _ShareWindow] = {}
+        out.model.on_forget.append(self._forget)
 
     @property
     def handlers(self) -> Handlers:
@@ -84,6 +86,10 @@ class ShareFold:
             elif run.count:
                 self._add_row(event, offsets, "released", lock)
         self._put_window(event, window)
+
+    def _forget(self, gone: DeletedNames) -> None:
+        drop_keys(lambda key: gone.has_either(key.group, key.topic), self._partitions)
+        drop_keys(lambda key: gone.has_either(key[0], key[1].topic), self._restored)
 
     def _partition(self, event: shares.ShareEvent) -> _ShareWindow:
         key = shares.ShareEvent(event.group, event.topic, event.topic_id, event.partition)

@@ -1,0 +1,155 @@
+"""A supervisor and a live view forget deleted topics, groups and transactional IDs, and no result changes."""
+
+import asyncio
+import gc
+import re
+from functools import cache
+from types import FunctionType, ModuleType
+
+import pytest
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+from msgspec import Struct
+from msgspec.structs import astuple
+from tests.lab.supervisor.test_trace_snapshot import SHARED_CLUSTER, brokers_view
+
+from fencepost.analysis.cluster import deleted_names
+from fencepost.analysis.cluster.metrics.prometheus import prometheus_text
+from fencepost.analysis.cluster.state import ClusterState
+from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.views.frames import Frames
+from fencepost.base.trace.events import NodeStarted, TopicDeleted, Traced
+from fencepost.lab import LAB
+from fencepost.lab.experiment.observer import ExperimentObserver
+from fencepost.lab.experiment.recording import ExperimentRecording
+from fencepost.lab.supervisor.trace_log import MARK, TraceLog
+from fencepost.scenario import make_plan, read_document, run_story
+from fencepost.scenario.run.evaluation import evaluate_trace
+
+pytestmark = pytest.mark.thorough
+
+ROUNDS = 12
+DOCUMENT = """
+lab: v2
+name: churn
+duration: 1h
+cluster:
+  brokers: 2
+  controllers: 1
+  profile: fast
+  topics: {orders: {replication-factor: 2}}
+  config:
+    group.initial.rebalance.delay.ms: 0
+    offsets.retention.check.interval.ms: 1000
+    offsets.topic.num.partitions: 1
+    transaction.state.log.num.partitions: 1
+    transaction.remove.expired.transaction.cleanup.interval.ms: 1000
+    transactional.id.expiration.ms: 2000
+"""
+
+
+async def _use_once(lab, name):
+    await lab.create_topic(topic=name, replication_factor=2, config={"min.insync.replicas": 2})
+    connection = {"bootstrap_servers": "b1:9092", "client_id": "app"}
+    async with AIOKafkaProducer(transactional_id=name, **connection) as producer, producer.transaction():
+        await producer.send(name, b"tea")
+    async with AIOKafkaConsumer(name, group_id=name, auto_offset_reset="earliest", **connection) as consumer:
+        await consumer.getone()
+    await lab.delete_topic(topic=name)
+
+
+@cache
+def churned():
+    """Return a cluster and its trace. Round N uses the name `scratch-N`. Finally, b2 restarts and replays all that."""
+
+    async def story(lab):
+        for number in range(ROUNDS):
+            await _use_once(lab, f"scratch-{number}")
+        await lab.sleep("5s")
+        await lab.restart("b2")
+        await lab.sleep("3s")
+
+    document = read_document(DOCUMENT)
+    spec = make_plan(document).cluster
+    trace = run_story(document, story, on="sim", seed=1).trace
+    return spec, [traced for traced in trace if traced.node in spec.node_names]
+
+
+@pytest.fixture(autouse=True)
+def _keep_two(monkeypatch):
+    monkeypatch.setattr(deleted_names, "DELETED_NAMES_KEPT", 2)
+
+
+def follow(log, trace, after_event=lambda: None):
+    async def add():
+        for traced in trace:
+            log.on_event(traced)
+            await asyncio.sleep(0)
+            after_event()
+
+    asyncio.run(add())
+    return log
+
+
+def scratch_names(root):
+    """Return the names that occur anywhere in an object's data, except in sentences."""
+    names, seen, pending = set(), set(), [root]
+    while pending:
+        value = pending.pop()
+        if isinstance(value, str):
+            names.update(re.findall(r"scratch-\d+", "" if " " in value else value))
+        elif id(value) not in seen and not isinstance(value, type | FunctionType | ModuleType):
+            seen.add(id(value))
+            pending += [*value, *value.values()] if isinstance(value, dict) else gc.get_referents(value)
+            pending += astuple(value) if isinstance(value, Struct) else ()  # the collector does not track them all
+    return names
+
+
+def test_supervisor_keeps_only_the_newest_names_and_all_totals(tmp_path):
+    spec, trace = churned()
+    log, whole = follow(TraceLog(spec, tmp_path, 1 << 30), trace), ClusterState(spec.node_ids)
+    for traced in trace:
+        whole.apply(traced)
+    assert len(scratch_names(whole)) == ROUNDS
+    assert 2 <= len(scratch_names(log)) <= 4
+    metrics = [sorted(prometheus_text(state, whole.now_us).splitlines()) for state in (log.state, whole)]
+    assert metrics[0] == metrics[1]
+    assert not re.search(r"scratch|\(deleted\)", str(metrics))
+    log.model.forget_deleted(whole.now_us + 2 * deleted_names.DELETED_NAME_AGE_US_MAX)
+    assert not log.state.incarnations.deleted and not log.state.groups and not log.state.transactions
+
+
+def test_restarted_broker_does_not_bring_forgotten_topics_back(tmp_path):
+    spec, trace = churned()
+    restart = max(index for index, traced in enumerate(trace) if isinstance(traced.event, NodeStarted))
+    log, recording = TraceLog(spec, tmp_path, 1 << 30), ExperimentRecording()
+    ExperimentObserver(log.model, [], recording, 0, 0.0)
+    follow(log, [*trace[:restart], Traced(trace[restart].time_us, LAB, MARK)])
+    changes, seen, mark = list(recording.config_changes), set(), log.mark
+    follow(log, trace[restart:], lambda: seen.update(key.topic for key in log.state.partitions))
+    assert "scratch-0" in scratch_names(trace[restart:]) - scratch_names(mark.state())
+    assert not scratch_names(seen)
+    assert recording.config_changes == changes
+    events = [*mark.snapshot, *trace[restart:]]
+    result = evaluate_trace(spec, events, list(INVARIANTS), since_us=mark.time_us, state_at_mark=mark.state())
+    assert not [check.id for check in result.checks if check.violation_count]
+
+
+def test_live_view_keeps_only_the_newest_names():
+    frames, page = Frames(), {}
+    for traced in churned()[1]:
+        for frame in filter(None, [*frames.take([traced]), frames.forget_deleted(traced.time_us)]):
+            page |= frame.changes
+    assert 2 <= len(scratch_names(frames)) <= 4
+    assert {key: value for key, value in page.items() if value} == {
+        key: value for key, value in frames.state.items() if value
+    }
+
+
+def test_topic_that_lost_records_is_kept(tmp_path):
+    spec, trace, _, _ = brokers_view(SHARED_CLUSTER)
+    log, end_us = follow(TraceLog(spec, tmp_path, 1 << 30), trace), trace[-1].time_us
+    lost = log.ledger.acknowledgements.lost_total()
+    follow(log, [Traced(end_us, node, TopicDeleted("orders", 1000)) for node in spec.node_names])
+    for ages in (2, 4):
+        log.model.forget_deleted(end_us + ages * deleted_names.DELETED_NAME_AGE_US_MAX)
+    assert log.ledger.acknowledgements.lost_total() == lost > 0
