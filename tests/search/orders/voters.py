@@ -11,19 +11,19 @@ from fencepost.base.config.configs import SAFEGUARDS
 CONTROLLERS = ["c1", "c2", "c3"]
 
 TIMES = Times(failures_ms=(50, 1200, 1250), return_ms=1500, apart_ms=700)
-"""Two voters have time to elect a leader after the first failure, and before the last return."""
+"""Two voters have time to elect a leader before the last return."""
 
-_TIMES_AFTER_SILENCE = Times(failures_ms=(50, 7200, 7250), return_ms=7500, apart_ms=700)
-"""As in Kafka, a broker finds the successor of a silent leader by trying random voters, each with a timeout.
-Without the safeguards, its first admin request then still waits 3 s for the old leader."""
+_TIMES_AFTER_FAILOVER = Times(failures_ms=(50, 7200, 7250), return_ms=7500, apart_ms=700)
+"""As in Kafka, a broker finds the next leader by trying random voters, which can take seconds.
+Without the safeguards, its first admin request then still waits 3 s for a silent old leader."""
 
 _FREQUENT_SNAPSHOTS = {"metadata.log.max.record.bytes.between.snapshots": 1, "metadata.max.retention.bytes": 1}
 
 
 def voters(outage: Outage, _rng: Random) -> Case:
     """In a trimmed case, snapshots replace the entries that the first voter misses."""
-    is_leader_silent = (outage.failing[0], outage.faults[0]) == (0, "power-off")
-    times, create_ms = (_TIMES_AFTER_SILENCE, 3500) if is_leader_silent else (TIMES, 1000)
+    is_leader_first = outage.failing[0] == 0
+    times, create_ms = (_TIMES_AFTER_FAILOVER, 3500) if is_leader_first else (TIMES, 1000)
     steps = [
         step("create", create_ms, {"create-topic": {"topic": "orders", "partitions": 1, "replication-factor": 1}}),
         {"id": "write", "after": "create.end", "produce": {"topic": "orders", "count": RECORDS}},
