@@ -119,6 +119,7 @@ bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that 
 SEEDS ?= 10000
 explore: $(READY) ## Random settings, steps and faults, from where the last `make explore` stopped
 	$(BIN)/python -m tests.search --seeds $(SEEDS)
+	$(BIN)/python -m tests.search.orders --cases 100
 
 RUNS ?= 2000
 oracle: $(READY) ## Compare verdicts, counts and causes with what generated applications really did
