@@ -1,5 +1,7 @@
 """Routing, retries and client properties of the admin tools, against scripted brokers."""
 
+from contextlib import nullcontext
+
 import pytest
 
 from fencepost.base.errors import ErrorCode
@@ -10,6 +12,8 @@ from fencepost.lab import LabError
 from fencepost.protocol.wire import ApiKey
 from fencepost.tools.admin.group_text import GroupListing
 from fencepost.tools.admin.groups import GroupCalls, LogBound
+from fencepost.tools.admin.reassignments import ReassignmentCalls
+from fencepost.tools.admin.scram_users import alter_passwords
 from fencepost.tools.admin.topics import create_topic, delete_topics
 from fencepost.tools.client.protocol_client import ProtocolClient
 from scripted_broker import DISCONNECT, SILENCE, ScriptedBroker
@@ -225,3 +229,23 @@ def test_retried_deletion_of_a_group_succeeds_only_if_it_existed(broker, client,
     gone = {"results": [{"group_id": "g", "error_code": ErrorCode.GROUP_ID_NOT_FOUND}]}
     broker.script[ApiKey.DELETE_GROUPS] = [DISCONNECT, gone]
     assert (GroupCalls(client).delete(["g"]) == {"g": ""}) == (listed == "g")
+
+
+@pytest.mark.parametrize("existed", [False, True])
+def test_retried_deletion_of_a_password_succeeds_only_if_it_existed(broker, client, existed):
+    credentials = [{"mechanism": 1, "iterations": 4096}] if existed else []
+    described = {"results": [{"user": "u", "credential_infos": credentials}]}
+    gone = {"results": [{"user": "u", "error_code": ErrorCode.RESOURCE_NOT_FOUND, "error_message": "no password"}]}
+    broker.script[ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS] = [described]
+    broker.script[ApiKey.ALTER_USER_SCRAM_CREDENTIALS] = [DISCONNECT, gone]
+    with nullcontext() if existed else pytest.raises(LabError, match="no password"):
+        alter_passwords(client, "u", {}, ["SCRAM-SHA-256"])
+
+
+@pytest.mark.parametrize("moving", [0, 1])
+def test_retried_cancellation_succeeds_only_if_the_partition_was_moving(broker, client, moving):
+    broker.script[ApiKey.LIST_PARTITION_REASSIGNMENTS] = [for_partitions({"partition_index": moving, "replicas": [1]})]
+    gone = for_partitions({"partition_index": 0, "error_code": ErrorCode.NO_REASSIGNMENT_IN_PROGRESS})
+    broker.script[ApiKey.ALTER_PARTITION_REASSIGNMENTS] = [DISCONNECT, {"responses": gone["topics"]}]
+    errors = ReassignmentCalls(client).alter({TopicPartition("t", 0): None})
+    assert bool(errors) == (moving != 0)
