@@ -58,6 +58,8 @@ class RecoveryWatch(Watch):
 
     def evaluate(self, scope: Scope, moments: MomentTimes) -> None:
         """Evaluate the condition if that can change the verdict."""
+        if not moments.executions and self.check.moments:
+            return  # neither its scope nor a fault has begun
         start_us, end_us = scope_of(self.check, moments)
         if len(moments.executions) > self._steps_seen:
             for step in islice(moments.executions.values(), self._steps_seen, None):
@@ -68,7 +70,8 @@ class RecoveryWatch(Watch):
             if self.is_undisturbed:
                 self._observe_after_deadline(self._in_window(scope, moments))
             return
-        super().evaluate(scope, moments)
+        if start_us is not None or not self.check.moments:
+            super().evaluate(scope, moments)
         if not self.evaluations and self.first_false_us is None and not self.expression.waits:
             self._observe_before_scope(scope)
 

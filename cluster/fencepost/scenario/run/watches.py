@@ -145,7 +145,8 @@ class Watch:
     def _is_due(self, scope: Scope, moments: MomentTimes, *, is_in_gap: bool) -> bool:
         if self._began_us is None and self.check.kind == "never":
             self._began_us = scope.now_us
-        self._awaited = tuple(number for number in self._awaited if number(scope) is None)
+        if self._awaited:
+            self._awaited = tuple(number for number in self._awaited if number(scope) is None)
         if self._awaited and not is_in_gap:  # a gap may hide a term's first value
             return False  # a term has never had a value, such as the lag of a client that has not started
         start_us, end_us = scope_of(self.check, moments)
