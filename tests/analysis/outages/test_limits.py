@@ -52,6 +52,11 @@ def test_limit_judges_the_waits_of_its_own_window(value):
     assert [check.outcome for check in result.checks[:9]] == [*(outcome for _, outcome in windows * 2), "violated"]
 
 
+def test_slow_consumer_of_two_partitions_has_no_outage():
+    clients = {"p": SHOP | {"rate": "4/s", "count": 12, "starts": "8s"}, "w": MEMBER | {"work": "2s"}}
+    assert run(clients, duration="34s").outages == ()
+
+
 def test_window_without_records_is_no_evidence():
     values = ("delay(p)", "outage(p)", "latency(p, p99)", "delay(group:g)", "outage(group:g)")
     scope = {"within": "2s", "of": "late"}

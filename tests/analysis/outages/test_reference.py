@@ -109,6 +109,10 @@ def expected_ranges(case, rows, exits_s, window):
             elif client == "r":  # a read in another partition divides two waits that are both too short for an outage
                 reads_s = [row["read_s"] for row in rows if row["read_s"]]
                 certain = [one for one in outages if not any(one[1] - 1 < read_s < one[0] + 1 for read_s in reads_s)]
+            if client == "r" and any(row["send"] != "acknowledged" for row in rows):
+                # After a read, the product counts from the partition's next send: earlier ones may have been stored.
+                reads_s = [row["read_s"] for row in rows]
+                certain = [(began + (began in reads_s) * 2 / case.rate, ended) for began, ended in certain]
             certain = [(began, ended) for began, ended in certain if ended - began >= 1 + open_s]
             ranges[f"outage({client})"] = [max(reference.lengths(one, window), default=0) for one in (certain, outages)]
     if sent := reference.lengths(reference.waits(rows, "ended_s", exits_s["p"]), window, 1 + open_s):
