@@ -93,7 +93,7 @@ steps:
   - {id: prefer-b2, at: 800ms, reassign: {partition: orders-0, to: [b2, b1]}}
   - {id: elect-b2, at: 900ms, elect: {preferred: orders-0}}
   - {id: epoch-1, at: 1s, produce: {topic: orders, count: 6, acks: 1}}
-  - {id: b1-commits-epoch-0, at: 1500ms, kill: b2, for: 5s}
+  - {id: b1-commits-epoch-0, at: 1500ms, kill: b2, for: 4s}
   - {id: crash, at: 4s, kill: b1, for: 2500ms}
 expect:
   - {id: kept, always: hw(orders-0) == 5, between: [crash + 4s, crash + 4500ms]}
