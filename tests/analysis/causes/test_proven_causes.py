@@ -913,3 +913,18 @@ def test_record_that_no_broker_stored_is_not_called_acknowledged():
 def test_append_to_a_full_disk_is_reported_as_that():
     text = SHOP + "steps: [{id: full, at: 1s, disk-full: b1, for: 1s}]"
     assert "The disk of b1 was full" in terminal_text(simulate(text, "duration=3s")[1].result)
+
+
+@pytest.mark.thorough
+def test_commit_in_a_recreated_topic_does_not_pass_what_was_fetched_from_the_old_one():
+    text = """
+clients:
+  shop: {produce: orders, rate: 20/s}
+  slow: {consume: orders, group: g, work: 200ms, commit: after, config: &member {auto.offset.reset: earliest}}
+  next: {consume: orders, group: g, commit: after, starts: 4s, config: *member}
+steps:
+  - {at: 3s, stop: slow}
+  - {at: 3500ms, delete-topic: {topic: orders}}
+"""
+    found = simulate(text, "duration=9s", "clients/slow/config/max.poll.records=1")[1].result.anomalies
+    assert {anomaly.cause for anomaly in found} == {"topic-deleted"}

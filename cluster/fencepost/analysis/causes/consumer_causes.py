@@ -90,7 +90,9 @@ class ConsumerCauses(ABC):
 
         # A deletion does not explain a record that the group had fetched, and then passed by its own choice.
         deleted = first_permission(self._losses.deleted(batch, offset, finding.time_us) for batch in batches)
-        if deleted and (not was_fetched or event is None or is_reset):
+        removals = [batch.log.removal for batch in batches if batch.log.removal is not None]
+        passed_in_own_topic = event is not None and all(event.time_us < removal.time_us for removal in removals)
+        if deleted and (not was_fetched or not passed_in_own_topic or is_reset):
             return deleted
 
         # A loss explains the skip only if the group may have kept an offset from before it. A reset or an operator

@@ -267,6 +267,12 @@ def test_record_possibly_superseded_by_unacknowledged_send_is_not_lost() -> None
     )
 
 
+def test_first_copy_of_a_duplicate_may_be_compacted() -> None:
+    sends = [send("p1", value, offset, record_keys=[value]) for offset, value in ((0, "a"), (2, "b"))]
+    history = operations_of(*sends, poll("early", (0, "a"), (1, "b")), poll("r", (0, "a"), (2, "b"), final=True))
+    assert check_history(history, COMPACTED).findings.counts == {"duplicate": 1}
+
+
 def long_history(size: int) -> list[HistoryOperation]:
     parts: Parts = [
         [*send(f"p{number % 3}", f"v{number}", number // 2, key=f"k-{number % 2}")] for number in range(size)

@@ -115,7 +115,7 @@ class KeyVersions:
         """
         values = (self.value_at[offset], *self.other_values_at.get(offset, ()))
         return any(
-            value in self.values_read and not (self.may_have_failed(value) or self.may_be_compacted(value))
+            value in self.values_read and not (self.may_have_failed(value) or self.may_be_compacted(value, offset))
             for value in values
         )
 
@@ -124,9 +124,14 @@ class KeyVersions:
         sender = self.senders.get(value)
         return value in self.possibly_aborted or (sender is not None and sender.outcome == FAIL)
 
-    def may_be_compacted(self, value: Value) -> bool:
-        """Whether compaction may have removed a value's record, because a later one with its key may exist."""
-        return self._compaction is not None and self._compaction.may_remove(value, self.offset_of.get(value, -1))
+    def may_be_compacted(self, value: Value, offset: int | None = None) -> bool:
+        """Whether compaction may have removed a value's record, because a later one with its key may exist.
+
+        `offset` selects one copy of a value that was stored twice.
+        """
+        if self._compaction is None:
+            return False
+        return self._compaction.may_remove(value, self.offset_of.get(value, -1) if offset is None else offset)
 
     def is_stored_at(self, offset: int, value: Value) -> bool:
         """Whether a value seen at an offset is still there at the end, or may have been until it was compacted."""
