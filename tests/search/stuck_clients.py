@@ -6,34 +6,24 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 
 from fencepost.analysis.cluster.incarnations import with_incarnations
-from fencepost.analysis.report.result import RunResult, verdict_of
 from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import BatchAppended, NodeFaulted, PartitionMetadataApplied, Traced
 from fencepost.base.trace.groups import GroupAssigned, JoinRequested, OffsetFetched
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.waits import WorkloadEnded
-from fencepost.scenario.run.runner import Run
 
 CLIENTS_RECOVER = "clients-recover"
 
 _JOIN_TIMEOUT_MARGIN_MS = 5_000
 
 
-def exempting_known_patterns(run: Run) -> RunResult:
-    """Return a run's result. It accepts a violation of `clients-recover` if every stuck client shows a pattern."""
-    problems = {traced.node: traced.event.problem for traced in select(run.trace, WorkloadEnded)}
+def stuck_as_on_kafka(trace: Sequence[Traced]) -> list[str]:
+    """Return the clients that did not recover, and show a known pattern."""
+    problems = {traced.node: traced.event.problem for traced in select(trace, WorkloadEnded)}
     stuck = [client for client, problem in problems.items() if problem]
-    exempt = [client for client in stuck if any(shows(client, run.trace) for shows in PATTERNS)]
-    if not exempt:
-        return run.result
-    checks = tuple(
-        replace(one, expected="any") if one.id == CLIENTS_RECOVER and one.violation_count == len(exempt) else one
-        for one in run.result.checks
-    )
-    return replace(run.result, checks=checks, verdict=verdict_of(checks))
+    return [client for client in stuck if any(shows(client, trace) for shows in PATTERNS)]
 
 
 def retries_an_overtaken_batch(client: str, trace: Sequence[Traced]) -> bool:

@@ -8,10 +8,11 @@ from random import Random
 
 from tests.search.consequences import expose
 from tests.search.draft import Draft, at
+from tests.search.exemptions import exempting_known_patterns
 from tests.search.settings import DURATION_MS, draw_features, draw_scenario
 from tests.search.state.node_comparison import with_state_compared
 from tests.search.steps import add_rounds
-from tests.search.stuck_clients import CLIENTS_RECOVER, exempting_known_patterns
+from tests.search.stuck_clients import CLIENTS_RECOVER
 
 from fencepost.scenario import Document, Plan, Trial, explored, make_plan, try_document
 from fencepost.scenario.explore.budget import expectations, guarantees_of

@@ -1,11 +1,13 @@
-"""Each known kind of stuck client is exempt by its own pattern, and a client that a broker's bug blocks is not."""
+"""Each failure that Kafka has too is exempt by its own pattern, and the same symptom of a broker's bug is not."""
 
 from __future__ import annotations
 
 import pytest
+from tests.mutants.compaction_mutants import keep_the_older_of_two_values
 from tests.mutants.coordinator_mutants import never_finish_loading
 from tests.search import stuck_clients
-from tests.search.stuck_clients import PATTERNS, exempting_known_patterns
+from tests.search.exemptions import exempting_known_patterns
+from tests.search.stuck_clients import PATTERNS
 
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
@@ -50,8 +52,8 @@ steps:
 }
 
 
-def run_of(story: str):
-    return run_in_simulation(make_plan(read_document(CLUSTER + story)), 1, "")
+def run_of(story: str, cluster: str = CLUSTER):
+    return run_in_simulation(make_plan(read_document(cluster + story)), 1, "")
 
 
 @pytest.mark.parametrize("pattern", PATTERNS)
@@ -66,3 +68,31 @@ def test_power_loss_does_not_exempt_a_coordinator_that_never_loads(monkeypatch) 
     never_finish_loading(monkeypatch)
     run = run_of("clients: {stuck: {consume: orders, group: g1}}\nsteps: [{at: 2s, power-off: b1, for: 1s}]")
     assert exempting_known_patterns(run).verdict == "different"
+
+
+DELETED_KEY = """
+lab: v2
+name: deleted-key
+duration: 6s
+cluster:
+  controllers: 1
+  profile: fast
+  config: {log.cleaner.backoff.ms: 300, log.roll.ms: 300, log.cleaner.min.cleanable.ratio: "0.01"}
+  topics: {orders: {replicas: [[b1, b2, b3]], config: {cleanup.policy: compact, delete.retention.ms: 500}}}
+clients:
+  writer: {produce: orders, keys: [tea], count: 1}
+  deleter: {produce: orders, keys: [tea], values: [null], count: 1, starts: 1500ms}
+  other: {produce: orders, keys: [milk], rate: 5/s}
+expect: [{id: compaction-keeps-the-latest, finally: compaction-keeps-the-latest}]
+"""
+
+
+def test_follower_that_missed_an_expired_tombstone_is_exempt() -> None:
+    run = run_of("steps: [{at: 1s, stop: b3}]", DELETED_KEY)
+    assert (run.result.verdict, exempting_known_patterns(run).verdict) == ("different", "as-expected")
+
+
+def test_wrong_compaction_is_not_exempt(monkeypatch) -> None:
+    keep_the_older_of_two_values(monkeypatch)
+    checks = exempting_known_patterns(run_of("", DELETED_KEY)).checks
+    assert not next(check for check in checks if check.id == "compaction-keeps-the-latest").is_as_expected

@@ -1,0 +1,60 @@
+"""Accepts the failed checks that would fail on Apache Kafka too, if the trace shows why."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import replace
+
+from tests.search.stuck_clients import CLIENTS_RECOVER, stuck_as_on_kafka
+
+from fencepost.analysis.causes.contract import MARKER_EXPIRED
+from fencepost.analysis.cluster.incarnations import with_incarnations
+from fencepost.analysis.report.result import CheckResult, RunResult, verdict_of
+from fencepost.base.trace.events import BatchAppended, LogCompacted, RecordAcknowledged, RecordSent, Traced
+from fencepost.base.trace.selection import select
+from fencepost.scenario.explore.budget import TRANSACTIONS_SETTLED
+from fencepost.scenario.run.runner import Run
+
+
+def exempting_known_patterns(run: Run) -> RunResult:
+    """Return a run's result, in which the exempt checks may have any outcome."""
+    checks = tuple(
+        check if check.is_as_expected or not _is_exempt(check, run) else replace(check, expected="any")
+        for check in run.result.checks
+    )
+    return replace(run.result, checks=checks, verdict=verdict_of(checks))
+
+
+def _is_exempt(check: CheckResult, run: Run) -> bool:
+    if check.outcome != "violated":
+        return False
+    if check.id == CLIENTS_RECOVER:
+        return check.violation_count == len(stuck_as_on_kafka(run.trace))
+    if check.id == "compaction-keeps-the-latest":
+        return _replica_missed_a_tombstone(run.trace)
+    has_missed_marker = any(anomaly.cause == MARKER_EXPIRED.code for anomaly in run.result.anomalies)
+    return check.id in TRANSACTIONS_SETTLED and has_missed_marker
+
+
+def _replica_missed_a_tombstone(trace: Sequence[Traced]) -> bool:
+    """Whether one replica removed a key's final tombstone before another had fetched it. That one keeps the value."""
+    sends = {traced.event.value: traced.event for traced in select(trace, RecordSent)}
+    latest = defaultdict(dict)  # by log and key: the highest offset, and whether it has a tombstone
+    for traced, incarnation in with_incarnations(trace, RecordAcknowledged):
+        event = traced.event
+        by_key, sent = latest[event.topic, event.partition, incarnation], sends[event.value]
+        by_key[sent.key] = max(by_key.get(sent.key, ()), (event.offset, sent.tombstone))
+    last_offsets = defaultdict(dict)  # by log and broker
+    for traced, incarnation in with_incarnations(trace, BatchAppended, LogCompacted):
+        event = traced.event
+        log = event.topic, event.partition, incarnation
+        if isinstance(event, BatchAppended):
+            last_offsets[log][traced.node] = event.last_offset
+            continue
+        kept = list(map(range, event.kept[::2], event.kept[1::2]))
+        for offset, is_tombstone in latest[log].values():
+            is_removed = 0 <= event.kept_from <= offset < event.end_offset and not any(offset in one for one in kept)
+            if is_tombstone and is_removed and min(last_offsets[log].values()) < offset:
+                return True
+    return False
