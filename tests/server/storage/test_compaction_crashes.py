@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Sequence
 from contextlib import suppress
 from random import Random
@@ -172,3 +173,24 @@ def test_torn_swap_file_is_rolled_back_without_losing_records() -> None:
             crashing.crash_at = -1
             assert_nothing_lost(crashing, content)
     assert torn > 3
+
+
+@pytest.mark.thorough
+def test_merged_segment_with_its_earlier_size_survives_a_crash_before_the_checkpoint() -> None:
+    for step in itertools.count(1):
+        disk = CrashingDisk()
+        log = open_log(disk, COMPACTED)
+        content = b""
+        try:
+            for _ in range(2):  # each compaction leaves one record of the same size
+                content += write(log, KeyedRecord("a", "value"))
+                log.roll()
+                sync_all(log, disk)
+                if log.log_end_offset == 2:
+                    disk.crash_at = disk.changes + step
+                compact_fully(log, disk)
+        except Crash:
+            assert open_log(disk, COMPACTED).data_loss is None
+            assert_nothing_lost(disk, content)
+        else:
+            break

@@ -209,7 +209,9 @@ class _SegmentLoader:
         is_synced = seal is not None and seal.next_offset <= self._checkpoints.recovery_point
         if seal is not None and is_synced and self._epochs.is_trusted and segment.load(seal, self._epochs):
             return segment
-        if seal is not None and is_synced and seal.size_bytes == self._disk.size(segment.path):
+        # Since the checkpoint, compaction may have merged later segments into this one, and left it the same size.
+        may_be_merged = seal is not None and next_base_offset is not None and seal.next_offset < next_base_offset
+        if seal is not None and is_synced and not may_be_merged and seal.size_bytes == self._disk.size(segment.path):
             end = SegmentEnd(seal.next_offset, seal.last_epoch)
         else:
             end = (
