@@ -28,6 +28,7 @@ from tests.analysis.outcomes.traced_partition import (
 
 from fencepost.analysis.invariants.registry import WHITE_BOX
 from fencepost.base.trace.events import (
+    FollowerProgressed,
     NodeFaulted,
     PartitionMetadataApplied,
     RaftCommitted,
@@ -302,3 +303,14 @@ def test_commit_of_a_deposed_leader_does_not_replace_what_its_successor_committe
     follows = [role("b1", "follower", 1, 12), truncate("b1", 12, 10, 1), append("b1", "follower", 10, 19, 1)]
     checked = check_invariant("log-matching", [*alone, *elected, *deposed, *follows, commit("b1", 20, 1, "follower")])
     assert [one.message for one in checked.violations] == ["b1 (leader, epoch 0) commits another record at orders-0@10"]
+
+
+@pytest.mark.parametrize(("adding", "violations"), [((2,), 0), ((), 1)])
+def test_stale_leader_may_commit_what_a_follower_fetched_before_it_was_reassigned(adding, violations):
+    copied = [append(node, "leader" if node == "b1" else "follower", 10, 10) for node in ("b1", "b2", "b3")]
+    fetched = "b1", FollowerProgressed("orders", 0, 2, 11, 0)
+    added = "b2", PartitionMetadataApplied("orders", 0, 1, 1, 3, (1, 2, 3), (1, 3), (), 3, adding_replicas=adding)
+    emptied = [role("b2", "offline", 0, 11), added, role("b2", "follower", 1, 0)]
+    assert (
+        check_invariant("weak-isr", [*TEN_COMMITTED, *copied, fetched, *emptied, commit("b1", 11)]).count == violations
+    )

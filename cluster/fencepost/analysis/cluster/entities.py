@@ -101,7 +101,7 @@ class ObservedReplica(Struct):
     - `is_open`: the process is running and has reported its log end offset.
     - `isr` and `pending_isr`: a leader's current and proposed ISR.
     - `followers`: the followers' log end offsets, from their fetch requests.
-    - `lost`: a copy of the log from before each restart in which a fault was allowed to shorten it.
+    - `lost`: a copy of the log from before each fault or reassignment that was allowed to shorten it.
     """
 
     node: str

@@ -57,7 +57,10 @@ def _on_role(cluster: ClusterView, traced: Traced, event: PartitionRoleChanged) 
 
 
 def _may_lose_records(cluster: ClusterView, node: str, key: TopicPartition) -> bool:
-    """Whether a fault on the node may have removed acknowledged records from the end of its log."""
+    """Whether a fault or a reassignment may have removed acknowledged records from the end of a node's log."""
+    metadata = cluster.partition(*key).metadata
+    if metadata is not None and node in map(cluster.names.get, metadata.adding_replicas):
+        return True  # it deleted its log when an earlier reassignment removed it
     is_synced = cluster.setting.topic(key.topic).flush_messages == 1
     is_damaged = any(
         name == node and cluster.directories.may_have_held(node, key, directory, since_us, cluster.now_us)
