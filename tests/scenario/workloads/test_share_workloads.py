@@ -83,3 +83,19 @@ def test_consumer_has_java_defaults_unless_it_commits_manually(keys, auto_commit
 def test_exploration_counts_the_deliveries_of_a_share_consumer_as_evidence():
     trial = try_document(read_document(SCENARIO.replace("KEYS", "share-group: s, on-poison: skip")), 1, "")
     assert (trial.records["w1"], missing_evidence([trial])) == (10, "")
+
+
+@pytest.mark.thorough
+def test_safeguards_do_not_restart_a_group_on_a_leader_that_missed_the_topics_deletion():
+    steps = """
+steps:
+  - {at: 1s, reassign: {partition: jobs-0, to: [b1]}}
+  - {at: 1s, reassign: {partition: __share_group_state-0, to: [b2]}}
+  - {at: 2s, hold: c1 -> b1, apis: [FollowMetadata], for: 800ms}
+  - {at: 2100ms, delete-topic: {topic: jobs}}
+expect: [{finally: share-acknowledgements-kept}]
+"""
+    document = read_document(SCENARIO.replace("KEYS", "share-group: s") + steps)
+    document["cluster"]["config"]["fencepost.safeguards.enable"] = True
+    document["clients"]["p1"] = {"produce": "jobs", "rate": "20/s"}
+    assert try_document(document, 1, "").failure is None

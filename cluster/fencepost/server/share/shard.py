@@ -54,13 +54,14 @@ class ShareShard(Shard):
 
     # --- requests ---------------------------------------------------------------------------------
 
-    def read(self, token: int, key: SharePartitionKey, leader_epoch: int) -> Decision:
+    def read(self, token: int, key: SharePartitionKey, leader_epoch: int, *, topic_exists: bool = True) -> Decision:
         """Respond with the state, and fence leaders with an older epoch than `leader_epoch`.
 
         Leader epoch -1 only reads. A stale leader gets FENCED_LEADER_EPOCH. A missing state gets INVALID_REQUEST,
-        unless `creates_missing`: groups of earlier releases list partitions that have no state yet.
+        unless `creates_missing`: groups of earlier releases list partitions that have no state yet. The state of
+        a deleted topic is never created again, or a leader with old metadata would deliver all its records once more.
         """
-        if key not in self._states and leader_epoch >= 0 and not self._creates_missing:
+        if key not in self._states and leader_epoch >= 0 and not (self._creates_missing and topic_exists):
             return reply_now(token, ErrorCode.INVALID_REQUEST)
         state = self._states.get(key, UNKNOWN)
         if 0 <= leader_epoch < state.leader_epoch:

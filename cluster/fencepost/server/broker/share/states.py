@@ -167,7 +167,8 @@ def _coordinator_of(context: ShareHost, key: SharePartitionKey) -> NodeId | None
 async def serve_read_state(context: ShareHost, request: rpc.ReadStateRequest) -> rpc.ShareStateReply:
     """Return a share partition's persisted state."""
     key, epoch = _key(request.partition), request.leader_epoch
-    return await _serve(context, key, lambda shard, token, now: shard.read(token, key, epoch))
+    exists = context.image().topic_by_id(key.topic_id) is not None
+    return await _serve(context, key, lambda shard, token, now: shard.read(token, key, epoch, topic_exists=exists))
 
 
 async def serve_write_state(context: ShareHost, request: rpc.WriteStateRequest) -> rpc.ShareStateReply:
