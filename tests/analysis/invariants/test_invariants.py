@@ -179,6 +179,10 @@ ACCEPTED = {
         group_is("Empty", generation=3),
         group_is("PreparingRebalance", generation=0),  # a classic group replaces an empty KIP-848 group
         owns("m4", 1, "orders-0"),
+        group_is("Dead", generation=2),
+        owns("m4", 1, "orders-0"),  # a late response
+        group_is("PreparingRebalance", generation=0),
+        owns("m5", 1, "orders-0"),
     ],
     "one-owner-at-a-time": [
         consumer_assigned("m1", 1, "orders-0", "orders-1"),

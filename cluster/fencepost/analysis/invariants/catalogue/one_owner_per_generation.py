@@ -44,5 +44,5 @@ class OneOwnerPerGeneration(Invariant):
         is_replaced = event.generation < self._empty_generations.pop(event.group, 0)
         if event.state == _DELETED or is_replaced:
             self._owners.pop(event.group, None)  # a new group with the same name restarts its generations
-        if event.state == _EMPTY:
+        if event.state in (_EMPTY, _DELETED):  # an assignment that awaits its commit can even follow a deletion
             self._empty_generations[event.group] = event.generation
