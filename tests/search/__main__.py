@@ -9,9 +9,9 @@ from collections.abc import Iterable
 from functools import partial
 
 from tests.search.reach import printing_unreached
-from tests.search.swarm import scenario_of, try_seed
+from tests.search.swarm import fails_alike, scenario_of, try_scenario, try_seed
 
-from fencepost.scenario import Document, ExploredSeeds, Failure, Trial, make_plan, try_document
+from fencepost.scenario import Document, ExploredSeeds, Failure, Trial, make_plan
 from fencepost.scenario.explore.budget import guarantees_of, keeps_guarantees
 from fencepost.scenario.explore.process_pool import ProcessPool, usable_cores
 from fencepost.scenario.explore.reproducer import found_text
@@ -50,25 +50,24 @@ def save(document: Document, trial: Trial) -> str:
     return f"fencepost replay {path}"
 
 
-def shrunk(seed: int, failure: Failure, pool: ProcessPool) -> Document:
+def shrunk(seed: int, failure: Failure) -> Document:
     """Return a small scenario that fails as the seed does."""
     document = scenario_of(seed)
     return shrink(
         document,
-        lambda documents: pool.first_alike(documents, seed, failure),
+        lambda documents: 0 if fails_alike(documents[0], seed, failure) else None,
         tries_max=SHRINKING_TRIES_MAX,
-        batch=pool.jobs,
+        batch=1,
         is_allowed=partial(keeps_guarantees, guarantees_of(make_plan({**document, "steps": []}))),
     ).document
 
 
-def show(seed: int, jobs: int, *, is_shrinking: bool) -> bool:
+def show(seed: int, *, is_shrinking: bool) -> bool:
     """Print one seed's result, and return whether it failed."""
     document, trial = scenario_of(seed), try_seed(seed, is_hashing=True)
     if trial.failure is not None and is_shrinking:
-        with ProcessPool(jobs) as pool:
-            document = shrunk(seed, trial.failure, pool)
-        trial = try_document(document, seed, "")
+        document = shrunk(seed, trial.failure)
+        trial = try_scenario(document, seed, is_hashing=True)
     print(*document["steps"], trial.text, sep="\n")
     if trial.failure is not None:
         print(save(document, trial))
@@ -87,7 +86,7 @@ def main(arguments: list[str] | None = None) -> bool:
     if min(options.seeds, options.jobs) < 1:
         parser.error("--seeds and --jobs must be at least 1")
     if options.seed is not None:
-        return show(options.seed, options.jobs, is_shrinking=options.shrink)
+        return show(options.seed, is_shrinking=options.shrink)
     if options.shrink:
         parser.error("--shrink needs --seed")
     progress = ExploredSeeds({"name": "search"})

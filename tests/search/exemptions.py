@@ -8,33 +8,49 @@ from dataclasses import replace
 
 from tests.search.stuck_clients import CLIENTS_RECOVER, stuck_as_on_kafka
 
-from fencepost.analysis.causes.contract import MARKER_EXPIRED
+from fencepost.analysis.causes.contract import LATE_END_TXN, MARKER_EXPIRED
 from fencepost.analysis.cluster.incarnations import with_incarnations
 from fencepost.analysis.report.result import CheckResult, RunResult, verdict_of
-from fencepost.base.trace.events import BatchAppended, LogCompacted, RecordAcknowledged, RecordSent, Traced
+from fencepost.base.trace.events import (
+    BatchAppended,
+    LogCompacted,
+    RecordAcknowledged,
+    RecordSent,
+    Traced,
+)
 from fencepost.base.trace.selection import select
-from fencepost.scenario.explore.budget import TRANSACTIONS_SETTLED
 from fencepost.scenario.run.runner import Run
 
+_TORN = ("transactions-atomic", "aborted-never-read", "no-lost-acks", "copied-exactly-once")
+_BROKEN_BY_CAUSE = {
+    MARKER_EXPIRED.code: (*_TORN, "no-stuck-lso"),
+    LATE_END_TXN.code: (*_TORN, "read-committed-below-lso"),
+}
+"""The checks that a proven cause explains. The check `contract` still fails if any other record has no cause."""
 
-def exempting_known_patterns(run: Run) -> RunResult:
+
+def exempting_known_patterns(run: Run, transaction_version: int = 2) -> RunResult:
     """Return a run's result, in which the exempt checks may have any outcome."""
     checks = tuple(
-        check if check.is_as_expected or not _is_exempt(check, run) else replace(check, expected="any")
+        check
+        if check.is_as_expected or not _is_exempt(check, run, transaction_version)
+        else replace(check, expected="any")
         for check in run.result.checks
     )
     return replace(run.result, checks=checks, verdict=verdict_of(checks))
 
 
-def _is_exempt(check: CheckResult, run: Run) -> bool:
+def _is_exempt(check: CheckResult, run: Run, transaction_version: int) -> bool:
     if check.outcome != "violated":
         return False
     if check.id == CLIENTS_RECOVER:
         return check.violation_count == len(stuck_as_on_kafka(run.trace))
     if check.id == "compaction-keeps-the-latest":
         return _replica_missed_a_tombstone(run.trace)
-    has_missed_marker = any(anomaly.cause == MARKER_EXPIRED.code for anomaly in run.result.anomalies)
-    return check.id in TRANSACTIONS_SETTLED and has_missed_marker
+    causes = {anomaly.cause for anomaly in run.result.anomalies}
+    if transaction_version >= 2:  # its epochs must fence a late request
+        causes.discard(LATE_END_TXN.code)
+    return any(check.id in _BROKEN_BY_CAUSE.get(cause, ()) for cause in causes)
 
 
 def _replica_missed_a_tombstone(trace: Sequence[Traced]) -> bool:

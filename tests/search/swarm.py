@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import traceback
 from dataclasses import replace
+from functools import partial
 from random import Random
 
 from tests.search.consequences import expose
@@ -14,7 +15,7 @@ from tests.search.state.node_comparison import with_state_compared
 from tests.search.steps import add_rounds
 from tests.search.stuck_clients import CLIENTS_RECOVER
 
-from fencepost.scenario import Document, Plan, Trial, explored, make_plan, try_document
+from fencepost.scenario import Document, Failure, Plan, ScenarioError, Trial, explored, make_plan, try_document
 from fencepost.scenario.explore.budget import expectations, guarantees_of
 from fencepost.scenario.explore.generate import LOSSES, WITH_LOSSES
 from fencepost.scenario.explore.steps import LossBudget
@@ -82,12 +83,26 @@ def _checks(plan: Plan, steps: list[Document]) -> list[Document]:
     return [*checks, {"id": CLIENTS_RECOVER, "finally": CLIENTS_RECOVER}, {"id": LOG_START, "always": LOG_START}]
 
 
+def try_scenario(document: Document, seed: int, *, is_hashing: bool = False) -> Trial:
+    """Run a scenario with the search's comparison of state and its exemptions."""
+    replay = f"python -m tests.search --seed {seed}"
+    version = document["cluster"].get("features", {}).get("transaction.version", 2)
+    review = partial(exempting_known_patterns, transaction_version=version)
+    return with_state_compared(lambda: try_document(document, seed, replay, is_hashing, review=review))
+
+
+def fails_alike(document: Document, seed: int, failure: Failure) -> bool:
+    """Whether a smaller scenario is valid, and still has a failure that is not exempt."""
+    try:
+        trial = try_scenario(document, seed)
+    except ScenarioError:
+        return False
+    return trial.verdict != "inconclusive" and trial.failure is not None and trial.failure.includes(failure)
+
+
 def try_seed(seed: int, *, is_hashing: bool = False) -> Trial:
     """Run a seed. Any exception is a failure of that seed, so that a bug in the analysis does not end a search."""
-    replay = f"python -m tests.search --seed {seed}"
     try:
-        return with_state_compared(
-            lambda: try_document(scenario_of(seed), seed, replay, is_hashing, review=exempting_known_patterns)
-        )
+        return try_scenario(scenario_of(seed), seed, is_hashing=is_hashing)
     except Exception as error:  # noqa: BLE001
         return Trial(seed, "crashed", crash_of(error), traceback.format_exc(), 0.0, 0.0, None)

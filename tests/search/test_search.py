@@ -10,7 +10,7 @@ from tests.mutants.coordinator_mutants import never_finish_loading
 from tests.mutants.flusher_mutants import await_a_finished_sync, checkpoint_a_deleted_log
 from tests.mutants.replication_mutants import commit_what_the_leader_has
 from tests.search.__main__ import FIRST_UNSEARCHED, main, report
-from tests.search.swarm import LOG_START, scenario_of, try_seed
+from tests.search.swarm import scenario_of, try_seed
 
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.runtime.sim import watchdog
@@ -50,7 +50,7 @@ def test_each_setting_and_step_is_in_some_seeds_only() -> None:
 
 @pytest.mark.soak
 @pytest.mark.parametrize(
-    ("plant", "symptom"), [(await_a_finished_sync, "SimHang"), (checkpoint_a_deleted_log, LOG_START)]
+    ("plant", "symptom"), [(await_a_finished_sync, "SimHang"), (checkpoint_a_deleted_log, "state/log")]
 )
 def test_search_finds_a_real_bug(plant: Callable[[pytest.MonkeyPatch], None], symptom: str) -> None:
     with pytest.MonkeyPatch.context() as patch:
