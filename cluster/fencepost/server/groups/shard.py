@@ -243,13 +243,12 @@ class GroupShard(Shard):
         if group is None and member_id != UNKNOWN_MEMBER:
             rejection = reply_now(token, JoinResponse(ErrorCode.UNKNOWN_MEMBER_ID, member_id))
             return replace(rejection, records=tuple(ended), after=((group_id, None),)) if ended else rejection
-        decision = join(self._classic_operation(group or ClassicGroup(group_id), now), token, request)
+        joined = group or ClassicGroup(group_id, state_timestamp_ms=now.wall_ms)
+        decision = join(self._classic_operation(joined, now), token, request)
         if decision.records and group is not None and (old := group.static_member(request.member.instance_id)):
             return replace(decision, on_failure=partial(self._restore_static, group_id, old, request.new_member_id))
         if group is None and not decision.records:  # as in Kafka, the response does not wait for this record
-            decision = replace(
-                decision, records=(group_record(ClassicGroup(group_id, state_timestamp_ms=now.wall_ms)),)
-            )
+            decision = replace(decision, records=(group_record(joined),))
         return replace(decision, records=(*ended, *decision.records)) if ended else decision
 
     def _restore_static(self, group_id: str, old: ClassicMember, new_member_id: str, now: Moment) -> Decision:
