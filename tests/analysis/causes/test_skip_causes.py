@@ -24,11 +24,16 @@ from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.base.trace.clients import ProduceAppended, RecordsFetched
 from fencepost.base.trace.events import (
+    BatchAppended,
     ConsumerPlaced,
+    HighWatermarkAdvanced,
     LogStartMoved,
+    PartitionMetadataApplied,
+    PartitionRoleChanged,
     RecordAcknowledged,
     RecordConsumed,
     RecordSent,
+    TopicDeleted,
     Traced,
 )
 from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched
@@ -123,3 +128,30 @@ def test_resent_duplicate_is_not_permitted_with_acks_0(acks):
         steps += [append("b1", "leader", offset, offset), ("b1", batch), commit("b1", offset + 1)]
         steps += [("r1", RecordConsumed("orders", 0, offset, "tea"))]
     assert is_permitted(steps, ("duplicate",)) == (acks == 1)
+
+
+@pytest.mark.parametrize("is_read_after_deletion", [True, False])
+def test_skip_is_permitted_if_a_stale_broker_served_the_offset_of_the_deleted_topic(is_read_after_deletion):
+    def topic(topic_id: str, broker: int) -> list[Step]:
+        node, replicas = f"b{broker}", (broker,)
+        created = PartitionMetadataApplied(
+            "jobs", 0, broker, 0, 0, replicas, replicas, (), 10 * broker, topic_id=topic_id
+        )
+        events = [
+            created,
+            PartitionRoleChanged("jobs", 0, "leader", 0, 0, 0),
+            BatchAppended("jobs", 0, "leader", 0, 2, 0),
+            ProduceAppended("app", "jobs", 0, 0, 3, 0, -1),
+            HighWatermarkAdvanced("jobs", 0, "leader", 3, 0),
+        ]
+        return [(node, event) for event in events]
+
+    def read(client: str, topic_id: str, offset: int) -> list[Step]:
+        fetched = RecordsFetched(client, "jobs", 0, offset, offset, 1, 0, 3, 3, topic_id=topic_id)
+        consumed = RecordConsumed("jobs", 0, offset, f"{topic_id}{offset}")
+        return [("b1" if topic_id == "old" else "b2", fetched), (client, consumed)]
+
+    recreated = [("b2", TopicDeleted("jobs", 15, "old")), *topic("new", 2), *read("r1", "new", 0)]
+    middle = [*recreated, *read("r1", "old", 1)] if is_read_after_deletion else recreated
+    steps = [*topic("old", 1), *middle, *read("other", "new", 1), *read("r1", "new", 2)]
+    assert is_skip_permitted(steps) == is_read_after_deletion

@@ -35,7 +35,22 @@ class ObservedCauses(ConsumerCauses):
         cursor = self._cursor(finding)
         if cursor.ambiguity.is_shared:  # its fetches cannot be told from those of another reader
             return contract.SHARED_CLIENT_ID
-        return self._skipped(finding, cursor, self._reads.changes(cursor))
+        cause = self._skipped(finding, cursor, self._reads.changes(cursor))
+        return cause or self._read_in_deleted_topic(finding, cursor, finding.offset)
+
+    def _read_in_deleted_topic(self, finding: Finding, cursor: ReadCursor, offset: int) -> PermittedAnomaly | None:
+        """Explain an offset that a consumer passed on a broker that had not yet learned of the topic's deletion."""
+        for batch in self._writes.at(finding.partition, offset):
+            for fetch in cursor.deliveries:
+                is_of_batch = fetch.appender is batch.leader and offset in fetch.offsets
+                is_after_deletion = batch.log.removal is not None and batch.log.removal.time_us <= fetch.time_us
+                if (
+                    is_of_batch
+                    and is_after_deletion
+                    and (deleted := self._losses.deleted(batch, offset, fetch.time_us))
+                ):
+                    return contract.TOPIC_RECREATED.because(*deleted.proof)
+        return None
 
     def repeated(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records that a group processed again."""
@@ -112,7 +127,10 @@ class ObservedCauses(ConsumerCauses):
         """
         cursor = self._cursor(finding)
         skipped = self._versions[finding.key].expected_between(finding.previous, finding.offset)
-        causes = [self._withheld_by_log(finding, cursor, offset) for offset in skipped]
+        causes = [
+            self._withheld_by_log(finding, cursor, offset) or self._read_in_deleted_topic(finding, cursor, offset)
+            for offset in skipped
+        ]
         if causes and all(causes):
             return causes[0]  # the log withheld every one of them
         last_skipped = max(skipped, default=finding.previous)
