@@ -55,9 +55,21 @@ def outages(rows, end, exit_s):
         last = min(exit_s, max(ended for _, ended in spans))
         for previous, success in pairwise([-inf, *sorted(successes), last]):
             oldest = min((sent for sent, ended in spans if ended > previous), default=inf)
-            if success - max(previous, oldest) >= 1:
-                found.append((max(previous, oldest), success))
-    return found
+            began = max(previous, oldest)
+            for failed, resumed in pauses_after_failures(own):
+                if began < failed < success:
+                    found.append((began, failed))
+                    began = resumed
+            found.append((began, success))
+    return [(began, ended) for began, ended in found if ended - began >= 1]
+
+
+def pauses_after_failures(rows):
+    """Nothing waits while a partition gets no send for a second, between a failure and a prompt success."""
+    for row, later in pairwise(rows):
+        is_prompt = later["send"] == "acknowledged" and later["ended_s"] - later["sent_s"] < 1
+        if row["send"] != "acknowledged" and not row["copies"] and later["sent_s"] - row["ended_s"] >= 1 and is_prompt:
+            yield row["ended_s"], later["sent_s"]
 
 
 def lengths(periods, window=WHOLE_RUN, late_s=1):

@@ -32,8 +32,8 @@ TRANSACTION_S = 0.3
 LIMIT_S = 2
 ROUNDING_S = 0.002
 WORDS = Vocabulary((), ("p", "r"), {})
-FIXED_SEEDS = (*range(12), 33, 59, 77, 111, 257, 343)
-"""Seed 3 and those from 33 on each have an outage that is easy to cut short."""
+FIXED_SEEDS = (*range(12), 33, 59, 77, 111, 257, 343, 1509)
+"""Seed 3 and those from 33 on each have an outage that is easy to get wrong."""
 
 
 class Case(NamedTuple):
