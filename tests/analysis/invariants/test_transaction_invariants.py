@@ -21,7 +21,7 @@ from fencepost.base.trace.events import (
     Traced,
     TraceEvent,
 )
-from fencepost.base.trace.transactions import TransactionDecided, TransactionResolved
+from fencepost.base.trace.transactions import TransactionDecided, TransactionEnded, TransactionResolved
 
 COPIES = TopicPartition("copies", 0)
 SETTING = Setting(clients={"r1": ClientSetting(isolation="read_committed")})
@@ -127,3 +127,11 @@ def test_transactionally_written_record_must_also_be_copied() -> None:
     assert [one.value for one in check_invariant("copied-exactly-once", [*originals, copy]).violations] == [
         "p1-1@job/p1.1"
     ]
+
+
+@pytest.mark.parametrize(("stable", "count"), [(9, 0), (8, 1)])
+def test_marker_that_is_committed_during_the_read_back_is_no_open_transaction(stable: int, count: int) -> None:
+    partition = TopicPartition("orders", 0)
+    evidence = Evidence(1, read_back=True, high_watermarks={partition: 10}, stable_offsets={partition: stable})
+    marker = "b1", TransactionEnded("orders", 0, 9, 7, 1, False, stable)
+    assert check_invariant("no-stuck-lso", [marker], evidence).count == count

@@ -36,6 +36,9 @@ class NoStuckLso(Invariant):
                 )
         for partition, stable in evidence.stable_offsets.items():
             end = evidence.high_watermarks.get(partition, stable)
-            if stable < end:
+            # A marker that hides no record can be committed after the read-back has looked up the stable offset.
+            observed = self.model.partitions.get(partition)
+            markers = () if observed is None else observed.markers
+            if any(offset not in markers for offset in range(stable, end)):
                 message = f"{partition} is stable up to {stable} of {end}: a transaction is still open"
                 self.violated(Violation(evidence.time_us, message, partition, stable))
