@@ -6,6 +6,7 @@ A deposed coordinator that does not know of its successor can still repeat an ol
 from __future__ import annotations
 
 from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.group_restarts import GroupRestarts
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import each
 from fencepost.base.trace.events import Traced
@@ -20,6 +21,7 @@ class MemberEpochsNeverGoBack(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
+        self._restarts = GroupRestarts()
         self._last: dict[str, dict[str, ConsumerAssigned]] = {}
 
     @property
@@ -27,8 +29,8 @@ class MemberEpochsNeverGoBack(Invariant):
         return dict.fromkeys((ConsumerAssigned.kind, GroupStateChanged.kind), self._on_event)
 
     def _on_event(self, traced: Traced, event: ConsumerAssigned | GroupStateChanged) -> None:
-        """Report an assignment with a lower epoch than the member's previous one. A deleted group starts again."""
-        if isinstance(event, GroupStateChanged) and event.state == "Dead":
+        """Report an assignment with a lower epoch than the member's previous one. A new group starts again."""
+        if isinstance(event, GroupStateChanged) and self._restarts.observe(event):
             self._last.pop(event.group, None)
         elif isinstance(event, ConsumerAssigned):
             members = self._last.setdefault(event.group, {})

@@ -7,12 +7,11 @@ an assignment that was never committed, but must not send it to a member.
 from __future__ import annotations
 
 from fencepost.analysis.cluster.handlers import Handlers
+from fencepost.analysis.invariants.group_restarts import GroupRestarts
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.subjects import each
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.groups import GroupAssigned, GroupStateChanged
-
-_DELETED, _EMPTY = "Dead", "Empty"
 
 
 class OneOwnerPerGeneration(Invariant):
@@ -23,8 +22,8 @@ class OneOwnerPerGeneration(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
+        self._restarts = GroupRestarts()
         self._owners: dict[str, dict[tuple[int, str], str]] = {}
-        self._empty_generations: dict[str, int] = {}
 
     @property
     def handlers(self) -> Handlers:
@@ -39,10 +38,5 @@ class OneOwnerPerGeneration(Invariant):
                 if first != event.member:
                     message = f"{first} and {event.member} both own {partition} in generation {event.generation}"
                     self.violated(Violation(traced.time_us, f"{event.group}: {message}"))
-            return
-        # A member of the other protocol replaces an empty group with a new one.
-        is_replaced = event.generation < self._empty_generations.pop(event.group, 0)
-        if event.state == _DELETED or is_replaced:
+        elif isinstance(event, GroupStateChanged) and self._restarts.observe(event):
             self._owners.pop(event.group, None)  # a new group with the same name restarts its generations
-        if event.state in (_EMPTY, _DELETED):  # an assignment that awaits its commit can even follow a deletion
-            self._empty_generations[event.group] = event.generation
