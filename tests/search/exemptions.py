@@ -5,14 +5,17 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import pairwise
 
 from tests.search.stuck_clients import CLIENTS_RECOVER, stuck_as_on_kafka
 
 from fencepost.analysis.causes.contract import LATE_END_TXN, MARKER_EXPIRED
 from fencepost.analysis.cluster.incarnations import with_incarnations
 from fencepost.analysis.report.result import CheckResult, RunResult, verdict_of
+from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import (
     BatchAppended,
+    CoordinatorLoaded,
     LogCompacted,
     RecordAcknowledged,
     RecordSent,
@@ -47,10 +50,23 @@ def _is_exempt(check: CheckResult, run: Run, transaction_version: int) -> bool:
         return check.violation_count == len(stuck_as_on_kafka(run.trace))
     if check.id == "compaction-keeps-the-latest":
         return _replica_missed_a_tombstone(run.trace)
+    if check.id in (*_TORN, "read-committed-below-lso", "no-stuck-lso") and _wrote_in_forgotten_transaction(run.trace):
+        return True
     causes = {anomaly.cause for anomaly in run.result.anomalies}
     if transaction_version >= 2:  # its epochs must fence a late request
         causes.discard(LATE_END_TXN.code)
     return any(check.id in _BROKEN_BY_CAUSE.get(cause, ()) for cause in causes)
+
+
+def _wrote_in_forgotten_transaction(trace: Sequence[Traced]) -> bool:
+    """Whether a producer wrote while its coordinator had loaded uncommitted state, which the next one lacks."""
+    loads = [one for one in select(trace, CoordinatorLoaded) if one.event.topic == "__transaction_state"]
+    writes_us = [one.time_us for one in select(trace, ProduceAppended) if one.event.transactional_id]
+    return any(
+        successor.event.log_end_offset < load.event.log_end_offset
+        and any(load.time_us <= write_us <= successor.time_us for write_us in writes_us)
+        for load, successor in pairwise(sorted(loads, key=lambda one: one.event.leader_epoch))
+    )
 
 
 def _replica_missed_a_tombstone(trace: Sequence[Traced]) -> bool:

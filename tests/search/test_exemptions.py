@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 from tests.mutants.compaction_mutants import keep_the_older_of_two_values
 from tests.mutants.coordinator_mutants import never_finish_loading
@@ -89,6 +91,12 @@ expect: [{id: compaction-keeps-the-latest, finally: compaction-keeps-the-latest}
 
 def test_follower_that_missed_an_expired_tombstone_is_exempt() -> None:
     run = run_of("steps: [{at: 1s, stop: b3}]", DELETED_KEY)
+    assert (run.result.verdict, exempting_known_patterns(run).verdict) == ("different", "as-expected")
+
+
+def test_transaction_that_a_coordinator_loaded_before_its_commit_is_exempt() -> None:
+    text = (Path(__file__).parents[1] / "parity/coordinators/reloaded-transaction-is-forgotten.yaml").read_text()
+    run = run_of("", text.replace("id: once", "id: copied-exactly-once").replace(", verdict: violated", ""))
     assert (run.result.verdict, exempting_known_patterns(run).verdict) == ("different", "as-expected")
 
 
