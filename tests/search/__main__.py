@@ -18,7 +18,7 @@ from fencepost.scenario.explore.reproducer import found_text
 from fencepost.scenario.explore.search import RUNS, SHRINKING_TRIES_MAX
 from fencepost.scenario.explore.shrink import shrink
 
-FIRST_UNSEARCHED = 21_001
+FIRST_UNSEARCHED = 26_001
 """Where a new checkout continues. Raise it after a search."""
 
 SEEDS_SHOWN_MAX = 10
