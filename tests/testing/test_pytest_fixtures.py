@@ -93,6 +93,34 @@ def test_suite_shares_cluster_and_failure_report_shows_cluster_events(tmp_path: 
     assert not list((tmp_path / "home").iterdir()), "a cluster was left behind"
 
 
+@pytest.mark.live
+def test_crash_of_a_node_fails_a_test_without_checks(tmp_path: Path) -> None:
+    text = """
+import os
+import signal
+
+import pytest
+
+pytestmark = pytest.mark.fencepost(brokers=2, controllers=1)
+
+
+def test_crash(fencepost_cluster):
+    fencepost_cluster.create_topic("orders", replication_factor=2)
+    pids = {node["name"]: node["pid"] for node in fencepost_cluster._send("ps")["nodes"]}
+    os.kill(pids["b2"], signal.SIGSEGV)
+    fencepost_cluster.wait("isr(orders-0).size == 1")
+    fencepost_cluster.start("b2")
+
+
+def test_next(fencepost_cluster):
+    fencepost_cluster.wait("isr(orders-0).size == 2")
+"""
+    (tmp_path / "test_application.py").write_text(text)
+    run = run_pytest(tmp_path)
+    assert "1 failed, 1 passed" in run.stdout, run.stdout + run.stderr
+    assert "b2 has crashed" in run.stdout
+
+
 def test_unused_plugin_imports_no_heavy_modules(tmp_path: Path) -> None:
     text = """
 import sys

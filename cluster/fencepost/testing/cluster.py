@@ -32,6 +32,7 @@ from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.supervisor.lifetime import await_process_end
 from fencepost.runtime.python_process import python_command, python_environment
 from fencepost.testing.expectations import (
+    CheckFailed,
     CheckKeys,
     FaultMissed,
     GoalKeys,
@@ -328,6 +329,12 @@ class Cluster(FaultVerbs[Fault]):
         self._reported_failovers.update(new)
         for text in new:
             warnings.warn(text, UnplannedFailover, stacklevel=3)
+
+    def raise_if_crashed(self) -> None:
+        """Raise CheckFailed if a node has crashed since the mark. The pytest plugin calls this after each test."""
+        __tracebackhide__ = True
+        if self.bootstrap and (crashes := send_command(self.name, "crashes")):
+            raise CheckFailed("; ".join(crashes))
 
     def mark(self) -> None:
         """Begin a new test: later checks ignore earlier records and faults. The pytest fixtures call this."""

@@ -59,6 +59,7 @@ class ConditionService:
             "verify": self._verify,
             "misses": self._misses,
             "failovers": self._unplanned_failovers,
+            "crashes": self._crashes,
             "report": self._report,
             "metrics": self._metrics,
         }
@@ -197,6 +198,10 @@ class ConditionService:
         """Describe the failovers since the mark that no fault caused."""
         await self._target.settle()
         return self._failovers.since(self._since_us)
+
+    async def _crashes(self, _request: dict[str, Any]) -> list[str]:
+        """Describe the crashes of nodes since the mark."""
+        return [f"{end.name} has crashed: {end.description}" for end in self._target.crashes_since(self._since_us)]
 
     async def _report(self, _request: dict[str, Any]) -> str:
         vocabulary = await self._vocabulary()
