@@ -85,11 +85,12 @@ class LossCauses:
         takes a disk fault, an unclean election or legacy behavior. Nothing explains a loss that the safeguards
         promise to prevent.
         """
-        for successor in log.droppers(appender, offset):  # each leader that lacked what its predecessor had
+        successors = log.droppers(appender, offset)  # each leader that lacked what its predecessor had
+        if any(ignored_replica(self._timeline, log, appender, successor, offset) for successor in successors):
+            return None
+        for successor in successors:
             if acks != -1 and not log.was_committed(appender, offset):
                 cause: PermittedAnomaly | None = ACKS_1 if acks == 1 else ACKS_0
-            elif ignored_replica(self._timeline, log, appender, successor, offset):
-                return None
             else:
                 predecessor = log.leaders[log.leaders.index(successor) - 1]
                 elections = range(predecessor.epoch + 1, successor.epoch + 1)
@@ -234,10 +235,16 @@ class LossCauses:
             if found := permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, topic, Setting(), DiskFault())):
                 return found.because(election)
             leader_faults = [fault for fault in faults if fault.node == leader]
-            was_last_known_leader = not before.state.elr and after.state.leader in before.state.last_known_elr
+            # The registration that removes the last ELR member also elects the leader.
+            is_elr_empty = all(self._registered_at(broker, after.state.metadata_offset) for broker in before.state.elr)
+            was_last_known_leader = is_elr_empty and after.state.leader in before.state.last_known_elr
             if leader_faults and was_last_known_leader:
                 return LAST_LEADER.because(*self._disk_facts(leader_faults), election)
         return None
+
+    def _registered_at(self, broker: int, metadata_offset: int) -> bool:
+        states = self._timeline.broker_states.get(broker, ())
+        return any((one.event.state, one.event.metadata_offset) == ("registered", metadata_offset) for one in states)
 
     def _least_durable_setting(self, log: PartitionLog, node: str, since_us: int, until_us: int) -> TopicSetting:
         """Return the least durable replication settings that a partition had in a period.

@@ -35,7 +35,7 @@ def ignored_replica(
     timeline: Timeline, log: PartitionLog, appender: Leadership, successor: Leadership, offset: int
 ) -> str | None:
     """Return a replica whose copy of a record the election of `successor` had to keep, or None if there is none."""
-    if not timeline.setting.has_safeguards or not log.was_committed(appender, offset):
+    if not timeline.setting.has_safeguards or not _was_committed_before(log, appender, successor, offset):
         return None
     election = _election_of(log, successor)
     if election is None:
@@ -58,6 +58,12 @@ def ignored_replica(
         if not is_outranked and _was_in_time(timeline, broker, follower, after, _wait_began_us(log, before)):
             return node
     return None
+
+
+def _was_committed_before(log: PartitionLog, appender: Leadership, successor: Leadership, offset: int) -> bool:
+    """An election may drop an uncommitted record, even if a later leader brings it back and commits it."""
+    holders = (leader for leader, has_record in log.possession(appender, offset) if has_record)
+    return any(leader.epoch < successor.epoch and leader.high_watermark > offset for leader in holders)
 
 
 def _election_of(log: PartitionLog, successor: Leadership) -> tuple[MetadataVersion, MetadataVersion] | None:

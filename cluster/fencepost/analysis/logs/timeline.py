@@ -297,7 +297,7 @@ class Timeline:
         self.unclean_requests: list[tuple[int, ElectionRequested]] = []
         """Each request for an unclean election, with its time."""
         self.broker_states: dict[int, list[Traced[BrokerStateChanged]]] = {}
-        """By broker ID: each change of its registration, as first applied. Recorded only with the safeguards."""
+        """By broker ID: each change of its registration, as first applied."""
         self.clock_faults: dict[str, int] = {}
         """By node: when a fault first changed its clock."""
         self._elr_changes = [_ElrChange(time_us=-1, metadata_offset=-1, is_enabled=setting.eligible_leader_replicas)]
@@ -322,10 +322,9 @@ class Timeline:
             NodeStarted.kind: self._on_node_started,
             NodeFaulted.kind: self._on_node_faulted,
             StepFired.kind: self._on_step,
+            BrokerStateChanged.kind: self._on_broker_state,
             **self.configs.handlers,
         }
-        if setting.has_safeguards:
-            self.handlers[BrokerStateChanged.kind] = self._on_broker_state
 
     def current(self, key: TopicPartition) -> PartitionLog | None:
         """Return a partition's log, unless its topic was deleted."""
