@@ -107,3 +107,89 @@ def test_intact_last_leader_beats_deposed_leader_with_higher_epoch(safeguards):
     document["cluster"]["config"] = {"fencepost.safeguards.enable": safeguards}
     result = run_in("sim", make_plan(document), 1, "").result
     assert result.verdict == "as-expected", terminal_text(result)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("safeguards", [False, True])
+def test_intact_last_leader_beats_deposed_leader_of_compacted_log(safeguards):
+    document = read_document(DEPOSED_LEADER)
+    writes = [step for step in document["steps"] if "produce" in step]
+    document["steps"] = [step for step in document["steps"] if step not in writes]
+    keyed = {"produce": "orders", "keys": ["a"], "rate": "100/s", "acks": 1}
+    document["clients"] = {
+        step["id"]: keyed | {"starts": step["at"], "count": step["produce"]["count"]} for step in writes
+    }
+    document["cluster"]["config"] = {"fencepost.safeguards.enable": safeguards, "log.cleaner.backoff.ms": 100}
+    document["cluster"]["config"]["log.flush.interval.messages"] = 1  # only synced segments are compacted
+    document["cluster"]["config"]["replica.fetch.wait.max.ms"] = 50  # so that b2 learns what is committed
+    document["cluster"]["topics"]["orders"]["config"] = {"cleanup.policy": "compact", "segment.ms": 100}
+    result = run_in("sim", make_plan(document), 1, "").result
+    assert result.verdict == "as-expected", terminal_text(result)
+
+
+CORRUPT_ELR_MEMBER = """
+lab: v2
+name: corrupt-elr-member
+duration: 12s
+cluster:
+  controllers: 1
+  profile: fast
+  config: {min.insync.replicas: 2}
+  topics: {orders: {replicas: [[b1, b2]]}}
+clients:
+  reader: {consume: orders, starts: 1500ms, config: {auto.offset.reset: earliest}}
+steps:
+  - {at: 100ms, produce: {topic: orders, count: 10}}
+  - {at: 500ms, stop: b2, for: 3s}
+  - {at: 1s, bit-rot: b1, files: ["orders-0/*.log"], for: 5s}
+  - {at: 2s, partition: {one: [b1], other: [b2]}, for: 6s}
+  - {at: 2500ms, pause: b1, for: 2500ms}
+  - {at: 6500ms, stop: b2, for: 2s}
+expect:
+  - finally: no-lost-acks
+"""
+ELR_DISABLED = """
+lab: v2
+name: elr-disabled
+duration: 9s
+cluster:
+  controllers: 1
+  profile: fast
+  config: {min.insync.replicas: 2}
+  topics: {orders: {replicas: [[b1, b2]]}}
+steps:
+  - {at: 100ms, produce: {topic: orders, count: 10}}
+  - {at: 500ms, stop: b2, for: 4s}
+  - {at: 1s, wipe: b1, for: 5s}
+  - {at: 3s, feature: {downgrade: eligible.leader.replicas.version, to: 0}}
+expect:
+  - finally: no-lost-acks
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("safeguards", [False, True])
+@pytest.mark.parametrize("scenario", [CORRUPT_ELR_MEMBER, ELR_DISABLED], ids=["corrupt-elr-member", "elr-disabled"])
+def test_safeguards_keep_what_kafka_keeps(scenario, safeguards):
+    document = read_document(scenario)
+    document["cluster"]["config"]["fencepost.safeguards.enable"] = safeguards
+    result = run_in("sim", make_plan(document), 1, "").result
+    assert result.verdict == "as-expected", terminal_text(result)
+
+
+@pytest.mark.thorough
+def test_kafka_permits_the_loss_if_one_registration_empties_the_elr_and_elects_the_last_leader():
+    document = read_document(ELR_DISABLED)
+    document["steps"][1:] = [{"at": "1s", "kill": "b2", "for": "6s"}, {"at": "3s", "wipe": "b1", "for": "2s"}]
+    document["expect"] = [{"finally": "lost == 10"}]
+    result = run_in("sim", make_plan(document), 1, "").result
+    assert result.verdict == "as-expected", terminal_text(result)
+
+
+@pytest.mark.thorough
+def test_election_before_a_commit_breaks_no_promise_when_the_only_copy_is_wiped_later():
+    document = read_document(DEPOSED_LEADER.replace("kill: b1", "wipe: b1"))
+    document["cluster"]["config"] = {"fencepost.safeguards.enable": True}
+    document["expect"] = [{"finally": "lost == 3"}]
+    result = run_in("sim", make_plan(document), 1, "").result
+    assert result.verdict == "as-expected", terminal_text(result)

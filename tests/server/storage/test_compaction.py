@@ -279,6 +279,23 @@ def test_compaction_preserves_leader_epochs() -> None:
     assert log.epochs == (EpochStart(0, 0), EpochStart(3, 50)) == open_log(disk, COMPACTED).epochs
 
 
+@pytest.mark.parametrize("safeguards", ["false", "true"])
+def test_copy_of_compacted_log_claims_no_wrong_epoch(safeguards: str) -> None:
+    leader, disk, _ = log_of([[KeyedRecord("first", "v")], *keyed(49)])
+    leader.assign_epoch(3)
+    for batch in keyed(50):
+        write_in_epoch(leader, batch, 3)
+    sync_all(leader, disk)
+    compact_fully(leader, disk)
+    follower = open_log(MemoryDisk(), compacted(fencepost_safeguards_enable=safeguards))
+    while follower.log_end_offset < 100:
+        follower.append_as_follower(leader.read(follower.log_end_offset, 400, 100, at_least_one=True), NOW_MS)
+    assert follower.epochs != leader.epochs
+    known = follower.known_epochs()
+    claims = [next(one.epoch for one in reversed(known) if one.start_offset <= offset) for offset in range(100)]
+    assert 3 not in claims[:50] and 0 not in claims[50:] and claims[-1] == 3
+
+
 def write_in_epoch(log: Log, batch: list[KeyedRecord], epoch: int) -> None:
     value = (batch[0].value or "").encode()
     log.append_as_leader(

@@ -132,7 +132,10 @@ def _switch_elr(image: MetadataImage, configs: Configs) -> Records:
     for (topic, number), partition in image.partitions():
         if is_enabled:
             isr = tuple(node for node in partition.isr if image.is_active(node))
+        elif partition.isr or len(partition.eligible_leader_replicas) == 1:
+            isr = partition.isr or partition.eligible_leader_replicas
         else:
-            isr = partition.isr or (*partition.eligible_leader_replicas, *partition.last_known_elr)[:1]
+            # Any one replica may have lost its disk. The ELR lasts for one more change, and then logs are compared.
+            continue
         changes.append(change_partition(number, partition, rules_for(image, configs, topic), isr=isr))
     return tuple(record for record in changes if record is not None)

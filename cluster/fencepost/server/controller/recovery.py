@@ -149,7 +149,8 @@ def _continues(log: rpc.ReplicaLog, prefix: rpc.ReplicaLog) -> bool:
     if log.end_offset < prefix.end_offset:
         return False
     earlier_epochs = log.epochs[: bisect_left(log.epoch_starts, prefix.end_offset)]
-    return not earlier_epochs or prefix.last_epoch in (earlier_epochs[-1], NO_EPOCH)
+    epoch = earlier_epochs[-1] if earlier_epochs else NO_EPOCH
+    return epoch == prefix.last_epoch or NO_EPOCH in (epoch, prefix.last_epoch)
 
 
 def _needs_recovery(partition: PartitionState) -> bool:

@@ -497,15 +497,16 @@ class Replicas:
         return tuple(changes.values())
 
     def damaged_logs(self) -> list[LostLog]:
-        """Return the corrupt logs whose replica is still in the ISR."""
+        """Return the corrupt logs whose replica is in the ISR. An ELR member reports once it has rejoined."""
         self._damaged = {
             key: partition
             for key, partition in self._damaged.items()
-            if partition.is_online and partition.log.data_loss is not None and self.node_id in partition.isr
+            if partition.is_online and partition.log.data_loss is not None
         }
         return [
             LostLog(topic_id=partition.topic_id.bytes, topic=topic, partition=number, was_synced=True)
             for (topic, number), partition in self._damaged.items()
+            if self.node_id in partition.isr
         ]
 
     def leaderless_logs(self) -> list[ReplicaLog]:
@@ -516,7 +517,7 @@ class Replicas:
             end_offset = (
                 log.log_end_offset if log.data_loss is None else max(log.data_loss.offset, log.log_start_offset)
             )
-            epochs = log.epochs if log.cleaning.cleaned_offset is None else ()
+            epochs = log.known_epochs()
             promised_offset = 0
             if log.data_loss is not None and log.data_loss.was_synced:
                 promised_offset = log.data_loss.promised_offset

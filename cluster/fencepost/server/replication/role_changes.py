@@ -67,7 +67,7 @@ def become_follower(partition: Partition, state: PartitionState) -> None:
     if changed:
         _transition(partition, RoleEvent.FOLLOW, state)
         if state.has_leader:
-            truncate_to_loss(partition)
+            truncate_to_loss(partition, state)
         begin_epoch_validation(partition)
     partition.partition_epoch = state.partition_epoch
     partition.isr = state.isr

@@ -14,6 +14,7 @@ import logging
 
 from fencepost.base.ids import NO_EPOCH
 from fencepost.base.ports import DiskError
+from fencepost.server.metadata import PartitionState
 from fencepost.server.replication.high_watermark import high_watermark_after_truncation
 from fencepost.server.replication.partition import Partition
 from fencepost.server.storage import EpochEndOffset
@@ -58,10 +59,18 @@ def begin_epoch_validation(partition: Partition) -> None:
         truncate(partition, partition.high_watermark)
 
 
-def truncate_to_loss(partition: Partition) -> None:
-    """Truncate at the first lost record, so that everything from there is fetched from the leader again."""
+def truncate_to_loss(partition: Partition, state: PartitionState) -> None:
+    """Truncate at the first lost record, so that everything from there is fetched from the leader again.
+
+    An ISR or ELR member waits until the controller has removed it. It could otherwise be elected with the shorter log,
+    and the intact replicas would then truncate too.
+    """
     loss = partition.log.data_loss
-    if loss is not None and partition.has_safeguards:
+    if loss is None or not partition.has_safeguards:
+        return
+    if partition.host.node_id in (*state.isr, *state.eligible_leader_replicas):
+        partition.host.on_log_corruption(partition.topic_partition)
+    else:
         _logger.warning("safeguard: %s is fetched again from offset %d", partition.topic_partition, loss.offset)
         truncate(partition, loss.offset)
         _accept_data_loss(partition)

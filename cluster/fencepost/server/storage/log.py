@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import pairwise
 
 from msgspec import Struct
 
@@ -490,6 +491,24 @@ class Log:
     def epoch_before(self, offset: int) -> int:
         """Return the leader epoch of the record before an offset, even at the log start, or -1 if it is unknown."""
         return self._saved_start.epoch if offset == self._saved_start.offset else self._epochs.epoch_at(offset - 1)
+
+    def known_epochs(self) -> tuple[EpochStart, ...]:
+        """Return the epochs, with epoch -1 for offsets whose epoch compaction has made uncertain.
+
+        A log that copies or scans compacted batches cannot tell where in a gap an epoch began.
+        """
+        if self.cleaning.cleaned_offset is None:
+            return self.epochs
+        known = []
+        try:
+            for entry, following in pairwise((*self.epochs, EpochStart(NO_EPOCH, self.log_end_offset))):
+                known.append(EpochStart(NO_EPOCH, entry.start_offset))
+                last_offset = following.start_offset - 1
+                if entry.start_offset <= last_offset and self._segments.skip_gap(last_offset) == last_offset:
+                    known.append(EpochStart(entry.epoch, self._segments.skip_gap(entry.start_offset)))
+        except (KafkaError, DiskError):  # the next fetch reports the damage
+            return ()
+        return tuple(known)
 
     # Truncation
 

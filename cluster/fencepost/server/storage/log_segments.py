@@ -66,6 +66,13 @@ class LogSegments:
         index = self._index_of(offset)
         return self._segments[index if offset < self._segments[index].next_offset else index + 1]
 
+    def skip_gap(self, offset: int) -> int:
+        """Return the first offset from `offset` on that a batch has, or the end. Raises KafkaError or DiskError."""
+        for segment in self.since(offset):
+            for _, header in segment.headers(segment.locate(offset)):
+                return max(offset, header.base_offset)
+        return self.active.next_offset
+
     def since(self, offset: int) -> Sequence[Segment]:
         """Return the segment that contains an offset, and all later segments."""
         return self._segments[self._index_of(offset) :]
