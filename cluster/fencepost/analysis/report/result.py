@@ -248,6 +248,11 @@ class RunResult:
         return unexpected or [check for check in violated if check.kind != "sometimes"]
 
     @property
+    def caveats(self) -> dict[str, str]:
+        """What each check that holds does not show, by the check's ID."""
+        return {check.id: check.caveat for check in self.checks if check.outcome == "holds" and check.caveat}
+
+    @property
     def step_times_text(self) -> str:
         """Those times for people, such as `lag at 1.204s · crash at 2.317s`."""
         return " · ".join(f"{step} at {time_s:.3f}s" for step, time_s in self.step_times)

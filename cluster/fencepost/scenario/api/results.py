@@ -30,7 +30,8 @@ class ScenarioRun:
         """One dict for each record that was sent."""
         self.replay = result.replay
         """The command that repeats the run. It is empty for a scenario without a file."""
-        self.warnings: list[str] = [*result.unfired, *result.warnings]
+        caveats = (f"check {check}: {caveat}" for check, caveat in result.caveats.items())
+        self.warnings: list[str] = [*result.unfired, *result.warnings, *caveats]
 
     def to_json(self) -> dict[str, Any]:
         """Return the object that `fencepost run --json` prints."""

@@ -75,13 +75,14 @@ class CheckEvaluator:
         )
 
     def with_scope_caveat(self, check: PlannedCheck, result: CheckResult) -> CheckResult:
-        """Add a caveat if the check's time window follows only one firing of a repeated step."""
-        step = check.moments[0].step if check.moments else ""
-        firings = self.moments.times_fired(step)
-        if firings < 2 or check.kind == "sometimes" or check.moments[-1].step != step:
-            return result
-        caveat = f"{result.caveat} Its scope follows only the first of the {firings} firings of {step}."
-        return replace(result, caveat=caveat.lstrip())
+        """Add a caveat if the check's time window covers less than it may seem to."""
+        caveats = [result.caveat]
+        firings = [self.moments.times_fired(moment.step) for moment in check.moments]
+        if min(firings, default=0) > 1 and check.kind != "sometimes":
+            caveats.append(f"Its scope follows only the first of the {firings[0]} firings of {check.moments[0].step}.")
+        if check.invariant is not None and self._is_cut_short(check):
+            caveats.append(f"Its scope was cut short at {self._when(self.faults_end_us)}. Raise `duration`.")
+        return replace(result, caveat=" ".join(filter(None, caveats)))
 
     def unseen(self, check: PlannedCheck) -> CheckResult:
         """Evaluate a check that the backend cannot observe.
@@ -219,7 +220,9 @@ class CheckEvaluator:
         if watch.added_us is not None and watch.added_us > max(self.start_us, self.faults_end_us - _WATCHED_US_MIN):
             return _result(check, "unknown", "a condition is watched from the call of check() on: call it earlier")
         caveat = f"When its scope ended, {unnoticed.describe(watch.unnoticed)}." if watch.unnoticed else ""
-        return replace(_result(check, "holds"), caveat=caveat)
+        if watch.valueless_us is not None:
+            caveat += f" It could not fail while a value in it was missing, first at {self._when(watch.valueless_us)}."
+        return replace(_result(check, "holds"), caveat=caveat.lstrip())
 
     def _how_soon(self, check: PlannedCheck, seen_us: int) -> str:
         start_us, _ = scope_of(check, self.moments)

@@ -105,6 +105,8 @@ class Watch:
         """The values seen while waiting for the condition, or when it was first violated."""
         self.unnoticed: set[str] = set()
         """The failures that the condition did not show yet, at the last evaluation that counts."""
+        self.valueless_us: int | None = None
+        """When a `never` check first lacked a number that it had before, such as the lag of an offline partition."""
 
         self._began_us: int | None = None
         # A number that never existed is no evidence for `never`, although no comparison with it is true.
@@ -162,6 +164,9 @@ class Watch:
             start_us = (self._began_us if start_us is None else start_us) + RATE_WINDOW_US
         return (start_us is None or start_us <= now_us) and (end_us is None or now_us <= end_us)
 
+    def _lacks_number(self, scope: Scope) -> bool:
+        return not self.expression.tests_absence and any(number(scope) is None for number in self.expression.numbers)
+
     def _observe(self, scope: Scope) -> None:
         now_us = scope.now_us
         self.evaluations += 1
@@ -174,6 +179,8 @@ class Watch:
             return
         if self.first_true_us is None and self.check.kind == "sometimes":
             self.seen.note(scope)
+        if self.check.kind == "never" and self.valueless_us is None and self._lacks_number(scope):
+            self.valueless_us = now_us
         if self.first_false_us is None:
             self.first_false_us = now_us
             if self.check.kind == "always":

@@ -109,9 +109,11 @@ class SweepResults:
         for duration in (duration for run in self.runs() for duration in run.fault_durations):
             lasted_s[duration] += duration.lasted_s
         merged = {duration: replace(duration, lasted_s=tuple(times)).sentence for duration, times in lasted_s.items()}
+        of_checks = _caveat_warnings(self.runs())
 
         def warnings_of(run: MeasuredRun) -> list[str]:
-            return [*run.combination.warnings, *run.warnings, *(merged[duration] for duration in run.fault_durations)]
+            durations = (merged[duration] for duration in run.fault_durations)
+            return [*run.combination.warnings, *run.warnings, *durations, *(of_checks[check] for check in run.caveats)]
 
         return list(with_rows(self.table(), self.by_combination(), warnings_of))
 
@@ -171,6 +173,18 @@ def _with_columns(table: Table, totals: Sequence[Figure]) -> Table:
     figures = in_order({*table.columns, *table.others})
     others = [figure for figure in figures if not is_shown(figure)]
     return replace(table, columns=list(filter(is_shown, figures)), others=others)
+
+
+def _caveat_warnings(runs: Sequence[MeasuredRun]) -> dict[str, str]:
+    """Return one warning for each check that has caveats. Their times and counts can differ in every run."""
+    caveats: defaultdict[str, list[str]] = defaultdict(list)
+    for run in runs:
+        for check, caveat in run.caveats.items():
+            caveats[check].append(caveat.removesuffix("."))
+    return {
+        check: f"check {check}{', for example' if len(set(texts)) > 1 else ''}: {texts[0]}"
+        for check, texts in caveats.items()
+    }
 
 
 def _notes(run: MeasuredRun) -> list[str]:

@@ -38,6 +38,7 @@ class MeasuredRun:
     fault_durations: tuple[FaultDuration, ...] = ()
     """Their warnings are not among the others, because a sweep merges them."""
     qualified_label: str = ""
+    caveats: dict[str, str] = field(default_factory=dict)
 
     @classmethod
     def of(cls, combination: Combination, run: Run) -> MeasuredRun:
@@ -59,6 +60,7 @@ class MeasuredRun:
             warnings=(*result.unfired, *(warning for warning in result.warnings if warning not in of_durations)),
             fault_durations=result.fault_durations,
             qualified_label=verdict_label(result),
+            caveats=result.caveats,
         )
 
     @property

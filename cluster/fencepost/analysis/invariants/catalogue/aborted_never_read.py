@@ -25,6 +25,8 @@ from fencepost.base.trace.events import RecordConsumed
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionResolved
 
+_EXEMPT = "processed aborted records, but was not checked: a built-in client is checked only with read_committed"
+
 
 def _reported_reads(evidence: Evidence) -> Observations:
     """Yield the times and numbers of the records that consumers reported, which are this invariant's evidence.
@@ -69,11 +71,16 @@ def _reports_processing(part: Consumption) -> bool:
 
 
 def _unchecked(evidence: Evidence) -> str:
-    """Return a caveat about the first group in scope whose processing was not checked, or an empty string."""
+    """Return a caveat about the first reader in scope whose processing was not checked, or an empty string."""
     for part in consumption_in_scope(evidence):
         if part.is_built_in and part.records.aborted and not part.is_filtered_by_broker:
-            fact = f"Group {shown(part.records.group)} processed aborted records, but was not checked"
-            return f"{fact}: a built-in client is checked only with read_committed"
+            return f"Group {shown(part.records.group)} {_EXEMPT}"
+    for finding in evidence.findings.kept.get("aborted-read", ()):
+        client = evidence.setting.client(finding.process)
+        topic = "" if finding.partition is None else finding.partition.topic
+        is_exempt = not finding.consumer_group and client.isolation != "read_committed"
+        if is_exempt and not evidence.scope.group and evidence.scope.includes(topic, (finding.process,)):
+            return f"Consumer {shown(finding.process)} {_EXEMPT}"
     group = next((part.records.group for part in _user_groups(evidence) if not _reports_processing(part)), None)
     return "" if group is None else f"Group {shown(group)} was not checked. To check it, {how_to_report(group)}"
 
