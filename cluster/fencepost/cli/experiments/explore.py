@@ -206,7 +206,7 @@ def _conclude(trials: Sequence[Trial], required: Sequence[str], *, as_json: bool
 
 
 def _exit_code(trials: Sequence[Trial], required: Sequence[str]) -> int:
-    """Report the checks for which no trial had evidence, and return the exit code."""
+    """Report the checks that lacked evidence or had a caveat, and return the exit code."""
     from fencepost.scenario.explore.trial import missing_evidence
 
     verdicts = {trial.verdict for trial in trials}
@@ -218,6 +218,9 @@ def _exit_code(trials: Sequence[Trial], required: Sequence[str]) -> int:
     checks = dict.fromkeys(name for trial in trials for name in trial.evidence)
     if unproven := [name for name in checks if not any(trial.evidence.get(name) for trial in trials)]:
         typer.echo(f"warning: no seed had evidence for {', '.join(unproven)}", err=True)
+    for name in required:
+        if example := next((trial for trial in trials if name in trial.caveats), None):
+            _print_notes([f"warning: check {name}, for example in seed {example.seed}: {example.caveats[name]}"])
     return 3 if "inconclusive" in verdicts else 0
 
 

@@ -93,6 +93,9 @@ class Trial:
     undecided: tuple[str, ...] = ()
     """The checks that neither held nor failed."""
 
+    caveats: dict[str, str] = field(default_factory=dict)
+    """What each check that held does not show."""
+
 
 def missing_evidence(trials: Sequence[Trial], required: Sequence[str] = ()) -> str:
     """Return why a set of trials has no evidence, or an empty string. A single trial may legitimately have none.
@@ -153,6 +156,7 @@ def try_document(
         {name: records[name] for name in plan.clients},
         result.acked + result.consumed,
         tuple(check.id for check in result.checks if check.outcome == "unknown"),
+        result.caveats,
     )
 
 
