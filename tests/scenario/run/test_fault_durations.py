@@ -63,6 +63,9 @@ def test_slow_shutdown_is_shown_but_its_downtime_counts_as_tried():
         ("stop: b1, for: 1s", "down/for", ["2s", "10m"]),
         ("stop: b1, for: 1s", "/steps/down/", [{"for": "2s"}, {"for": "10m"}]),
         ("pause: b1, for: 100ms, every: {period: 2s}", "steps/down/every/count", [2, 50]),
+        ("pause: b1, for: 100ms, every: 2s", "down/every", ["2s", "1m"]),
+        ("crash-loop: b1, up: 1s", "down/up", ["1s", "1m"]),
+        ("crash-loop: shop, up: 1s", "down/up", ["1s", "1m"]),
         ("fail: b1, apis: [Produce], error: NOT_ENOUGH_REPLICAS, count: 1", "down/count", [2, 5000]),
         ("lose-reply: b1, apis: [Produce], count: 1, optional: true", "steps/down/lose-reply", ["b1", "b2"]),
     ],
@@ -71,6 +74,13 @@ def test_sweep_is_inconclusive_for_a_value_that_it_did_not_try(fault, setting, v
     sweep = fencepost.sweep(scenario(fault), {setting: values}, jobs=1)
     assert [row["verdict"] for row in sweep] == ["as-expected", "inconclusive"]
     assert sweep.rows[1]["problem"].startswith("step down ")
+
+
+def test_sweep_is_inconclusive_for_a_client_that_starts_after_the_run():
+    document = scenario("pause: b2") | {"clients": {"shop": {"produce": "orders"}, "late": {"consume": "orders"}}}
+    sweep = fencepost.sweep(document, {"clients/late/starts": ["2s", "1m"]}, jobs=1)
+    assert [row["verdict"] for row in sweep] == ["as-expected", "inconclusive"]
+    assert "before late was due to start" in sweep.rows[1]["problem"]
 
 
 def test_runs_share_one_warning_and_their_pass_is_qualified():

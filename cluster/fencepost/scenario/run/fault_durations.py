@@ -17,6 +17,7 @@ from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.actions import FaultAction
+from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import PlannedStep
 
 _EARLY_US = 100_000
@@ -58,6 +59,20 @@ class FaultDurations:
             if down_us := _setting(step, "down"):
                 firings = [list(self._first_downtimes(execution)) for execution in executions[step.id]]
                 yield from self._compare(step.id, "down", down_us, firings)
+
+    def unfinished_loops(self, fired: Mapping[str, PlannedStep]) -> Iterator[tuple[str, str]]:
+        """Yield the path of `up` for each crash loop that never reached its second crash, with what happened."""
+        loops = {fault_id: step.id for fault_id, step in fired.items() if step.verb == "crash-loop"}
+        repeated = {step for fault_id, step in loops.items() if self._crashed_again(self._moments.executions[fault_id])}
+        for step in sorted(set(loops.values()) - repeated):
+            yield f"steps/{step}/up", f"step {step} ended before its second crash"
+
+    def _crashed_again(self, execution: StepExecution) -> bool:
+        start_us, end_us = execution.fired_us, self._end_us(execution)
+        return any(
+            sum(state == "killed" and start_us <= time_us <= end_us for time_us, state in self._states[name]) > 1
+            for name in execution.event.targets
+        )
 
     def _compare(self, step: str, key: str, stated_us: int, firings: list[list[_Period]]) -> Iterator[FaultDuration]:
         shortest_us = stated_us - min(_EARLY_US, stated_us // 10)
@@ -111,7 +126,7 @@ class FaultDurations:
 
 
 def unreached_settings(steps: Sequence[PlannedStep], moments: Steps) -> Iterator[tuple[str, str]]:
-    """Yield the path of each fault that had no effect and of each count that was not reached, with what happened."""
+    """Yield the path of each fault that had no effect and of each unreached count or period, with what happened."""
     missed = moments.misses()
     for step in steps:
         fired, hits = moments.times_fired(step.id), moments.hits.get(step.id, 0)
@@ -121,8 +136,17 @@ def unreached_settings(steps: Sequence[PlannedStep], moments: Steps) -> Iterator
             continue
         if step.every is not None and fired < (step.every.count or 0):
             yield f"steps/{step.id}/every/count", f"step {step.id} fired only {fired} of {step.every.count} times"
+        if step.every is not None and fired == 1 and step.every.count != 1:
+            yield f"steps/{step.id}/every/period", f"step {step.id} fired only once"
         if counts_hits and step.id in moments.hits and hits < (stated := _setting(step, "count")):
             yield f"steps/{step.id}/count", f"step {step.id} had only {hits} of {stated} hits"
+
+
+def unreached_starts(clients: Mapping[str, Client], duration_us: int) -> Iterator[tuple[str, str]]:
+    """Yield the path of each client's start that the run did not last until, with what happened."""
+    for name, client in clients.items():
+        if client.starts > duration_us:
+            yield f"clients/{name}/starts", f"the run's duration was over before {name} was due to start"
 
 
 def _setting(step: PlannedStep, name: str) -> int:

@@ -40,7 +40,7 @@ from fencepost.scenario.run.built_in_checks import check_recovery
 from fencepost.scenario.run.checked_figures import with_figures
 from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.external_programs import programs_of
-from fencepost.scenario.run.fault_durations import FaultDurations, unreached_settings
+from fencepost.scenario.run.fault_durations import FaultDurations, unreached_settings, unreached_starts
 from fencepost.scenario.run.guarantees import setting_of
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.read_back import RECOVERY_US_MAX, ReadBack
@@ -375,8 +375,11 @@ class _Runner:
         load, trace = self._load(), self._observer.trace
         steady = steady_state(load, trace, RecordTimes(trace)) if self._plan.scenario.measures_throughput else None
         moments, phases = self._observer.moments, self._observer.phases
-        durations = tuple(FaultDurations(moments, trace, phases["heal"]).unlike_stated(self._fired))
+        faults = FaultDurations(moments, trace, phases["heal"])
+        durations = tuple(faults.unlike_stated(self._fired))
         untried = [(duration.path, duration.sentence) for duration in durations if not duration.is_tried]
+        untried += faults.unfinished_loops(self._fired)
+        untried += unreached_starts(self._plan.clients, phases["heal"] - phases["faults"])
         stated = {check.id: check for check in self._evaluation.checks}
         return replace(
             result,
