@@ -25,3 +25,11 @@ steps:
   - {id: move, after: stall + 11s, reassign: {partition: __transaction_state-0, to: [b2]}}
 expect:
   - {id: once, finally: copied-exactly-once, verdict: violated}
+variants:
+  another-coordinator:
+    patch:
+      cluster: {features: null}
+      steps:
+        stall: {partition: {leader: [b1, b2], followers: [b3]}}
+        reload: {reassign: {to: [b2, b3]}}
+        move: {reassign: {to: [b3]}}
