@@ -11,7 +11,7 @@ RELEASED = Path(__file__).parents[1] / "server" / "storage" / "released"
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("release", ["16bf350", "7aba530", "3186b33", "1a96a38", "00c8ffe", "cdb1db7"])
+@pytest.mark.parametrize("release", ["16bf350", "7aba530", "3186b33", "1a96a38", "00c8ffe", "cdb1db7", "cd0b485"])
 def test_released_run_plays_to_its_stored_result(client, tmp_path, release):  # noqa: F811
     with tarfile.open(RELEASED / f"data-{release}.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
