@@ -15,9 +15,9 @@ def reopen_a_finished_transaction(patch: pytest.MonkeyPatch) -> None:
     """Recovery replays from the snapshot before a lost index, although compaction has removed a later marker."""
     latest_snapshot = producer_recovery._latest_snapshot
 
-    def snapshot_before_lost_index(disk, directory, segments, offset_max):
+    def snapshot_before_lost_index(disk, directory, segments, offset_max, **options):
         lost = (segment.base_offset for segment in segments if segment.aborted.is_lost)
-        return latest_snapshot(disk, directory, segments, next(lost, offset_max))
+        return latest_snapshot(disk, directory, segments, next(lost, offset_max), **options)
 
     patch.setattr(producer_recovery, "_latest_snapshot", snapshot_before_lost_index)
     patch.setattr(producer_recovery, "_is_compacted_away", lambda *_: False)

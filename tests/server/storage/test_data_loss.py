@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from log_histories import DIRECTORY, NOW_MS, SMALL_SEGMENTS, append, batch_of, fill, log_files, open_log, sync_all
 
+from fencepost.protocol.records import build_batch
 from fencepost.server.storage import DataLoss, Log
 from memory_disk import MemoryDisk
 
@@ -63,3 +64,25 @@ def test_power_loss_of_committed_records_is_reported_as_unsynced_loss() -> None:
 def test_missing_directory_with_checkpointed_high_watermark_is_data_loss() -> None:
     log = Log.open(MemoryDisk(), DIRECTORY, SMALL_SEGMENTS, NOW_MS, high_watermark=7)
     assert log.data_loss is not None and (log.data_loss.offset, log.data_loss.promised_offset) == (0, 7)
+
+
+@pytest.mark.parametrize("is_compacted", [False, True])
+@pytest.mark.parametrize("position", [7, 9, 30], ids=["offset", "length", "timestamp"])
+@pytest.mark.parametrize("reload", ["restart", "truncation"])
+def test_corrupt_batch_does_not_end_its_transaction(reload: str, position: int, is_compacted: bool) -> None:
+    disk = MemoryDisk()
+    log = open_log(disk)
+    if is_compacted:
+        log.cleaning.allow_gaps()
+    producer = {"producer_id": 7, "producer_epoch": 0, "base_sequence": 0, "transactional": True}
+    log.append_as_follower(build_batch([(b"k", b"v", ())], timestamp_ms=NOW_MS, leader_epoch=0, **producer), NOW_MS)
+    log.roll()
+    fill(log, 3)
+    sync_all(log, disk)
+    disk.files[log_files(disk)[0]][position] ^= 0x41
+    if reload == "restart":
+        log.close()
+        log = open_log(disk)
+    else:
+        log.truncate_to(7)
+    assert list(log.producers.open_transactions()) == [(7, 0)]

@@ -585,7 +585,8 @@ class Log:
         def expire(snapshot: ProducerStates) -> None:
             snapshot.expire(now_ms, self._settings.producer_expiration_ms)
 
-        self.producers = load_producers(self.disk, self.directory, self._segments.all, start, expire)
+        has_gaps = self.cleaning.cleaned_offset is not None
+        self.producers = load_producers(self.disk, self.directory, self._segments.all, start, expire, has_gaps=has_gaps)
 
     def _lower_recovery_point(self, offset: int) -> None:
         self.cleaning.on_truncated(offset)

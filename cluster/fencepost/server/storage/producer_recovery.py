@@ -11,6 +11,7 @@ Replaying from it would leave the transaction open for good, so such transaction
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 
 from fencepost.base.errors import KafkaError
 from fencepost.base.ports import Disk
@@ -26,19 +27,23 @@ def load_producers(
     segments: Sequence[Segment],
     start_offset: int = 0,
     on_snapshot: Callable[[ProducerStates], None] | None = None,
+    *,
+    has_gaps: bool,
 ) -> ProducerStates:
     """Rebuild the producer state from the latest valid snapshot and the batches after it.
 
     Without a snapshot, replay starts at `start_offset`. `on_snapshot` may change the snapshot's state before replay.
-    If a transaction index was lost, its segment is replayed too, and the index is rebuilt.
+    If a transaction index was lost, its segment is replayed too, and the index is rebuilt. `has_gaps` says that
+    missing batches are the work of compaction, and not of damage.
     """
     end_offset = segments[-1].next_offset
     delete_snapshots(disk, directory, keep=lambda offset: offset <= end_offset)
-    offset, producers = _latest_snapshot(disk, directory, segments, end_offset) or (start_offset, ProducerStates())
+    latest_snapshot = partial(_latest_snapshot, disk, directory, segments, has_gaps=has_gaps)
+    offset, producers = latest_snapshot(end_offset) or (start_offset, ProducerStates())
     lost = [segment for segment in segments if segment.aborted.is_lost and segment.base_offset < offset]
     if lost:
         # Only the indexes use this replay. The latest snapshot also knows of batches that compaction has removed.
-        older_offset, older = _latest_snapshot(disk, directory, segments, lost[0].base_offset) or (0, ProducerStates())
+        older_offset, older = latest_snapshot(lost[0].base_offset) or (0, ProducerStates())
         _replay(older, segments, older_offset, min(offset, lost[-1].next_offset))
     if on_snapshot is not None:
         on_snapshot(producers)
@@ -49,7 +54,7 @@ def load_producers(
 
 
 def _latest_snapshot(
-    disk: Disk, directory: str, segments: Sequence[Segment], offset_max: int
+    disk: Disk, directory: str, segments: Sequence[Segment], offset_max: int, *, has_gaps: bool
 ) -> tuple[int, ProducerStates] | None:
     """Return the offset and state of the last snapshot up to `offset_max`. Torn snapshots are deleted."""
     for offset in reversed(list_snapshots(disk, directory)):
@@ -60,7 +65,7 @@ def _latest_snapshot(
             disk.delete(snapshot_path(directory, offset))
             continue
         for producer_id, first_offset in producers.open_transactions():
-            if _is_compacted_away(segments, producer_id, first_offset, offset):
+            if has_gaps and _is_compacted_away(segments, producer_id, first_offset, offset):
                 producers.drop_transaction(producer_id)
         return offset, producers
     return None
@@ -74,13 +79,18 @@ def _is_compacted_away(segments: Sequence[Segment], producer_id: int, first_offs
     """
     has_finished = False
     expected_offset = max(first_offset, segments[0].base_offset)
-    for _, _, header in _batches(segments, first_offset, segments[-1].next_offset):
-        if header.producer_id == producer_id and header.base_offset < snapshot_offset and not header.is_control:
-            return False
-        has_finished = has_finished or header.base_offset > expected_offset or not header.record_count
-        if has_finished and header.next_offset >= snapshot_offset:
-            return True
-        expected_offset = header.next_offset
+    try:
+        for segment, _, header in _batches(segments, first_offset, segments[-1].next_offset):
+            if header.next_offset > segment.next_offset:  # its offset is corrupt
+                return False
+            if header.producer_id == producer_id and header.base_offset < snapshot_offset and not header.is_control:
+                return False
+            has_finished = has_finished or header.base_offset > expected_offset or not header.record_count
+            if has_finished and header.next_offset >= snapshot_offset:
+                return True
+            expected_offset = header.next_offset
+    except KafkaError:  # a corrupt header proves nothing, and the next fetch reports it
+        return False
     return False
 
 

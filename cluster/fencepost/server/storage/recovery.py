@@ -113,7 +113,9 @@ def _recover(
     if log_end_offset < max(checkpoints.recovery_point, high_watermark):
         loader.record_missing(log_end_offset, segments[-1])
     data_loss = _persist_loss(disk, directory, loader.missing, checkpoints.recovery_point, high_watermark)
-    producers = load_producers(disk, directory, segments)
+    is_damaged = data_loss is not None and data_loss.offset < log_end_offset
+    has_gaps = checkpoints.cleaned_offset is not None and not is_damaged
+    producers = load_producers(disk, directory, segments, has_gaps=has_gaps)
     recovery_point = min(checkpoints.recovery_point, log_end_offset)
     return RecoveredLog(segments, epochs, producers, checkpoints, log_start_offset, recovery_point, data_loss)
 
