@@ -32,8 +32,8 @@ TRANSACTION_S = 0.3
 LIMIT_S = 2
 ROUNDING_S = 0.002
 WORDS = Vocabulary((), ("p", "r"), {})
-FIXED_SEEDS = (*range(12), 33, 59, 77, 111, 257, 343, 1509)
-"""Seed 3 and those from 33 on each have an outage that is easy to get wrong."""
+FIXED_SEEDS = (*range(12), 33, 59, 77, 111, 257, 343, 1509, 2236, 2355, 2765, 2890)
+"""Seed 3 and those from 33 on each have a wait that is easy to get wrong."""
 
 
 class Case(NamedTuple):
@@ -109,10 +109,6 @@ def expected_ranges(case, rows, exits_s, window):
             elif client == "r":  # a read in another partition divides two waits that are both too short for an outage
                 reads_s = [row["read_s"] for row in rows if row["read_s"]]
                 certain = [one for one in outages if not any(one[1] - 1 < read_s < one[0] + 1 for read_s in reads_s)]
-            if client == "r" and any(row["send"] != "acknowledged" for row in rows):
-                # After a read, the product counts from the partition's next send: earlier ones may have been stored.
-                reads_s = [row["read_s"] for row in rows]
-                certain = [(began + (began in reads_s) * 2 / case.rate, ended) for began, ended in certain]
             certain = [(began, ended) for began, ended in certain if ended - began >= 1 + open_s]
             ranges[f"outage({client})"] = [max(reference.lengths(one, window), default=0) for one in (certain, outages)]
     if sent := reference.lengths(reference.waits(rows, "ended_s", exits_s["p"]), window, 1 + open_s):

@@ -11,6 +11,7 @@ from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict, deque
 from copy import deepcopy
 from itertools import chain
+from operator import itemgetter
 
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.clients.model import Send
@@ -106,6 +107,8 @@ class PartitionBacklog:
         """No group or consumer has finished a record at this offset or beyond."""
         self.elected_us = 0
         """When the latest leader took over."""
+        self.dropped: list[tuple[int, ProduceAppended | TransactionEnded, int]] = []
+        """The uncommitted appends that only former leaders have, each with its end offset and its send time."""
         self.lost_writes_us: list[int] = []
         """When each batch was written that its producer took for delivered, but that consumers could never fetch."""
         self.last_lost_us = 0
@@ -135,8 +138,9 @@ class PartitionBacklog:
     def truncate(self, end: int) -> None:
         """Remove the records from the offset `end` on, which a new leader lacks."""
         for event_end, event in self.above_high_watermark:
-            if event_end > end and isinstance(event, ProduceAppended):
-                self.lose(event, self.sent.at(event.base_offset), self.elected_us)
+            if event_end > end:
+                sent_us = self.sent.at(event.base_offset) if isinstance(event, ProduceAppended) else NO_RECORD
+                self.drop(event_end, event, sent_us, self.elected_us)
         self.all.truncate(end)
         self.committed.truncate(end)
         self.sent.truncate(end)
@@ -149,9 +153,16 @@ class PartitionBacklog:
         }
         self.open_transactions = {producer_id: batches for producer_id, batches in kept.items() if batches}
 
-    def lose(self, batch: ProduceAppended, sent_us: int, now_us: int) -> None:
-        """Note a batch that will never be committed. With acks=all its producer notices, and has an outage itself."""
-        if batch.acks in (0, 1) and sent_us != NO_RECORD:
+    def append(self, end: int, event: ProduceAppended | TransactionEnded, sent_us: int) -> None:
+        """Queue a batch or a marker until the high watermark passes it."""
+        self.above_high_watermark.append((end, event))
+        if isinstance(event, ProduceAppended):
+            self.sent.put(event.base_offset, event.count, sent_us)
+
+    def drop(self, end: int, event: ProduceAppended | TransactionEnded, sent_us: int, now_us: int) -> None:
+        """Note an append that the leader lacks. With acks=all its producer notices, and has an outage itself."""
+        insort(self.dropped, (end, event, sent_us), key=itemgetter(0))
+        if isinstance(event, ProduceAppended) and event.acks in (0, 1) and sent_us != NO_RECORD:
             insort(self.lost_writes_us, sent_us)
             self.last_lost_us = now_us
 
@@ -279,6 +290,25 @@ class Backlog:
         elif send.offset >= 0 and send.outcome == "failed":  # a consumer has seen it, but it was aborted
             self.partitions[send.partition].sent.put(send.offset, 1, NO_RECORD)
 
+    def elect(self, key: TopicPartition, log_end: int, high_watermark: int, now_us: int) -> None:
+        """Continue with a new leader's log. If it has led before, it may bring back appends that were dropped."""
+        if (partition := self.partitions.get(key)) is None:
+            return
+        partition.elected_us = now_us
+        partition.truncate(log_end)
+        dropped, partition.dropped = partition.dropped, []
+        for end, event, sent_us in dropped:
+            if partition.sent.end < end <= log_end and self._survives(key, end - 1, event):
+                partition.append(end, event, sent_us)
+            elif end > high_watermark:
+                partition.dropped.append((end, event, sent_us))
+        partition.commit(high_watermark, now_us)
+
+    def _survives(self, key: TopicPartition, offset: int, event: ProduceAppended | TransactionEnded) -> bool:
+        """Whether the log has a batch or a marker at an offset. An offset without any batch holds a marker."""
+        stored = [batch.event for batch in self._writes.at(key, offset) if batch.survives]
+        return event in stored if isinstance(event, ProduceAppended) else not stored
+
     def _is_in_current_log(self, send: Send) -> bool:
         """Whether the log still has a send at its offset. A former leader may acknowledge an offset that was reused.
 
@@ -311,16 +341,15 @@ class Backlog:
         key = partition_key(event.topic, event.partition)
         if self._is_leader(traced.node, key):
             partition = self.partitions[key]
-            partition.above_high_watermark.append((end, event))
+            partition.append(end, event, traced.time_us)
             if isinstance(event, ProduceAppended):
-                partition.sent.put(event.base_offset, event.count, traced.time_us)
                 self._backdate_first_record(partition, event)
             # Without a follower in the ISR, the high watermark passes a batch as it is appended.
             is_committed_already = self._state.partitions[key].replicas[traced.node].high_watermark >= end
             if is_committed_already:
                 partition.commit(end, traced.time_us)
-        elif isinstance(event, ProduceAppended):  # the leader was replaced, or its topic deleted, without its knowledge
-            self.partitions[key].lose(event, traced.time_us, traced.time_us)
+        else:  # the leader was replaced, or its topic deleted, without its knowledge
+            self.partitions[key].drop(end, event, traced.time_us, traced.time_us)
 
     def _backdate_first_record(self, partition: PartitionBacklog, batch: ProduceAppended) -> None:
         """Set the send time of an appended batch's first record to that of the client's recorded call, if it is known.

@@ -207,10 +207,7 @@ class ConsumerOutages:
             return
         for reader in self._readers_of(key):
             reader.truncate(key, log_end, now_us)
-        if (backlog := self._backlog.partitions.get(key)) is not None:
-            backlog.elected_us = now_us
-            backlog.truncate(log_end)
-            backlog.commit(event.high_watermark, now_us)
+        self._backlog.elect(key, log_end, event.high_watermark, now_us)
         self._follow_new_partition(key, now_us, is_empty=not log_end)
 
     def _follow_new_partition(self, key: TopicPartition, now_us: int, *, is_empty: bool) -> None:

@@ -31,6 +31,8 @@ class Longest(NamedTuple):
     """How long it may be despite the uncertainty, if that is known."""
     is_missing: bool = False
     """Whether its window has no wait to measure."""
+    least_us: int | None = None
+    """How long it will have been if an election drops the uncommitted records that a reader is waiting for."""
 
 
 def longest_outage(tracker: OutageTracker, kind: str, name: str, now_us: int, window: Window = WHOLE_RUN) -> Longest:
@@ -77,6 +79,9 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int, win
         uncertainty or _unknown_send_times(tracker, readers) or _failed_sends(tracker, producers, readers, window)
     )
     longest = Longest(length_us, uncertainty, caveat=_delay_caveat(tracker, shown(name), readers))
+    if length_us > finished_us and not producers:
+        ready_us = (tracker.waiting_for(reader, now_us, ready_only=True).longest_us for reader in readers)
+        longest = longest._replace(least_us=min(length_us, max([0, finished_us, *ready_us])))
     if uncertainty:
         return longest
     if any(records.is_overdue for records in waiting):

@@ -43,6 +43,7 @@ class Failure(Struct, frozen=True):
     called_us: int
     ended_us: int
     is_rejected: bool
+    send: Send
 
 
 class PartitionWrites(Struct):
@@ -214,7 +215,8 @@ class ProducerWaits:
         key = partition_key(send.partition.topic, ANY_PARTITION) if has_never_returned else send.partition
         self._extend_failure_run(key, send.waiting_us, now_us)
         if not send.is_cut_off:
-            insort(self.partitions[key].failures, Failure(send.waiting_us, now_us, send.is_rejected), key=_ended_us)
+            failure = Failure(send.waiting_us, now_us, send.is_rejected, send)
+            insort(self.partitions[key].failures, failure, key=_ended_us)
 
     def withdrawn(self, send: Send) -> None:
         """Forget a failure that turned out to be back pressure, after which the application repeated the call.
@@ -281,7 +283,7 @@ class ProducerWaits:
         """
         for send in sends:
             if send.count and send.waiting_us is not None:
-                failure = Failure(send.waiting_us, max(now_us, send.waiting_us), is_rejected=False)
+                failure = Failure(send.waiting_us, max(now_us, send.waiting_us), is_rejected=False, send=send)
                 self._extend_failure_run(send.partition, failure.called_us, failure.ended_us)
                 insort(self.partitions[send.partition].failures, failure, key=_ended_us)
 

@@ -133,8 +133,8 @@ class ReadDelays:
         previous_move_us = self._advance_times_us[index - 1] if index else self._began_us
         return previous_move_us, self._advance_times_us[index]
 
-    def pending(self, *, committed_only: bool, intact_from: int) -> tuple[int, int]:
-        """Return how many records still wait, and since when the oldest has.
+    def pending(self, *, committed_only: bool, intact_from: int, end: int = NO_RECORD) -> tuple[int, int]:
+        """Return how many records below the offset `end` still wait, and since when the oldest has.
 
         These are the records from the consumer's position on, and those that it has passed without finishing them. A
         passed offset is left out if it may have had no record to finish. Below `intact_from`, the record may have been
@@ -148,6 +148,7 @@ class ReadDelays:
         ranges += [
             (passed.start, passed.stop) for passed in self._unfinished.within(max(intact_from, sent.existing_end))
         ]
+        ranges = [(first, min(stop, end)) for first, stop in ranges]
         oldest_us = min(sent.oldest_us(*offsets) for offsets in ranges)
         return sum(sent.count(*offsets) for offsets in ranges), max(oldest_us, self._began_us)
 

@@ -59,6 +59,13 @@ class Position(Struct):
     times_us: array[int] = field(default_factory=lambda: array("q"))
     offsets: array[int] = field(default_factory=lambda: array("q"))
     """The offset that it left at each of `times_us`."""
+    divided_waits: list[Period] = field(default_factory=list)
+    """The waits during which its owner worked on other partitions. Even a short one prolongs an earlier outage."""
+
+    def offset_at(self, time_us: int) -> int:
+        """Return its offset at a time: the one that it left with its next move, or else the current one."""
+        index = bisect_right(self.times_us, time_us)
+        return self.offsets[index] if index < len(self.offsets) else self.offset
 
 
 class Reader:
@@ -209,6 +216,9 @@ class Reader:
         if now_us - position.active_us >= OUTAGE_US or position.other_work:
             if (since_us := self.waiting_since_us(key, now_us)) is not None:
                 self._add_stall(key, since_us, now_us, ready_us=self.ready_us(key, now_us))
+            if work := position.other_work:
+                was_catching_up = position.active_us - work.work_us >= OUTAGE_US
+                position.divided_waits.append(Period(work.since_us, work.work_us if was_catching_up else now_us))
         elif now_us - position.active_us > self.longest_stall_us:
             since_us = max(position.active_us, self._backlog.partitions[key].sent.at(offset - 1))
         has_started = bool(position.times_us)
@@ -276,6 +286,12 @@ class Reader:
             since_us = position.active_us = work_us
         return since_us
 
+    def awaited_unready_record(self, key: TopicPartition, time_us: int) -> bool:
+        """Whether it had nothing to fetch at a time, although a record had been sent that is now known to follow."""
+        offset, partition = self.positions[key].offset_at(time_us), self._backlog.partitions[key]
+        has_caught_up = not self.records(key).waiting(offset, time_us)
+        return has_caught_up and partition.oldest_sent_us(offset, committed_only=self.reads_committed) <= time_us
+
     def ready_us(self, key: TopicPartition, now_us: int) -> int:
         """Return when the next record of a partition became ready, or the present if it is not."""
         return self.records(key).since_us(self.positions[key].offset) or now_us
@@ -319,11 +335,7 @@ class Reader:
 
     def lag(self, key: TopicPartition, time_us: int, age_us: int = 0) -> int:
         """Return how many records of a partition had waited for at least `age_us`, just before a time."""
-        position = self.positions[key]
-        # Its position at that time is the offset that it left with its next move, or else the current one.
-        index = bisect_right(position.times_us, time_us - 1)
-        offset = position.offsets[index] if index < len(position.offsets) else position.offset
-        return self.records(key).waiting(offset, time_us - age_us)
+        return self.records(key).waiting(self.positions[key].offset_at(time_us - 1), time_us - age_us)
 
     def _add_stall(self, key: TopicPartition, began_us: int, ended_us: int, *, ready_us: int) -> None:
         if ended_us - began_us >= self.shortest_outage_us:

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
 
-from fencepost.analysis.clients.model import ANY_PARTITION
+from fencepost.analysis.clients.model import ANY_PARTITION, Send
 from fencepost.analysis.outages.backlog import Backlog
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.producers import ProducerWaits
@@ -21,9 +22,9 @@ from fencepost.analysis.outages.thresholds import OUTAGE_US
 def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: int, now_us: int) -> Iterator[Period]:
     """Yield the periods until `end_us` in which a group or consumer got nothing because producers could not write.
 
-    A period runs from an unacknowledged send to the reader's next progress in that partition. It ends with the
-    producer's outage if no progress follows that within a second. Only periods that are long enough for an outage are
-    yielded. A send whose partition is not known counts for every partition of its topic.
+    A period runs from an unacknowledged send to the reader's next progress in that partition. If a send still waits
+    then, the next period begins at once. Without progress within a second of the producer's outage, it ends with that
+    outage. A send whose partition is not known counts for every partition of its topic.
 
     Sends that a healthy cluster would reject too, for their content or by an ACL, are left out.
     """
@@ -34,13 +35,40 @@ def starved_periods(reader: Reader, producers: Iterable[ProducerWaits], end_us: 
             keys = [key for key in reader.positions if key.topic == topic and number in (ANY_PARTITION, key.partition)]
             calls_us = producer.unserved_calls_us(outage, committed_only=reader.reads_committed) if keys else []
             moves_us = [reader.positions[key].times_us for key in keys]
-            for began_us, ended_us in _gaps(calls_us, moves_us, reader.began_us, min(outage.ended_us, end_us)):
+            until_us = outage.ended_us
+            if outage.partition in keys:
+                calls_us = sorted([*calls_us, *_reads_while_waiting(reader, producer, outage)])
+                divided = reader.positions[outage.partition].divided_waits
+                until_us = max([until_us, *(wait.ended_us for wait in divided if wait.began_us < until_us)])
+            for began_us, ended_us in _gaps(calls_us, moves_us, reader.began_us, min(until_us, end_us)):
                 if ended_us - began_us >= reader.shortest_outage_us:
                     is_open = ended_us == end_us and outage.is_open
                     # These sends gave the reader nothing to fetch in the period, so `ready_us` is its end.
                     yield from (
                         Period(began_us, ended_us, is_open=is_open, partition=key, ready_us=ended_us) for key in keys
                     )
+
+
+def _reads_while_waiting(reader: Reader, producer: ProducerWaits, outage: Period) -> Iterator[int]:
+    """Yield the times of progress around a producer's outage at which an earlier send had yet to reach the reader."""
+    key = outage.partition
+    assert key is not None
+    failures = producer.partitions[key].failures_in(outage)
+    missed = [failure for failure in failures if _was_never_received(failure.send, reader)]
+    times_us = reader.positions[key].times_us
+    # The outage may begin with an acknowledgement that arrives just after its record was read.
+    first, end = bisect_right(times_us, outage.began_us - OUTAGE_US), bisect_right(times_us, outage.ended_us)
+    for read_us, next_read_us in pairwise([*times_us[first:end], outage.ended_us + OUTAGE_US]):
+        if next_read_us - read_us >= OUTAGE_US:
+            is_failing = any(failure.called_us <= read_us < failure.ended_us for failure in missed)
+            if is_failing or reader.awaited_unready_record(key, read_us):
+                yield read_us
+
+
+def _was_never_received(send: Send, reader: Reader) -> bool:
+    """Whether a reader is known to lack a failed send. Between built-in clients, a delivery reveals the offset."""
+    is_certain_failure = send.outcome == "failed" and (reader.reads_committed or not send.producer.transactional_id)
+    return is_certain_failure or (send.offset < 0 and reader.is_built_in and send.producer.source == "workload")
 
 
 def periods_of_lost_writes(reader: Reader, backlog: Backlog, end_us: int) -> Iterator[Period]:

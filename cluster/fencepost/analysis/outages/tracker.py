@@ -14,6 +14,7 @@ from fencepost.analysis.outages.consumers import ConsumerOutages
 from fencepost.analysis.outages.periods import Period, union
 from fencepost.analysis.outages.producers import ProducerOutages, ProducerWaits
 from fencepost.analysis.outages.reader import Reader
+from fencepost.analysis.outages.send_times import NO_RECORD
 from fencepost.analysis.outages.starvation import periods_of_lost_writes, starved_periods
 from fencepost.analysis.outages.thresholds import OUTAGE_US, STARTUP_US, TRANSACTION_US_MAX
 from fencepost.analysis.outages.wait_times import Waiting
@@ -264,10 +265,11 @@ class OutageTracker:
         ends_us += [producer.waiting(now_us).until_us for producer in self.sends.producers.values()]
         return max(*ends_us, *(self.waiting_for(reader, now_us).until_us for reader in readers))
 
-    def waiting_for(self, reader: Reader, now_us: int) -> Waiting:
+    def waiting_for(self, reader: Reader, now_us: int, *, ready_only: bool = False) -> Waiting:
         """Return the number and longest wait of the records that a group or consumer has not finished.
 
         If a partition's owner exits normally at the end of the run, its records wait only until then.
+        `ready_only` leaves out the records above the high watermark.
         """
         waiting, expected_delay_us = Waiting(), self.expected_delay_us(reader)
         for key, position in reader.positions.items():
@@ -276,7 +278,10 @@ class OutageTracker:
             log = self._model.ledger.timeline.current(key)
             # Below this offset, records may have been deleted or compacted.
             intact_from = 0 if log is None else max(log.compacted_below, log.start_offset)
-            count, since_us = position.delays.pending(committed_only=reader.reads_committed, intact_from=intact_from)
+            end = reader.records(key).end_at(now_us) if ready_only else NO_RECORD
+            count, since_us = position.delays.pending(
+                committed_only=reader.reads_committed, intact_from=intact_from, end=end
+            )
             until_us = reader.member_exit_us.get(position.owner, self.observed_until_us(reader, now_us))
             if count and since_us <= until_us:
                 waiting = waiting.plus(count, since_us, until_us, expected_delay_us)

@@ -170,7 +170,11 @@ class Watch:
     def _observe(self, scope: Scope) -> None:
         now_us = scope.now_us
         self.evaluations += 1
-        if self.expression.is_true(scope):
+        is_true = self.expression.is_true(scope)
+        is_first_violation = self.check.kind == ("never" if is_true else "always") and not self.is_decided
+        if is_first_violation and self.expression.depends_on_uncommitted(scope):
+            return  # if those records are kept, a later evaluation or the final one counts their waits
+        if is_true:
             self.true_count += 1
             if self.first_true_us is None:
                 self.first_true_us = now_us

@@ -77,6 +77,8 @@ class Scope:
     """None until a node's events have had a gap."""
     assumes_worst: bool = False
     """Whether an outage or a delay counts as long as it may have been, instead of as long as was measured."""
+    assumes_least: bool = False
+    """Whether a reader's delay leaves out uncommitted records, which an election may yet drop."""
     clients: Clients | None = None
     """The source of the sends that are still pending, and of the latencies in histories."""
     window: Window = WHOLE_RUN
@@ -184,6 +186,11 @@ class Expression:
             return missing[0]
         is_decided = not uncertain or self.is_true(scope) == self.is_true(replace(scope, assumes_worst=True))
         return None if is_decided else min(uncertain, key=lambda longest: longest.is_open)
+
+    def depends_on_uncommitted(self, scope: Scope) -> bool:
+        """Whether it only limits a delay, and would change if an election dropped the uncommitted records."""
+        is_one_limit = len(self.values) == len(self.outages) == 1
+        return is_one_limit and self.is_true(scope) != self.is_true(replace(scope, assumes_least=True))
 
     def lacks_waits(self, scope: Scope) -> bool:
         """Whether the scope's window has nothing yet for one of its outages, delays or latencies to measure."""
@@ -334,6 +341,8 @@ def _longest(find: Callable[[OutageTracker, str, str, int, Window], Longest], ki
             return None
         if longest.uncertainty and scope.assumes_worst:
             return math.inf if longest.worst_us is None else longest.worst_us / 1000
+        if scope.assumes_least and longest.least_us is not None:
+            return longest.least_us / 1000
         return longest.length_us / 1000
 
     return _Operand(read, is_sampled=True, is_number=True, in_ms=True, outage=measure, subject=(kind, name))
