@@ -57,6 +57,23 @@ def test_slow_consumer_of_two_partitions_has_no_outage():
     assert run(clients, duration="34s").outages == ()
 
 
+@pytest.mark.parametrize("length", [{"for": "5s"}, {}])
+def test_delay_of_uncommitted_records_that_are_kept_breaks_a_limit(length):
+    cluster = CLUSTER | {"brokers": 2, "topics": {"t": {"replicas": [["b1", "b2"]]}}}
+    steps = [{"id": "freeze", "at": "2s", "pause": "b2", **length}]
+    forms = [{"always": "delay(r) < 2s"}, {"never": "delay(r) >= 2s"}]
+    checks = [form | scope for form in forms for scope in ({}, {"within": "3s", "of": "freeze"})]
+    result = run({"p": SHOP, "r": {"consume": "t"}}, steps, checks, cluster=cluster, duration="8s")
+    assert [check.outcome for check in result.checks[:4]] == ["violated"] * 4
+
+
+def test_limit_on_latency_mentions_sends_that_failed_quickly():
+    steps = [{"at": "1s", "fail": "b1", "apis": ["Produce"], "error": "INVALID_RECORD", "for": "1s"}]
+    shop = SHOP | {"config": {"enable.idempotence": False}}
+    result = run({"p": shop}, steps, [{"always": "latency(p, p99) < 500ms"}], duration="3s")
+    assert "Some sends of p failed" in result.checks[0].caveat
+
+
 def test_window_without_records_is_no_evidence():
     values = ("delay(p)", "outage(p)", "latency(p, p99)", "delay(group:g)", "outage(group:g)")
     scope = {"within": "2s", "of": "late"}

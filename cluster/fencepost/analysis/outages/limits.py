@@ -272,6 +272,8 @@ def latency_caveat(tracker: OutageTracker, name: str) -> str:
         return (
             f"{missed:,} of its records were not sent when due. Each counts only until {shown(name)} could send again"
         )
-    if producers and all(producer.reports_its_sends for producer in producers):
-        return ""
-    return "Only the time in brokers was checked. To include all waits, call cluster.watch(producer, config)"
+    if not producers or not all(producer.reports_its_sends for producer in producers):
+        return "Only the time in brokers was checked. To include all waits, call cluster.watch(producer, config)"
+    if any(producer.failed_topics(WHOLE_RUN) for producer in producers):
+        return f"Some sends of {shown(name)} failed in this run. Each counts only until its error"
+    return ""
