@@ -54,7 +54,7 @@ def _reads_while_waiting(reader: Reader, producer: ProducerWaits, outage: Period
     key = outage.partition
     assert key is not None
     failures = producer.partitions[key].failures_in(outage)
-    missed = [failure for failure in failures if _was_never_received(failure.send, reader)]
+    missed = [failure for failure in failures if _was_awaited(failure.send, reader)]
     times_us = reader.positions[key].times_us
     # The outage may begin with an acknowledgement that arrives just after its record was read.
     first, end = bisect_right(times_us, outage.began_us - OUTAGE_US), bisect_right(times_us, outage.ended_us)
@@ -65,10 +65,11 @@ def _reads_while_waiting(reader: Reader, producer: ProducerWaits, outage: Period
                 yield read_us
 
 
-def _was_never_received(send: Send, reader: Reader) -> bool:
-    """Whether a reader is known to lack a failed send. Between built-in clients, a delivery reveals the offset."""
-    is_certain_failure = send.outcome == "failed" and (reader.reads_committed or not send.producer.transactional_id)
-    return is_certain_failure or (send.offset < 0 and reader.is_built_in and send.producer.source == "workload")
+def _was_awaited(send: Send, reader: Reader) -> bool:
+    """Whether a reader surely waited for a failed send. Between built-in clients, a delivery reveals the offset."""
+    if send.producer.transactional_id and not reader.reads_committed:
+        return False  # it fails only at its transaction's end, for which this reader does not wait
+    return send.outcome == "failed" or (send.offset < 0 and reader.is_built_in and send.producer.source == "workload")
 
 
 def periods_of_lost_writes(reader: Reader, backlog: Backlog, end_us: int) -> Iterator[Period]:
