@@ -48,7 +48,7 @@ def unsent(rows, rate, duration_s):
 def outages(rows, end, exit_s):
     """Between two successes in a partition, an outage begins with the oldest record that is still to be served."""
     found = []
-    for partition in {row["partition"] for row in rows}:
+    for partition in dict.fromkeys(row["partition"] for row in rows):
         own = [row for row in rows if row["partition"] == partition]
         successes = {row[end] for row in own if row[end] and (end == "read_s" or row["send"] == "acknowledged")}
         spans = [(row["sent_s"], row[end] or (exit_s if row["copies"] else row["ended_s"])) for row in own]
