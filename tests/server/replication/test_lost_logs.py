@@ -15,6 +15,7 @@ from fencepost.base.ports import DiskError
 from fencepost.server.metadata import PartitionState, TopicState
 from fencepost.server.replication import Replicas
 from fencepost.server.replication.high_watermark_checkpoint import HIGH_WATERMARK_FILE
+from fencepost.server.replication.truncation import truncate
 from memory_disk import MemoryDisk
 
 NODE = NodeId(2)
@@ -151,3 +152,14 @@ def test_recreated_topic_does_not_inherit_a_checkpoint_that_could_not_be_lowered
     restart(cluster)
     assert cluster.values(2) == ["w", "x", "y", "z"]
     assert cluster[2].high_watermark == 0
+
+
+def test_truncation_behind_a_corrupt_header_takes_the_replica_offline() -> None:
+    cluster = with_checkpoint()
+    disk, path = cluster.disks[NODE], f"orders-0/{0:020}.log"
+    intact = disk.read(path, 0, disk.size(path))
+    disk.truncate(path, 8)  # the first batch's length follows its base offset
+    disk.append(path, [b"\xff" * 4, intact[12:]])
+    follower = cluster[2]
+    truncate(follower, 2)
+    assert not follower.is_online

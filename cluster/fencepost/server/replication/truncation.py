@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import logging
 
+from fencepost.base.errors import KafkaError
 from fencepost.base.ids import NO_EPOCH
 from fencepost.base.ports import DiskError
 from fencepost.server.metadata import PartitionState
@@ -93,7 +94,7 @@ def truncate(partition: Partition, offset: int) -> None:
         partition.host.before_truncation(partition.topic_partition, offset)
     try:
         partition.log.truncate_to(offset)  # even at the log end, to remove epochs without records
-    except DiskError as error:
+    except (DiskError, KafkaError) as error:  # a corrupt header hides where the batches end
         partition.disk_failed(error)
         return
     end = partition.log.log_end_offset
