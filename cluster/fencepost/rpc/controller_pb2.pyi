@@ -326,7 +326,7 @@ class ReplicaLog(_message.Message):
 
     @_builtins.property
     def epoch_starts(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]:
-        """empty if compaction has made those offsets inexact"""
+        """the epoch is -1 where compaction has made it uncertain"""
 
     def __init__(
         self,
