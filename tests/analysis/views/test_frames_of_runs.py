@@ -206,7 +206,7 @@ steps:
     "seed",
     [
         12,
-        *(pytest.param(seed, marks=pytest.mark.thorough) for seed in (35, 155, 163, 228, 742, 812, 1591, 1814, 626890)),
+        *(pytest.param(seed, marks=pytest.mark.thorough) for seed in (35, 155, 163, 228, 742, 812, 1591, 2412, 626890)),
     ],
 )
 def test_page_condition_and_result_count_the_same_losses_of_an_application(seed):

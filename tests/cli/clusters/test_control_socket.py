@@ -12,6 +12,7 @@ import pytest
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import SOCKET_FILE, cluster_home
 from fencepost.lab.supervisor.client import send_command
+from fencepost.lab.supervisor.installation import installed_at_ns
 from fencepost.lab.supervisor.server import Supervisor, _request_in
 
 
@@ -46,6 +47,7 @@ def test_os_error_in_a_command_becomes_an_error_response() -> None:
 
     supervisor = object.__new__(Supervisor)
     supervisor.commands = {"break": fail}
+    supervisor._installed_at_ns = installed_at_ns()
     response = asyncio.run(supervisor._respond({"command": "break"}))
     assert response["error"]["cause"] == "break: No such file or directory: /data/b1."
 
