@@ -156,7 +156,7 @@ def test_first_brokers_are_voters_in_combined_mode() -> None:
         (["up", "-n", "-1"], 2, "1 to 64 brokers, not -1"),
         (["up", "-n", "9999999999"], 2, "1 to 64 brokers, not 9999999999"),
         (["up", "-c", "-1"], 2, "1 to 9 controllers, not -1"),
-        (["up", "--profile", "slow"], 2, "--profile kafka or --profile fast"),
+        (["up", "--profile", "slow"], 2, "--profile kafka, --profile steady or --profile fast"),
         (["up", "--config", "min.insync.replica=2"], 2, "did you mean min.insync.replicas"),
         (["up", "-n", "1", "-c", "2", "--combined"], 2, "every controller is one of the brokers"),
         (["break", "hold", "b1"], 2, "needs an arrow, such as b1 -> b2"),
