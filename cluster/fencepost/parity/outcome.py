@@ -224,7 +224,7 @@ def _groups(plan: Plan, trace: Sequence[Traced], stored: Counter[tuple[str, str]
         (group, topic): None
         for name, one in plan.clients.items()
         if (group := group_of(name, one))
-        for topic in one.reads
+        for topic in one.read_topics
     }
     for group, topic in subscriptions:
         until_us = _read_until_us(plan, trace, group)

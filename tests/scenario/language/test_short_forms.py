@@ -96,6 +96,11 @@ def test_slow_node_delays_its_clients_and_its_leader(replicas):
     assert outcomes(run_in("sim", plan, 1, "")) == ["violated", "holds"]
 
 
+def test_consumer_of_one_topic_has_it_as_a_string():
+    reader = planned("clients/reader={consume: orders}").clients["reader"]
+    assert reader.consume == reader.topic == reader.reads == "orders"
+
+
 CONSUMERS = [
     "library: java",
     "library: aiokafka",

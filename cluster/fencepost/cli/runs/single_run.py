@@ -69,7 +69,7 @@ def _client_text(name: str, client: Client) -> str:
     if client.produce is not None:
         return f"{name} writes to the topic {client.produce} with acks={client.acks}."
     if client.consume is not None:
-        return f"{name} reads {', '.join(client.reads)}."
+        return f"{name} reads {', '.join(client.read_topics)}."
     return f"{name} copies {client.transact} to {client.to}."
 
 

@@ -159,7 +159,7 @@ def strongest_guarantees(plan: Plan) -> Guarantees:
         losses_max=0,
         has_groups=has_groups,
         has_transactions=has_transactions,
-        copies=any(client.reads and client.writes for client in clients),
+        copies=any(client.read_topics and client.writes for client in clients),
         keeps_offsets=has_groups,
         keeps_transactions=has_transactions,
         keeps_latest_values=is_compacted,
@@ -192,7 +192,9 @@ def guarantees_of(plan: Plan) -> Guarantees:
         return ""
 
     def topics_of(is_chosen: Callable[[Client], object]) -> list[TopicSetting]:
-        used = {name for client in filter(is_chosen, plan.clients.values()) for name in (*client.reads, client.writes)}
+        used = {
+            name for client in filter(is_chosen, plan.clients.values()) for name in (*client.read_topics, client.writes)
+        }
         return [topic for name, topic in topics.items() if name in used]
 
     def keeps_records(topic: TopicSetting) -> bool:

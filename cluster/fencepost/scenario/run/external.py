@@ -75,7 +75,7 @@ def ownership_problems(plan: Plan) -> Iterator[str]:
     for name in plan.scenario.programs:
         yield f"clients/{name}: a program cannot run on an external cluster, where it could use any topic"
     for name, client in plan.clients.items():
-        yield from _undeclared(f"clients/{name}", [*client.reads, client.writes], topics)
+        yield from _undeclared(f"clients/{name}", [*client.read_topics, client.writes], topics)
         if client.share_group is not None:
             yield f"clients/{name}: share groups are not available on an external cluster; use group instead"
     for step in plan.steps:

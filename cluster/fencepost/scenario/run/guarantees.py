@@ -106,7 +106,7 @@ def _weakest_version(name: str, plan: Plan) -> Client:
 
 def _commits_poison(client: Client, plan: Plan) -> bool:
     """Whether a member may exit at a poison record. Closing its client then commits the whole batch."""
-    has_poison = any(one.poison and one.produce in client.reads for one in plan.clients.values())
+    has_poison = any(one.poison and one.produce in client.read_topics for one in plan.clients.values())
     return has_poison and client.on_poison == "crash" and client.commits_automatically
 
 

@@ -72,7 +72,7 @@ def weakened(before: Plan, after: Plan) -> tuple[Weakening, ...]:
     for name, client in after.clients.items():
         if client.writes:
             found += _of_producer(before.clients[name], client)
-        if client.reads:
+        if client.read_topics:
             found += _of_reader(before.clients[name], client)
     return tuple(dict.fromkeys(found))
 

@@ -148,7 +148,7 @@ def default_settings(plan: Plan) -> Iterator[Change]:
         settings: dict[Path, Any] = {("config", key): value for key, value in keys.get("config", {}).items()}
         settings |= {(key,): keys[key] for key in _CLIENT_KEYS if key in keys}
         for path, value in settings.items():
-            sharing[path, str(value), client.writes, client.reads, client.group, client.share_group].append(name)
+            sharing[path, str(value), client.writes, client.read_topics, client.group, client.share_group].append(name)
     for (path, *_), names in sharing.items():
         label = f"with {path[-1]} of {names_text(names)} at its default"
         yield _default(label, [("clients", name, *path) for name in names])

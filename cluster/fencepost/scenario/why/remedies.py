@@ -125,7 +125,7 @@ def _skip_poison(plan: Plan) -> Edits:
     poisoned = {client.writes for client in plan.clients.values() if client.poison}
 
     def crashes(client: Client) -> bool:
-        reads_poison = not poisoned.isdisjoint(client.reads)
+        reads_poison = not poisoned.isdisjoint(client.read_topics)
         return bool(client.group or client.share_group) and reads_poison and client.on_poison == "crash"
 
     return _clients(crashes, {"on-poison": "skip"})(plan)

@@ -62,12 +62,14 @@ _SLOW_TIMERS = ("metadata.max.age.ms", "connections.max.idle.ms")
 
 def tuned_settings(plan: Plan, harms: Sequence[Figure]) -> Iterator[Change]:
     """Yield the changes, some of which may be invalid. Clients of one role that share a value change together."""
-    harmed_readers = [client for name, client in plan.clients.items() if client.reads and _kinds(name, client, harms)]
+    harmed_readers = [
+        client for name, client in plan.clients.items() if client.read_topics and _kinds(name, client, harms)
+    ]
     sharing = defaultdict(list)
     for name, client in plan.clients.items():
         kinds = _kinds(name, client, harms)
-        if kinds or any(client.writes in reader.reads for reader in harmed_readers):
-            role = client.writes, client.reads, client.group, client.share_group
+        if kinds or any(client.writes in reader.read_topics for reader in harmed_readers):
+            role = client.writes, client.read_topics, client.group, client.share_group
             for config in _configs(client, kinds):
                 if (value := client_number(client, config)) is not None:
                     sharing[config, value, config in client.config, role].append(name)

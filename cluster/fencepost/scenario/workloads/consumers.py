@@ -63,7 +63,7 @@ class ConsumerWorkload(Workload):
         try:
             polled = await consumer.getmany(timeout_ms=POLL_MS)
         except self.library.error as error:
-            self.fail(f"cannot read {', '.join(self.client.reads)}: {error_name(error)}")
+            self.fail(f"cannot read {', '.join(self.client.read_topics)}: {error_name(error)}")
             await asyncio.sleep(RETRY_S)
             raise
         return [record for partition in sorted(polled) for record in polled[partition]]
@@ -80,7 +80,7 @@ class ConsumerWorkload(Workload):
                 ends = await consumer.end_offsets(waiting) if waiting else {}
                 behind = [one for one in waiting if await consumer.position(one) < ends[one]]
         except (self.library.error, TimeoutError) as error:
-            self.problem = f"cannot find its position in {', '.join(self.client.reads)}: {error_name(error)}"
+            self.problem = f"cannot find its position in {', '.join(self.client.read_topics)}: {error_name(error)}"
         else:
             self.problem = f"makes no progress on {behind[0].topic}-{behind[0].partition}" if behind else ""
 
@@ -127,8 +127,8 @@ async def partitions_to_read(workload: Workload, consumer: Any) -> list[Any]:
     """Return the partitions of the workload's topics. If a step creates a topic, wait for it."""
     client = workload.client
     if client.partition is not None and client.consume is not None:
-        return [workload.library.partition(topic, client.partition) for topic in client.reads]
-    counts = {topic: await _partition_count(workload, consumer, topic) for topic in client.reads}
+        return [workload.library.partition(topic, client.partition) for topic in client.read_topics]
+    counts = {topic: await _partition_count(workload, consumer, topic) for topic in client.read_topics}
     return [workload.library.partition(topic, number) for topic, count in counts.items() for number in range(count)]
 
 

@@ -46,7 +46,7 @@ class GroupConsumer(ConsumerWorkload):
         """Poll until the application exits. A Kafka consumer's commit mode is fixed, so changing it also exits."""
         loop = asyncio.get_running_loop()
         membership = _Membership(self)
-        consumer.subscribe(list(client.reads), listener=membership)
+        consumer.subscribe(list(client.read_topics), listener=membership)
         exit_s = math.inf if client.lifetime is None else loop.time() + client.lifetime / US_PER_SECOND
         poll_interval_s = int(client.config.get("max.poll.interval.ms", 300_000)) / 1000
         while self.should_run and loop.time() < exit_s:

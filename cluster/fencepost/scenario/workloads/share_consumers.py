@@ -62,11 +62,11 @@ class ShareGroupConsumer(Workload):
         while self.should_run:
             properties = self.client.consumer_properties
             config, bootstrap, security = connection_of(ShareConsumerConfig, self.target, self.name, properties)
-            consumer = ShareConsumer(config, list(self.client.reads), bootstrap, security)
+            consumer = ShareConsumer(config, list(self.client.read_topics), bootstrap, security)
             try:
                 await self._consume(consumer, is_explicit=config.share_acknowledgement_mode == "explicit")
             except ClientError as error:
-                self.fail(f"cannot read {', '.join(self.client.reads)}: {error.name}")
+                self.fail(f"cannot read {', '.join(self.client.read_topics)}: {error.name}")
                 await asyncio.sleep(RETRY_S)
             self._is_busy = False
             await consumer.close()
@@ -135,7 +135,9 @@ class ShareGroupConsumer(Workload):
                     lagging = {one: start for one, start in lagging.items() if start >= 0}
                 behind = [one for one in waiting if one not in starts] or await self._with_records(lagging)
         except (ClientError, TimeoutError) as error:
-            self.problem = f"cannot find its group's position in {', '.join(self.client.reads)}: {error_name(error)}"
+            self.problem = (
+                f"cannot find its group's position in {', '.join(self.client.read_topics)}: {error_name(error)}"
+            )
         else:
             self.problem = f"makes no progress on {behind[0]}" if behind else ""
 

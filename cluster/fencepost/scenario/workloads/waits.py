@@ -25,7 +25,7 @@ def started(name: str, client: Client) -> WorkloadStarted:
     copy_us = 2 * (round(US_PER_SECOND / client.rate) + linger_us) if copier else 0
     return WorkloadStarted(
         writes=client.writes or "",
-        reads=",".join(client.reads),
+        reads=",".join(client.read_topics),
         partition=-1 if client.partition is None else client.partition,
         group=client.group or client.share_group or copier,
         is_share_group=client.share_group is not None,

@@ -107,16 +107,16 @@ def accepted_configs(client: Client, library: str) -> set[str]:
     accepted = set(_newer_configs(client) if library == "java" else ())
     if client.writes:
         accepted.update(_PRODUCERS[library])
-    if client.reads:
+    if client.read_topics:
         accepted.update(_CONSUMERS[library])
     if client.transactional_id is not None:
         accepted.add(DELIVERY_TIMEOUT)
-    return accepted - _FIXED_IN_A_COPY - _MEMBERSHIP if client.reads and client.writes else accepted
+    return accepted - _FIXED_IN_A_COPY - _MEMBERSHIP if client.read_topics and client.writes else accepted
 
 
 def _newer_configs(client: Client) -> frozenset[str]:
     newer = _NEWER_PRODUCER if client.writes else _NEWER_COMMON
-    return newer - JAVA_CONSUMER if client.reads else newer
+    return newer - JAVA_CONSUMER if client.read_topics else newer
 
 
 def ignored_client_configs(clients: Mapping[str, Client]) -> Iterator[str]:
@@ -128,7 +128,7 @@ def ignored_client_configs(clients: Mapping[str, Client]) -> Iterator[str]:
 
 def check_client(client: Client, topics: Mapping[str, int]) -> None:
     """Raise ValueError if a client uses an unknown topic, or a config that is invalid or would have no effect."""
-    for topic in client.reads or (client.topic,):
+    for topic in client.read_topics or (client.topic,):
         if topic not in topics:
             raise ValueError(f"unknown topic {topic!r}{did_you_mean(topic, topics)}")
         if client.partition is not None and client.partition >= topics[topic]:

@@ -18,7 +18,6 @@ from fencepost.scenario.language.keys.field_types import (
     RecordSize,
     Share,
     Strict,
-    TextList,
 )
 
 ValueFormat = Literal["text", "json", "avro", "protobuf"]
@@ -69,7 +68,7 @@ class Client(Strict):
     """A workload that produces to a topic, consumes some, or copies one `to` another in transactions."""
 
     produce: str | None = None
-    consume: TextList | None = None
+    consume: str | list[str] | None = None
     transact: str | None = None
     to: str | None = None
     library: Literal["java", "aiokafka", "librdkafka"] = Field(
@@ -132,9 +131,9 @@ class Client(Strict):
     def _keys_agree(self) -> Client:
         if self.consume == []:
             raise ValueError("consume needs a topic, or a list such as [orders, refunds]")
-        if len(set(self.reads)) < len(self.reads):
+        if len(set(self.read_topics)) < len(self.read_topics):
             raise ValueError("consume names a topic twice")
-        if len(self.reads) > 1 and self.partition is not None:
+        if len(self.read_topics) > 1 and self.partition is not None:
             raise ValueError("partition is for a consumer of one topic: leave it out, or add a client for each topic")
         if self.tombstones and self.keys is None:
             raise ValueError("tombstones needs keys, because a tombstone deletes a key")
@@ -199,10 +198,8 @@ class Client(Strict):
 
     @property
     def topic(self) -> str:
-        """The topic that a producer writes or a copier reads. A consumer can have several, in `reads`."""
-        topic = self.produce if self.transact is None else self.transact
-        assert topic is not None
-        return topic
+        """The topic that the client produces to, or the first of its `read_topics`."""
+        return self.produce or self.reads or ""
 
     @property
     def writes(self) -> str | None:
@@ -210,9 +207,15 @@ class Client(Strict):
         return self.produce or self.to
 
     @property
-    def reads(self) -> tuple[str, ...]:
+    def reads(self) -> str | None:
+        """The first of `read_topics`, if any."""
+        return next(iter(self.read_topics), None)
+
+    @property
+    def read_topics(self) -> tuple[str, ...]:
         """The topics that the client reads."""
-        return tuple(self.consume or ()) if self.transact is None else (self.transact,)
+        topics = self.consume if self.transact is None else self.transact
+        return (topics,) if isinstance(topics, str) else tuple(topics or ())
 
     @property
     def has_max_rate(self) -> bool:

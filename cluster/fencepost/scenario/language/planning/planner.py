@@ -333,10 +333,10 @@ class _Planner:
         """A consumer without a group is assigned once, so it would read no topic until the last one exists."""
         created_later = self.topics.keys() - self.scenario.cluster.topics.keys()
         for name, client in self.scenario.clients.items():
-            if len(client.reads) > 1 and client.group is None and client.share_group is None:
+            if len(client.read_topics) > 1 and client.group is None and client.share_group is None:
                 self.problems += [
                     f"clients/{name}: a step creates {topic}: give {name} a group, or add a client for that topic"
-                    for topic in client.reads
+                    for topic in client.read_topics
                     if topic in created_later
                 ]
 

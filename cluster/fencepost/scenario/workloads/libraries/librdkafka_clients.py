@@ -70,7 +70,7 @@ def check_support(target: Target, name: str, client: Client) -> None:
     try:  # these clients have no address, so they connect to nothing
         if client.writes:
             confluent_kafka.Producer(_producer_config(client))
-        if client.reads:
+        if client.read_topics:
             confluent_kafka.Consumer(_consumer_config(name, client)).close()
     except confluent_kafka.KafkaException as error:
         raise LabError(f"{name}: librdkafka: {error.args[0].str()}", "Correct the client's config.", USAGE) from None
