@@ -95,3 +95,10 @@ def test_unreached_lists_only_functions_that_did_not_run(tmp_path, monkeypatch, 
     assert "server/broker/security/oauthbearer.py:" in printed
     assert ": LogFlusher.run\n" not in printed
     assert ExploredSeeds({"name": "search"}).first_untried == FIRST_UNSEARCHED + 1
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", [26079, 26089])
+def test_accepted_commit_is_not_taken_for_a_rejected_one_of_the_same_offset(seed: int) -> None:
+    trial = try_seed(seed)
+    assert trial.failure is None, trial.text

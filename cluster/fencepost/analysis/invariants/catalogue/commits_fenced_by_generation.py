@@ -30,6 +30,8 @@ class CommitsFencedByGeneration(Invariant):
         """By coordinator and group: the current generation."""
         self._generations_at_arrival: dict[str, dict[_CommitKey, dict[int, None]]] = {}
         """By coordinator and commit: the group's generation when each request for that commit arrived."""
+        self._undecidable: dict[tuple[str, _CommitKey], int] = {}
+        """By coordinator and commit: the generation of a request that arrived while the group's was not known."""
 
     @property
     def handlers(self) -> Handlers:
@@ -52,8 +54,10 @@ class CommitsFencedByGeneration(Invariant):
                 generations.pop(event.group, None)
         elif isinstance(event, OffsetCommitAsked):
             generation = self._generations.get(traced.node, {}).get(event.group)
-            if generation is not None:
-                commit_key = (event.group, event.topic, event.partition, event.offset)
+            commit_key = (event.group, event.topic, event.partition, event.offset)
+            if generation is None:
+                self._undecidable[traced.node, commit_key] = event.generation
+            else:
                 # After a rejection, the same commit may be retried in the next generation.
                 self._generations_at_arrival.setdefault(traced.node, {}).setdefault(commit_key, {})[generation] = None
         elif isinstance(event, OffsetCommitted):
@@ -69,6 +73,8 @@ class CommitsFencedByGeneration(Invariant):
         """
         commit_key = (event.group, event.topic, event.partition, event.offset)
         generations_at_arrival = self._generations_at_arrival.get(traced.node, {}).pop(commit_key, None)
+        if self._undecidable.pop((traced.node, commit_key), None) == event.generation:
+            return  # the recorded arrivals may be those of other requests, which were rejected
         if generations_at_arrival is not None and event.generation not in generations_at_arrival:
             where = TopicPartition(event.topic, event.partition)
             present = ", ".join(str(generation) for generation in generations_at_arrival)
