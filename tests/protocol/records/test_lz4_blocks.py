@@ -38,3 +38,10 @@ def test_damaged_frame_is_corrupt(damage):
     with pytest.raises(KafkaError) as raised:
         list(unpack(Compression.LZ4, damaged[damage]))
     assert raised.value.code is ErrorCode.CORRUPT_MESSAGE
+
+
+def test_content_checksum_is_required_but_not_verified_as_in_kafka():
+    packed = lz4.frame.compress(PLAIN, block_linked=False, content_checksum=True)
+    assert b"".join(unpack(Compression.LZ4, packed[:-4] + bytes(4))) == PLAIN
+    with pytest.raises(KafkaError, match="checksum is truncated"):
+        list(unpack(Compression.LZ4, packed[:-1]))

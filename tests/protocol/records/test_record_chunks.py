@@ -89,3 +89,23 @@ def test_concatenated_frames_and_raw_snappy_are_decompressed() -> None:
     assert b"".join(unpack(Compression.GZIP, compress(Compression.GZIP, plain) * 2)) == plain * 2
     assert b"".join(unpack(Compression.ZSTD, compress(Compression.ZSTD, plain) * 2)) == plain * 2
     assert b"".join(unpack(Compression.SNAPPY, bytes(cramjam.snappy.compress_raw(plain)))) == plain
+
+
+@PACKED
+def test_large_batch_without_its_last_byte_is_corrupt(codec: Compression) -> None:
+    with pytest.raises(KafkaError) as raised:
+        list(unpack(codec, compress(codec, bytes(LARGE))[:-1]))
+    assert raised.value.code is ErrorCode.CORRUPT_MESSAGE
+
+
+@pytest.mark.parametrize("codec", [Compression.GZIP, Compression.LZ4])
+@pytest.mark.parametrize("junk", [b"j", b"junkjunk"])
+def test_junk_after_a_large_batch_is_ignored_as_in_kafka(codec: Compression, junk: bytes) -> None:
+    assert sum(map(len, unpack(codec, compress(codec, bytes(LARGE)) + junk))) == LARGE
+
+
+def test_raw_snappy_beyond_the_limit_is_too_large(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("fencepost.protocol.records.chunks.RECORDS_UNPACKED_BYTES_MAX", LARGE - 1)
+    with pytest.raises(KafkaError) as raised:
+        list(unpack(Compression.SNAPPY, bytes(cramjam.snappy.compress_raw(bytes(LARGE)))))
+    assert raised.value.code is ErrorCode.MESSAGE_TOO_LARGE

@@ -30,6 +30,8 @@ CHUNK_BYTES = 256 * 1024
 CHUNK_RECORDS = 10_000
 """The maximum number of records in a chunk."""
 
+_GZIP_FIRST_BYTE = 0x1F
+
 
 class RecordChunk(Struct, frozen=True):
     """Decompressed bytes of whole records. Empty while a large record is still being decompressed."""
@@ -135,6 +137,9 @@ def _unpack_large(codec: int, packed: Buffer) -> Iterator[bytes]:
         yield from _UNPACKERS[codec](packed)
     except ImportError:  # the browser has no streaming library
         yield from _split(decompress(codec, packed, RECORDS_UNPACKED_BYTES_MAX))
+    except cramjam.OutputLimitExceededError as error:
+        text = f"the records decompress to more than {RECORDS_UNPACKED_BYTES_MAX} bytes"
+        raise KafkaError(ErrorCode.MESSAGE_TOO_LARGE, text) from error
     except (zlib.error, cramjam.DecompressionError, ValueError, RuntimeError) as error:
         name = Compression(codec).name.lower()
         raise KafkaError(ErrorCode.CORRUPT_MESSAGE, f"the records are not valid {name}: {error}") from error
@@ -150,12 +155,16 @@ def _unpack_gzip(packed: Buffer) -> Iterator[bytes]:
     for data in _split(packed):
         while data:
             if stream.eof:  # a gzip stream can have several members
+                if data[0] != _GZIP_FIRST_BYTE:  # Kafka ignores other bytes after a member
+                    return
                 stream = zlib.decompressobj(wbits=31)
             plain = stream.decompress(data, CHUNK_BYTES)
             data = stream.unused_data if stream.eof else stream.unconsumed_tail  # noqa: PLW2901
             yield plain
     while plain := stream.decompress(b"", CHUNK_BYTES):
         yield plain
+    if not stream.eof:
+        raise ValueError("the stream is truncated")
 
 
 def _unpack_zstd(packed: Buffer) -> Iterator[bytes]:

@@ -1,8 +1,10 @@
 """Decompresses an lz4 frame one block at a time. A block has at most 4 MiB, however large its frame is.
 
 cramjam decompresses only whole frames, so each block gets a frame of its own. A linked block can refer to the 64 KiB
-before it, which precede it there as an uncompressed block. The optional checksums of linked blocks and of the whole
-content are not verified; the batch's CRC covers those bytes.
+before it, which precede it there as an uncompressed block. The checksums of linked blocks are not verified.
+
+As in Kafka's `Lz4BlockInputStream`, a content checksum must be complete but is not verified, and whatever follows the
+first frame is ignored. A small batch goes to cramjam whole, which does verify that checksum and reads what follows.
 """
 
 from __future__ import annotations
@@ -14,6 +16,7 @@ from fencepost.base.ports import Buffer
 from fencepost.protocol.records.compression import LZ4_END, LZ4_IS_PLAIN
 
 _IS_INDEPENDENT, _HAS_BLOCK_CHECKSUMS, _HAS_CONTENT_SIZE, _HAS_DICTIONARY_ID = 0x20, 0x10, 0x08, 0x01
+_HAS_CONTENT_CHECKSUM = 0x04
 _WINDOW_BYTES = 64 * 1024
 
 # Each has the magic number, the flags, a block size of 4 MiB, and the checksum of those two bytes.
@@ -37,8 +40,13 @@ def unpack_lz4_blocks(packed: Buffer) -> Iterator[bytes]:
         else:
             earlier = (len(window) | LZ4_IS_PLAIN).to_bytes(4, "little") + window if window else b""
             frame = _LINKED_HEADER + earlier + packed[position:end]
-        plain = bytes(cramjam.lz4.decompress(frame + LZ4_END, max_output_size=len(window) + block_bytes_max))
+        try:
+            plain = bytes(cramjam.lz4.decompress(frame + LZ4_END, max_output_size=len(window) + block_bytes_max))
+        except cramjam.OutputLimitExceededError as error:
+            raise ValueError("a block exceeds the frame's block size") from error
         yield plain[len(window) :]
         if not flags & _IS_INDEPENDENT:
             window = plain[-_WINDOW_BYTES:]
         position = end + checksum_bytes
+    if flags & _HAS_CONTENT_CHECKSUM and position + len(LZ4_END) + 4 > len(packed):
+        raise ValueError("the content checksum is truncated")
