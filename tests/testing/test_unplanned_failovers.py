@@ -42,6 +42,7 @@ def reported(trace, since_us=0):
         ([StepFired("f1", "hold", ("b1", "b2"), sides=("b1", "b2"))], 1, 1),
         ([StepFired("f1", "hold", ("b1", "c1"), sides=("b1", "c1"))], 0, 1),
         ([StepFired("f1", "hold", ("b2", "c1"), sides=("b2", "c1"))], 1, 1),
+        ([StepFired("f1", "slow", ("b2", "c1", "b1", "b2"), sides=("b2", "c1,b1,b2"))], 1, 1),
     ],
 )
 def test_failover_is_reported_once_unless_a_fault_can_explain_it(earlier, fencings, elections):

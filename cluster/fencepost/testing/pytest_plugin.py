@@ -6,6 +6,7 @@ pluggy, such as `StashKey` or `wrapper=True`.
 
 from __future__ import annotations
 
+import inspect
 import itertools
 import re
 import sys
@@ -27,6 +28,7 @@ _TOPIC_NAME_MAX = 200
 
 _numbers = itertools.count(1)
 _open_clusters: list[Cluster] = []
+_latest_arguments: dict[str, Any] = {}  # of the cluster that `fencepost_cluster` started last, with the defaults
 
 
 class _WithoutRewriting:
@@ -52,14 +54,24 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Parametrize by seed, and by marker: tests with equal markers run consecutively and share a cluster."""
-    wanted = _marker_arguments(metafunc.definition)
-    wanted.pop("partitions", None)
+    wanted = _cluster_arguments(metafunc.definition)
     if wanted and "fencepost_cluster" in metafunc.fixturenames:
         label = "-".join(f"{name}={value}" for name, value in wanted.items())
         metafunc.parametrize("fencepost_cluster", [wanted], indirect=True, scope="session", ids=[label])
     setup = getattr(metafunc.function, "fencepost_setup", None)
     if setup is not None:
         metafunc.parametrize("fencepost_seed", setup.numbers(), ids=lambda seed: f"seed{seed}")
+
+
+def pytest_itemcollected(item: Any) -> None:
+    """Apply the marker of a `pytest.param`, which `pytest_generate_tests` cannot see."""
+    if _case_markers(item) and "fencepost_cluster" in item.fixturenames and (wanted := _cluster_arguments(item)):
+        case = item.callspec
+        if scopes := getattr(case, "_arg2scope", None):  # it is private; without it, the test gets a warning
+            scope_class = type(next(iter(scopes.values())))
+            scopes.setdefault("fencepost_cluster", scope_class("session"))
+            case.indices.setdefault("fencepost_cluster", 0)
+            case.params["fencepost_cluster"] = {**case.params.get("fencepost_cluster", {}), **wanted}
 
 
 @pytest.fixture(scope="session")
@@ -73,7 +85,10 @@ def fencepost_cluster(request: pytest.FixtureRequest, fencepost_settings: Mappin
     """A cluster of real brokers (fencepost.Cluster), for the whole session."""
     from fencepost.testing.cluster import Cluster
 
-    with Cluster(**{**fencepost_settings, **getattr(request, "param", {})}) as cluster:
+    arguments = {**fencepost_settings, **getattr(request, "param", {})}
+    defaults = {name: parameter.default for name, parameter in inspect.signature(Cluster).parameters.items()}
+    _latest_arguments.update(defaults | arguments)
+    with Cluster(**arguments) as cluster:
         _open_clusters.append(cluster)
         yield cluster
         _open_clusters.remove(cluster)
@@ -129,6 +144,27 @@ def pytest_runtest_call(item: pytest.Item) -> None:
         if "fencepost_cluster" in getattr(item, "fixturenames", ()):
             cluster.warn_of_failovers()
             cluster.raise_if_crashed()
+
+
+@pytest.hookimpl(trylast=True)  # a warning that is an error must not prevent the teardown
+def pytest_runtest_teardown(item: pytest.Item) -> None:
+    """Warn about a marker that was not honored, whether the test passed or failed."""
+    if item.get_closest_marker(MARKER) and (reason := _why_marker_is_ignored(item)):
+        item.warn(pytest.PytestWarning(f"The {MARKER} marker was not honored: {reason}."))
+
+
+def _why_marker_is_ignored(item: Any) -> str:
+    if any(marker.args for marker in item.iter_markers(MARKER)):
+        return 'it takes only keyword arguments, such as profile="steady"'
+    # Unlike `item.fixturenames`, this has the fixtures of `getfixturevalue`, and none that were never set up.
+    used_fixtures = getattr(getattr(item, "_request", None), "_fixture_defs", ())
+    if "fencepost_cluster" in used_fixtures:
+        differs = any(_latest_arguments.get(name) != value for name, value in _cluster_arguments(item).items())
+        if differs and _latest_arguments:
+            return "the cluster has other arguments. Take fencepost_cluster as a parameter, not from getfixturevalue"
+    elif _simulated_setup(item) is not None and any(marker.name == MARKER for marker in item.own_markers):
+        return "it configures only real brokers, so pass its arguments to @fencepost.simulated"
+    return ""
 
 
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)  # outermost, to see the outcome after xfail
@@ -224,8 +260,17 @@ def _safe_name(item: pytest.Item) -> str:
 
 
 def _marker_arguments(node: pytest.Item | Any) -> dict[str, Any]:
-    """Return the marker's arguments. The test's own override those of its class and module."""
+    """Return the marker's arguments. A case's override the test's, which override those of its class and module."""
     wanted: dict[str, Any] = {}
-    for marker in reversed(list(node.iter_markers(MARKER))):
+    for marker in (*reversed(list(node.iter_markers(MARKER))), *_case_markers(node)):
         wanted |= marker.kwargs
     return wanted
+
+
+def _cluster_arguments(node: pytest.Item | Any) -> dict[str, Any]:
+    return {name: value for name, value in _marker_arguments(node).items() if name != "partitions"}
+
+
+def _case_markers(node: pytest.Item | Any) -> list[Any]:
+    """Return the markers that a test has from `pytest.param`."""
+    return [marker for marker in getattr(getattr(node, "callspec", None), "marks", ()) if marker.name == MARKER]
