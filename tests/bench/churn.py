@@ -3,8 +3,8 @@
     python -m tests.bench.churn [ROUNDS]
 
 Each round creates a topic, writes to it in a transaction, commits a group's offset, and deletes the topic. The group
-and the transactional ID then expire. A live page is open in Chromium. It exits with 1 if ten times the rounds (100 by
-default) take more than 1.2 times the supervisor's memory.
+and the transactional ID then expire. It also recreates a topic whose name stays in use. A live page is open in
+Chromium. It exits with 1 if ten times the rounds (100 by default) take more than 1.2 times the supervisor's memory.
 
 A page keeps whatever is on its timeline. Its heap grows for about 1,400 rounds, until it drops the older half.
 """
@@ -14,6 +14,7 @@ import os
 import subprocess
 import sys
 import tempfile
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
@@ -33,14 +34,26 @@ CONFIGS = {
 }
 
 
-def use_once(admin, config, number):
-    name = f"scratch-{number}"
+def create(admin, name):
     admin.create_topics([NewTopic(name, 1, 1, config={"retention.ms": "600000"})])[name].result()
+
+
+def reused_name():
+    return f"reused-{threading.get_ident()}"
+
+
+def use_once(admin, config, number):
+    name, reused = f"scratch-{number}", reused_name()
+    admin.delete_topics([reused])[reused].result()
+    create(admin, reused)
+    create(admin, name)
     producer = Producer(config | {"transactional.id": name})
     producer.list_topics(name)
+    producer.list_topics(reused)
     producer.init_transactions()
     producer.begin_transaction()
     producer.produce(name, b"tea")
+    producer.produce(reused, b"tea")
     producer.commit_transaction()
     consumer = Consumer(config | {"group.id": name})
     consumer.assign([TopicPartition(name, 0, 0)])
@@ -60,7 +73,7 @@ def measure(ready, rounds):
     """Yield the megabytes of the supervisor and of the page after some rounds, and after ten times as many."""
     config = {"bootstrap.servers": ready["bootstrap"], "log_level": 0}
     admin = AdminClient(config)
-    with browser_page() as page, ThreadPoolExecutor(20) as pool:
+    with browser_page() as page, ThreadPoolExecutor(20, initializer=lambda: create(admin, reused_name())) as pool:
         page.goto(ready["http"]["ui"])
         page.wait_for_selector("#stage")
         for numbers in (range(rounds), range(rounds, 10 * rounds)):

@@ -9,7 +9,7 @@ from types import FunctionType, ModuleType
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from msgspec import Struct
-from msgspec.structs import astuple
+from msgspec.structs import astuple, replace
 from tests.lab.supervisor.test_trace_snapshot import SHARED_CLUSTER, brokers_view
 
 from fencepost.analysis.cluster import deleted_names
@@ -17,7 +17,7 @@ from fencepost.analysis.cluster.metrics.prometheus import prometheus_text
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.views.frames import Frames
-from fencepost.base.trace.events import NodeStarted, TopicDeleted, Traced
+from fencepost.base.trace.events import NodeStarted, PartitionMetadataApplied, TopicDeleted, Traced
 from fencepost.lab import LAB
 from fencepost.lab.experiment.observer import ExperimentObserver
 from fencepost.lab.experiment.recording import ExperimentRecording
@@ -54,16 +54,21 @@ async def _use_once(lab, name):
         await producer.send(name, b"tea")
     async with AIOKafkaConsumer(name, group_id=name, auto_offset_reset="earliest", **connection) as consumer:
         await consumer.getone()
-    await lab.delete_topic(topic=name)
 
 
 @cache
-def churned():
-    """Return a cluster and its trace. Round N uses the name `scratch-N`. Finally, b2 restarts and replays all that."""
+def churned(*, reuses_name=False):
+    """Return a cluster and its trace. Round N uses the name `scratch-N`. Finally, b2 restarts and replays all that.
+
+    With `reuses_name`, every round uses `scratch-0`, and the last one keeps its topic.
+    """
 
     async def story(lab):
         for number in range(ROUNDS):
-            await _use_once(lab, f"scratch-{number}")
+            name = f"scratch-{0 if reuses_name else number}"
+            await _use_once(lab, name)
+            if not reuses_name or number < ROUNDS - 1:
+                await lab.delete_topic(topic=name)
         await lab.sleep("5s")
         await lab.restart("b2")
         await lab.sleep("3s")
@@ -88,6 +93,11 @@ def follow(log, trace, after_event=lambda: None):
 
     asyncio.run(add())
     return log
+
+
+def forget_all(log):
+    for ages in (2, 4):
+        log.model.forget_deleted(log.state.now_us + ages * deleted_names.DELETED_NAME_AGE_US_MAX)
 
 
 def scratch_names(root):
@@ -116,6 +126,7 @@ def test_supervisor_keeps_only_the_newest_names_and_all_totals(tmp_path):
     assert not re.search(r"scratch|\(deleted\)", str(metrics))
     log.model.forget_deleted(whole.now_us + 2 * deleted_names.DELETED_NAME_AGE_US_MAX)
     assert not log.state.incarnations.deleted and not log.state.groups and not log.state.transactions
+    assert log.ledger.acknowledgements.lost_total() == 0
 
 
 def test_restarted_broker_does_not_bring_forgotten_topics_back(tmp_path):
@@ -145,11 +156,59 @@ def test_live_view_keeps_only_the_newest_names():
     }
 
 
-def test_topic_that_lost_records_is_kept(tmp_path):
+@pytest.mark.parametrize("is_recreated", [False, True])
+def test_topic_that_lost_records_is_kept(tmp_path, is_recreated):
     spec, trace, _, _ = brokers_view(SHARED_CLUSTER)
     log, end_us = follow(TraceLog(spec, tmp_path, 1 << 30), trace), trace[-1].time_us
     lost = log.ledger.acknowledgements.lost_total()
     follow(log, [Traced(end_us, node, TopicDeleted("orders", 1000)) for node in spec.node_names])
-    for ages in (2, 4):
-        log.model.forget_deleted(end_us + ages * deleted_names.DELETED_NAME_AGE_US_MAX)
+    if is_recreated:
+        old = next(
+            one.event for one in trace if type(one.event) is PartitionMetadataApplied and one.event.topic == "orders"
+        )
+        follow(log, [Traced(end_us, "b1", replace(old, topic_id="new", metadata_offset=1001))])
+    forget_all(log)
     assert log.ledger.acknowledgements.lost_total() == lost > 0
+
+
+def test_reused_name_keeps_only_its_living_topic(tmp_path):
+    spec, trace = churned(reuses_name=True)
+    log, whole = follow(TraceLog(spec, tmp_path, 1 << 30), trace), TraceLog(spec, tmp_path / "whole", 1 << 30)
+    whole.model.apply(*trace)
+    forget_all(log)
+    timeline, now_us = log.ledger.timeline, log.state.now_us
+    assert len(timeline.logs["scratch-0", 0]) == 1
+    assert not log.state.incarnations.all_deleted()
+    assert len(timeline.configs.during("scratch-0", "b1", 0, now_us)) < ROUNDS
+
+    def results(one):
+        return (
+            sorted(prometheus_text(one.state, now_us).splitlines()),
+            repr(one.ledger.timeline.logs["scratch-0", 0][-1].versions),
+            one.ledger.timeline.configs.during("scratch-0", "b1", now_us, now_us),
+            one.ledger.acknowledgements.lost_total(),
+        )
+
+    assert results(log) == results(whole)
+
+
+def test_replaced_topic_is_kept_for_a_late_broker(tmp_path):
+    spec, trace = churned(reuses_name=True)
+    deleted_us = next(traced.time_us for traced in trace if isinstance(traced.event, TopicDeleted))
+    log = follow(
+        TraceLog(spec, tmp_path, 1 << 30), [one for one in trace if one.node != "b2" or one.time_us < deleted_us]
+    )
+    forget_all(log)
+    assert [kept.incarnation for kept in log.ledger.timeline.logs["scratch-0", 0]] == [0, ROUNDS - 1]
+
+
+def test_live_view_of_a_reused_name_does_not_change():
+    def shown(frames):
+        return {key: value for key, value in frames.state.items() if value and "scratch-0-0" in key}
+
+    forgetful, whole = Frames(), Frames()
+    for traced in churned(reuses_name=True)[1]:
+        list(whole.take([traced]))
+        list(forgetful.take([traced]))
+        forgetful.forget_deleted(traced.time_us)
+    assert shown(forgetful) == shown(whole) != {}

@@ -199,7 +199,7 @@ class LedgerShares:
 
     def forget(self, gone: DeletedNames) -> None:
         """Release the cursors of deleted groups and topics."""
-        drop_keys(lambda key: gone.has_either(key[0], key[1].key.topic), self.cursors)
+        drop_keys(lambda key: key[0] in gone.groups or key[1].is_among(gone), self.cursors)
         drop_keys(lambda key: gone.has_either(*key[:2]), self.subscribed_us, self._cursor_of_last_acquisition)
         drop_keys(lambda group: group in gone.groups, self.clients)
         self.active -= gone.groups

@@ -19,7 +19,7 @@ from typing import Any
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.cluster.deleted_names import DEAD, DeletedNames, DeletionAges
 from fencepost.analysis.cluster.handlers import Handler, Handlers, LeaderOnly
-from fencepost.analysis.cluster.incarnations import IDENTIFYING_KINDS
+from fencepost.analysis.cluster.incarnations import IDENTIFYING_KINDS, Incarnation
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.logs.timeline import Timeline
 from fencepost.base.trace.event import Traced, event_class
@@ -108,17 +108,24 @@ class TraceModel:
             return
         self._forgetting_due_us = now_us + US_PER_SECOND
         state, ages = self.state, self._deletion_ages
-        topics = ages["topics"].expired(filter(state.incarnations.is_deleted, state.incarnations.deleted), now_us)
+        expired = ages["topics"].expired(state.incarnations.all_deleted(), now_us)
+        topics, replaced = state.incarnations.forgettable(self._unneeded(expired))
         groups = ages["groups"].expired((name for name, group in state.groups.items() if group.is_deleted), now_us)
         expired_ids = (name for name, transaction in state.transactions.items() if transaction.state == DEAD)
         transactional_ids = ages["transactions"].expired(expired_ids, now_us)
-        if topics:
-            topics -= {key.topic for node in state.nodes.values() for key in node.beliefs}  # a late node still has it
-            topics -= self.ledger.acknowledgements.topics_with_losses(topics)  # or `lost == 0` would become true
-        if topics or groups or transactional_ids:
-            gone = DeletedNames(topics, groups, transactional_ids)
+        if topics or replaced or groups or transactional_ids:
+            gone = DeletedNames(topics, groups, transactional_ids, replaced)
             for forget in self.on_forget:
                 forget(gone)
+
+    def _unneeded(self, deleted: frozenset[Incarnation]) -> frozenset[Incarnation]:
+        """Leave out the topics that a late node still has, and those without which `lost == 0` would become true."""
+        if not deleted:
+            return deleted
+        nodes, known_by = self.state.nodes, self.state.incarnations.known_by
+        still_held = {known_by(name, key.topic) for name, node in nodes.items() for key in node.beliefs}
+        with_losses = self.ledger.acknowledgements.deleted_topics_with_losses()
+        return frozenset(one for one in deleted - still_held if (one.topic, one.number) not in with_losses)
 
 
 def _unwrapped(kind: str, handler: Handler) -> Handler:

@@ -6,11 +6,13 @@ records. Checks lose nothing afterwards, because they replay the stored trace.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, MutableMapping
+from collections.abc import Callable, Hashable, Iterable, Mapping, MutableMapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypeVar
 
 from fencepost.base.limits import DELETED_NAME_AGE_US_MAX, DELETED_NAMES_KEPT
+
+_Name = TypeVar("_Name", bound=Hashable)
 
 DEAD = "Dead"
 """The state of a deleted group, and of an expired transactional ID."""
@@ -23,6 +25,8 @@ class DeletedNames:
     topics: frozenset[str]
     groups: frozenset[str]
     transactional_ids: frozenset[str]
+    replaced: Mapping[tuple[str, int], int]
+    """The deleted topics whose names stay, by name and incarnation, with the metadata offset of each deletion."""
 
     def has_either(self, group: str | None, topic: str) -> bool:
         """Whether a group or a topic is among them."""
@@ -30,12 +34,12 @@ class DeletedNames:
 
 
 class DeletionAges:
-    """Remembers since when each name of one kind has been deleted."""
+    """Remembers since when each name or incarnation of one kind has been deleted."""
 
     def __init__(self) -> None:
-        self._since_us: dict[str, int] = {}
+        self._since_us: dict[Any, int] = {}
 
-    def expired(self, deleted: Iterable[str], now_us: int) -> frozenset[str]:
+    def expired(self, deleted: Iterable[_Name], now_us: int) -> frozenset[_Name]:
         """Return the names to forget, of all that are deleted now."""
         self._since_us = {name: self._since_us.get(name, now_us) for name in deleted}
         names = sorted(self._since_us, key=self._since_us.__getitem__)

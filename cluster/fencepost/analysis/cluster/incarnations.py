@@ -68,6 +68,9 @@ _REPLICA_EVENTS = frozenset(
 
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
+_FORGOTTEN = -(2**31)
+"""The number of every forgotten incarnation. A late event can still refer to one, and must not find another's log."""
+
 PartitionIdentity = tuple[str, int, int]
 """A topic's name, the number of its incarnation, and a partition."""
 
@@ -123,6 +126,23 @@ class Incarnations:
     def is_deleted(self, topic: str) -> bool:
         """Whether a topic has had this name, and none has it now."""
         return topic in self.deleted and self.latest(topic).deletion is not None
+
+    def all_deleted(self) -> list[Incarnation]:
+        """Return the deleted topics, including those whose names are in use again."""
+        return [one for topic in self.deleted for one in self._by_name[topic] if one.deletion is not None]
+
+    def forgettable(self, unneeded: frozenset[Incarnation]) -> tuple[frozenset[str], dict[tuple[str, int], int]]:
+        """Return the `topics` and `replaced` of `DeletedNames` for some deleted topics.
+
+        A name that stays keeps its latest incarnation, and those without IDs. They identify replayed metadata.
+        """
+        names = frozenset(one.topic for one in unneeded if unneeded.issuperset(self._by_name[one.topic]))
+        replaced = {
+            (one.topic, one.number): one.deletion.event.metadata_offset
+            for one in unneeded
+            if one.deletion and one.topic not in names and one.topic_id and one is not self.latest(one.topic)
+        }
+        return names, replaced
 
     def name_of(self, topic: str) -> str:
         """Return the name of a rejected request's topic. A broker that did not know the topic traced its ID."""
@@ -229,7 +249,14 @@ class Incarnations:
                 incarnation.number = 0 if incarnation.deletion is None else position - len(incarnations)
 
     def forget(self, gone: DeletedNames) -> None:
-        """Remove every incarnation of some deleted names."""
+        """Remove every incarnation of some deleted names, and the earlier ones of names that stay."""
+        for incarnation in self.all_deleted():
+            if (incarnation.topic, incarnation.number) in gone.replaced:
+                self._by_name[incarnation.topic].remove(incarnation)
+                self._by_id.pop(incarnation.topic_id, None)
+                incarnation.number = _FORGOTTEN
+        for sent in self._responses.values():
+            sent[:] = [responses for responses in sent if responses.incarnation.number != _FORGOTTEN]
         for topic in gone.topics:
             del self.deleted[topic]
             for incarnation in self._by_name.pop(topic):
@@ -237,7 +264,7 @@ class Incarnations:
                 self._by_id.pop(incarnation.topic_id, None)
                 self._forgotten_offset = max(self._forgotten_offset, incarnation.deletion.event.metadata_offset)
         drop_keys(lambda key: key[1] in gone.topics, self._of_node, self._of_replica)
-        drop_keys(lambda key: key[2] in gone.topics, self._responses)
+        drop_keys(lambda key: key[2] in gone.topics or not self._responses[key], self._responses)
 
     def _next_number(self, topic: str) -> int:
         return max(incarnation.number for incarnation in self._by_name[topic]) + 1

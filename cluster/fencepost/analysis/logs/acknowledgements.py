@@ -69,6 +69,8 @@ class Acknowledgements:
         self._transactions = transactions
         self._by_log: defaultdict[PartitionLog, _AcknowledgedOffsets] = defaultdict(_AcknowledgedOffsets)
         """The acknowledged offsets and transactional batches of each log, since the current test began."""
+        self._has_forgotten = False
+        """Whether the current test also had acknowledgements in topics that have been forgotten."""
         self._is_final = False
         """Whether the run's clients have stopped, so that an open transaction can no longer commit."""
         self.changed: dict[TopicPartition, None] = {}
@@ -86,7 +88,8 @@ class Acknowledgements:
     def lost_total(self) -> int | None:
         """Count the lost records. None if nothing was acknowledged, or a partition with such records has no leader."""
         partitions = (log.key for log in self._by_log if log.removal is None)
-        if not self._by_log or any(self._timeline.model.acting_leader(key) is None for key in partitions):
+        has_acknowledged = bool(self._by_log) or self._has_forgotten
+        if not has_acknowledged or any(self._timeline.model.acting_leader(key) is None for key in partitions):
             return None
         return sum(lost.end - lost.first for log in self._by_log for lost in self._lost(log))
 
@@ -187,13 +190,14 @@ class Acknowledgements:
         self._writes.compact([batch for acked in self._by_log.values() for batch in acked.transactional])
         self._timeline.compact()
 
-    def topics_with_losses(self, topics: frozenset[str]) -> set[str]:
-        """Return those of some topics that have lost a record in the current test."""
-        return {log.key.topic for log in self._by_log if log.key.topic in topics and self._lost(log)}
+    def deleted_topics_with_losses(self) -> set[tuple[str, int]]:
+        """Return the name and incarnation of each deleted topic that has lost a record in the current test."""
+        return {(log.key.topic, log.incarnation) for log in self._by_log if log.removal and self._lost(log)}
 
     def forget(self, gone: DeletedNames) -> None:
         """Release the acknowledgements of deleted topics, and the transactions that no others need."""
-        drop_keys(lambda log: log.key.topic in gone.topics, self._by_log)
+        self._has_forgotten |= any(log.is_among(gone) for log in self._by_log)
+        drop_keys(lambda log: log.is_among(gone), self._by_log)
         drop_keys(lambda key: key.topic in gone.topics, self.changed)
         needed = {batch.event.producer_id for acked in self._by_log.values() for batch in acked.transactional}
         self._transactions.forget(gone, needed)
@@ -332,6 +336,7 @@ class Acknowledgements:
         self.changed |= {log.key: None for log in self._by_log}
         if event.phase == "test":  # tests share a cluster, and one must not be blamed for the records of another
             self._by_log.clear()
+            self._has_forgotten = False
         for acked in self._by_log.values():
             for producer_id in list(acked.unsettled):
                 self._settle(acked, producer_id)

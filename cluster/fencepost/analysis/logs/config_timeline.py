@@ -83,6 +83,10 @@ class ConfigTimeline:
     def forget(self, gone: DeletedNames) -> None:
         """Remove the configs of deleted topics, and the versions that changed nothing else."""
         versions = [{key: values for key, values in each.items() if key not in gone.topics} for each in self._versions]
+        for (topic, _), deleted_at_offset in gone.replaced.items():
+            # The version that was current after the deletion may already describe the next topic with that name.
+            for version in versions[: bisect_right(self._offsets, deleted_at_offset) - 1]:
+                version.pop(topic, None)
         kept = _ends_and_changes(versions)
         self._versions = [versions[number] for number in kept]
         self._times_us = [self._times_us[number] for number in kept]

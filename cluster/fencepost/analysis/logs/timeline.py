@@ -154,6 +154,10 @@ class PartitionLog(Struct, eq=False):
     """Recorded only with the safeguards, whose promise depends on them."""
     _surviving: dict[tuple[Leadership, int], Ranges] = field(default_factory=dict)
 
+    def is_among(self, gone: DeletedNames) -> bool:
+        """Whether its topic is being forgotten."""
+        return self.key.topic in gone.topics or (self.key.topic, self.incarnation) in gone.replaced
+
     def appenders(self, offset: int) -> list[Leadership]:
         """Return the leaders that appended a record at an offset."""
         return [leader for leader in self.leaders if leader.inherited.end <= offset < leader.end]
@@ -376,9 +380,11 @@ class Timeline:
 
     def forget(self, gone: DeletedNames) -> None:
         """Remove the logs of deleted topics."""
-        drop_keys(lambda key: key.topic in gone.topics, self.logs)
-        drop_keys(lambda key: key[0].key.topic in gone.topics, self._deleted_by_follower)
-        drop_keys(lambda key: key[1] in gone.topics, self._leading)
+        for logs in self.logs.values():
+            logs[:] = [log for log in logs if not log.is_among(gone)]
+        drop_keys(lambda key: not self.logs[key], self.logs)
+        drop_keys(lambda key: key[0].is_among(gone), self._deleted_by_follower)
+        drop_keys(lambda key: self._leading[key][0].is_among(gone), self._leading)
         self.configs.forget(gone)
 
     def has_elr(self, since_us: int, until_us: int) -> bool:

@@ -205,7 +205,7 @@ class LedgerTransactions:
 
     def forget(self, gone: DeletedNames, needed: set[int]) -> None:
         """Release the markers of deleted topics, and the expired producers whose IDs are not `needed`."""
-        drop_keys(lambda key: key[0].key.topic in gone.topics, self._markers)
+        drop_keys(lambda key: key[0].is_among(gone), self._markers)
         current = self._timeline.model.transactions
         self._expired |= {current[name].producer_id: name for name in gone.transactional_ids}
         released = self._expired.keys() - needed - {producer_id for _, producer_id in self._markers}

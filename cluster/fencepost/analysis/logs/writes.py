@@ -182,7 +182,7 @@ class Writes:
         drop_keys(
             lambda leader: leader not in leaders, self._batches_by_leader, self._transactional, self._non_transactional
         )
-        drop_keys(lambda log: log.key.topic in gone.topics, self.retried)
+        drop_keys(lambda log: log.is_among(gone), self.retried)
         self._attempts.forget(gone)
 
     def end(self) -> None:
