@@ -57,7 +57,7 @@ class ReplicationRules:
         - It left the ISR, which then had fewer than `min_isr` members. That makes it an eligible leader replica
           (KIP-966), so nothing is committed until the ISR has recovered.
         """
-        if len(isr) < min_isr:
+        if is_under_min_isr(isr, min_isr):
             return current
         return max(current, min([log_ends[node] for node in (*isr, *joining)]))
 
@@ -90,13 +90,27 @@ class ReplicationRules:
         unfenced, shut down or registered.
 
         Only the ISR and the eligible leader replicas (`elr`) are known to have every committed record. Another replica
-        may have 5 of 8. If it were elected, its followers would truncate the other three. As in Kafka, the ELR is used
-        only if the ISR is empty.
+        may have 5 of 8. If it were elected, its followers would truncate the other three.
         """
-        return next((node for node in running if node in (isr or elr)), NO_NODE)
+        return next((node for node in running if node in clean_candidates(isr, elr)), NO_NODE)
 
 
 KAFKA_RULES = ReplicationRules()
+
+
+def effective_min_insync_replicas(configured: int, replica_count: int) -> int:
+    """Return `min.insync.replicas`, capped at the replication factor (Kafka: `effectiveMinIsr`)."""
+    return min(configured, replica_count)
+
+
+def is_under_min_isr(isr: Sequence[NodeId], min_isr: int) -> bool:
+    """Whether an ISR is too small to commit records. The controller keeps an ELR only then, so it must agree."""
+    return len(isr) < min_isr
+
+
+def clean_candidates(isr: Sequence[NodeId], elr: Sequence[NodeId]) -> Sequence[NodeId]:
+    """Return the replicas that a clean election can choose. As in Kafka, the ELR is used only if the ISR is empty."""
+    return isr or elr
 
 
 def truncation_offset(leader_end: EpochEndOffset, local_end: EpochEndOffset, log_end_offset: int) -> int:

@@ -17,12 +17,11 @@ from fencepost.server.replication.high_watermark import (
 from fencepost.server.replication.isr_membership import (
     NEVER_MS,
     caught_up_ms,
-    effective_min_insync_replicas,
     is_caught_up,
     maximal_isr,
 )
 from fencepost.server.replication.roles import TRANSITIONS, PartitionRole, RoleEvent, next_role
-from fencepost.server.rules import KAFKA_RULES, truncation_offset
+from fencepost.server.rules import KAFKA_RULES, effective_min_insync_replicas, truncation_offset
 from fencepost.server.storage import EpochEndOffset
 
 OFFSETS = st.integers(0, 50)

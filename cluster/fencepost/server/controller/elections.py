@@ -25,7 +25,7 @@ from enum import Enum
 from msgspec import Struct
 
 from fencepost.base.ids import NO_NODE, NodeId
-from fencepost.server.rules import KAFKA_RULES, ReplicationRules
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules, clean_candidates, is_under_min_isr
 
 Nodes = tuple[NodeId, ...]
 
@@ -66,8 +66,7 @@ def elect(
     """Choose a leader. `may_lead` tests whether a broker is active: registered, unfenced and not shutting down."""
 
     def is_clean(node: NodeId) -> bool:
-        eligible = state.isr or state.elr
-        return node in eligible and may_lead(node)
+        return node in clean_candidates(state.isr, state.elr) and may_lead(node)
 
     preferred = state.replicas[0]
     if election is Election.PREFERRED and is_clean(preferred):
@@ -96,6 +95,6 @@ def eligible_leader_replicas(replicas: Nodes, candidates: Nodes, isr: Nodes, min
     Replicas in `lost` are excluded: they shut down uncleanly and may have lost records (KIP-966). The result is in
     assignment order, so that equal sets produce equal records.
     """
-    if len(isr) >= min_isr:
+    if not is_under_min_isr(isr, min_isr):
         return ()
     return tuple(node for node in replicas if node in candidates and node not in isr and node not in lost)

@@ -15,7 +15,7 @@ from fencepost.server.controller.elections import Election, Nodes
 from fencepost.server.controller.partition_change import ChangeRules, change_partition
 from fencepost.server.metadata import MetadataImage, PartitionState, elr_is_enabled
 from fencepost.server.metadata.features import controller_release
-from fencepost.server.rules import KAFKA_RULES, ReplicationRules
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules, effective_min_insync_replicas
 
 Records = tuple[pb.MetadataRecord, ...]
 
@@ -32,11 +32,12 @@ def rules_for(
     """Return the rules for a topic's partitions. The election type comes from its configs unless `election` is set."""
     settings = topic_settings(image, configs, topic)
     is_unclean = settings.flag("unclean.leader.election.enable")
+    # Kafka's controller caps the minimum ISR by partition 0 for the whole topic (`getTopicEffectiveMinIsr`).
+    replica_count = len(image.topics[topic].partitions[0].replicas)
     return ChangeRules(
         may_lead=may_lead or image.is_active,
         election=election or (Election.UNCLEAN if is_unclean else Election.CLEAN),
-        # Kafka's controller caps it by partition 0 for the whole topic (`getTopicEffectiveMinIsr`).
-        min_isr=min(settings.integer("min.insync.replicas"), len(image.topics[topic].partitions[0].replicas)),
+        min_isr=effective_min_insync_replicas(settings.integer("min.insync.replicas"), replica_count),
         elr_enabled=elr_is_enabled(image, configs),
         lost=lost,
         compares_logs=configs.flag(SAFEGUARDS),

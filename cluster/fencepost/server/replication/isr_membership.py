@@ -55,8 +55,3 @@ def maximal_isr(committed: Sequence[NodeId], proposed: Sequence[NodeId] | None) 
     """
     additions = tuple(node for node in proposed or () if node not in committed)
     return (*committed, *additions)
-
-
-def effective_min_insync_replicas(configured: int, replica_count: int) -> int:
-    """Return `min.insync.replicas`, capped at the replication factor (Kafka: `effectiveMinIsr`)."""
-    return min(configured, replica_count)

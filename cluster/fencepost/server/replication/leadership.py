@@ -15,10 +15,10 @@ from collections.abc import Callable
 from fencepost.base.ids import NodeId
 from fencepost.server.metadata import PartitionState
 from fencepost.server.replication.follower_progress import FollowerProgress
-from fencepost.server.replication.isr_membership import effective_min_insync_replicas, maximal_isr
+from fencepost.server.replication.isr_membership import maximal_isr
 from fencepost.server.replication.outcomes import IsrProposal
 from fencepost.server.replication.waiters import CommitWaiters
-from fencepost.server.rules import ReplicationRules
+from fencepost.server.rules import ReplicationRules, effective_min_insync_replicas, is_under_min_isr
 
 IsrEligibility = Callable[[NodeId, int], bool]
 """Whether a broker may join an ISR: registered with this broker epoch, and not fenced or shutting down (KIP-903)."""
@@ -157,4 +157,4 @@ class LeaderState:
     def _update_min_isr(self) -> None:
         """Derive the effective minimum after the replicas, the committed ISR or the config changed."""
         self.min_isr = effective_min_insync_replicas(self._configured_min_isr, len(self.followers) + 1)
-        self.is_under_min_isr = len(self.isr) < self.min_isr
+        self.is_under_min_isr = is_under_min_isr(self.isr, self.min_isr)
